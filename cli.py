@@ -14,18 +14,18 @@ import click
 from adapters import processes as adapter_processes
 from axis import __version__
 from axis.commands.support.language import (
-    language_of_call,
-    language_of_locale,
-    speaking,
+    activate_language,
+    detect_locale_language,
+    detect_requested_language,
+    move_global_options_first,
     translate,
-    with_common_options_first,
 )
-from axis.commands.support.lazy_groups import LazyGroup, Table
-from axis.commands.support.session import Session
-from axis.errors import AxisError, Fault, Lang
+from axis.commands.support.lazy_groups import CommandTableEntry, LazyCommandGroup
+from axis.commands.support.session import CommandSession
+from axis.errors import AxisError, FaultCategory, Lang
 
 #: Command → module and click command; a subgroup has a table of its own.
-COMMANDS: Final[Mapping[str, Table]] = {
+COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     "demo": "adapters.tools.demo.command:demo",
     "ready": "adapters.tools.ready.command:ready",
     "serve": "axis.commands.serve:serve",
@@ -360,18 +360,18 @@ SUMMARIES_BELOW: Final[Mapping[str, str]] = {
     "system certificate": "Client certificates, by which systems prove themselves in TLS.",
 }
 
-EXIT_BY_FAULT: Final = {Fault.INPUT: 1, Fault.OUTAGE: 3, Fault.AXIS: 70}
+EXIT_BY_FAULT: Final = {FaultCategory.INPUT: 1, FaultCategory.OUTAGE: 3, FaultCategory.AXIS: 70}
 
 
 @click.pass_context
 def _open_session(context: click.Context, lang: str | None, config: str | None) -> None:
-    lang = language_of_locale() if lang is None else lang
-    session = Session(lang=lang, config=config, adapters=adapter_processes)
+    lang = detect_locale_language() if lang is None else lang
+    session = CommandSession(lang=lang, config=config, adapters=adapter_processes)
     context.obj = session
     context.call_on_close(session.close)
 
 
-axis = LazyGroup(
+axis = LazyCommandGroup(
     "axis",
     COMMANDS,
     sections=SECTIONS,
@@ -402,8 +402,8 @@ def main() -> None:
         # Windows gives files and pipes a code page without Vietnamese letters.
         if isinstance(stream, io.TextIOWrapper) and stream.encoding.lower() != "utf-8":
             stream.reconfigure(encoding="utf-8", errors=stream.errors)
-    lang = language_of_call(with_common_options_first(sys.argv[1:]))
-    with speaking(lang):
+    lang = detect_requested_language(move_global_options_first(sys.argv[1:]))
+    with activate_language(lang):
         code = _run(lang)
     sys.exit(code)
 
@@ -419,20 +419,20 @@ def _run(lang: str) -> int:
         click.echo(translate("aborted; nothing more is done"), err=True)
         return 130
     except AxisError as error:
-        from axis.commands.support.output import show_refusal
+        from axis.commands.support.output import print_refusal
 
-        show_refusal(error.refusal, lang)
+        print_refusal(error.refusal, lang)
         return EXIT_BY_FAULT[error.fault]
     except BrokenPipeError:
         return 0
     except OSError as error:
-        from axis.commands.support.files import refusal_of
-        from axis.commands.support.output import show_refusal
+        from axis.commands.support.files import convert_file_error
+        from axis.commands.support.output import print_refusal
 
-        refused = refusal_of(error, sys.argv[1:])
+        refused = convert_file_error(error, sys.argv[1:])
         if refused is None:
             return _show_bug(lang)
-        show_refusal(refused.refusal, lang)
+        print_refusal(refused.refusal, lang)
         return EXIT_BY_FAULT[refused.fault]
     except Exception:
         return _show_bug(lang)
@@ -447,7 +447,7 @@ def _show_bug(lang: str) -> int:
     bug = AxisError().refusal
     language: Lang = "vi" if lang == "vi" else "en"
     click.echo(f"{bug.code}: {bug.text(language)} → {bug.hint(language)}", err=True)
-    return EXIT_BY_FAULT[Fault.AXIS]
+    return EXIT_BY_FAULT[FaultCategory.AXIS]
 
 
 if __name__ == "__main__":

@@ -4,6 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from axis.errors import add_catalogue
+from axis.errors import register_error_catalogue
 
-add_catalogue(Path(__file__).with_name("errors.toml"))
+register_error_catalogue(Path(__file__).with_name("errors.toml"))

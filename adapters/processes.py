@@ -12,9 +12,9 @@ if TYPE_CHECKING:
 
 def serve_gateway(settings: Settings, listening: Event | None = None) -> None:
     """Run the HTTP APIs in this process until SIGTERM or SIGINT; signals when they listen."""
-    from adapters.gateway.serve import run
+    from adapters.gateway.serve import run_gateway
 
-    run(settings, listening)
+    run_gateway(settings, listening)
 
 
 def check_gateway_address(settings: Settings) -> None:
@@ -30,13 +30,13 @@ def check_gateway_address(settings: Settings) -> None:
 
 def serve_hub(settings: Settings) -> None:
     """Run the AMQP API in this process until SIGTERM or SIGINT."""
-    from adapters.amqp.hub import work
+    from adapters.amqp.hub import run_hub
 
-    work(settings)
+    run_hub(settings)
 
 
 def serve_peers(settings: Settings) -> None:
     """Run the links to other axes in this process until SIGTERM or SIGINT."""
-    from adapters.peer.process import work
+    from adapters.peer.process import run_peer_links
 
-    work(settings)
+    run_peer_links(settings)

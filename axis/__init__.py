@@ -3,8 +3,8 @@
 The table in ``CONTRIBUTING.md`` says what each folder contains and what it may import.
 """
 
-from axis._moved import install as _install_moved_modules
+from axis._moved import install
 
 __version__ = "0.1.0"
 
-_install_moved_modules()
+install()

@@ -22,7 +22,7 @@ Lang = Literal["en", "vi"]
 Fact = str | int | None
 
 
-class Fault(StrEnum):
+class FaultCategory(StrEnum):
     """The category of an error, which determines who must act to resolve it.
 
     The relay chooses how to handle a failed package from this category alone.
@@ -34,7 +34,7 @@ class Fault(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Place:
+class ErrorLocation:
     """The position of an error in a package."""
 
     xpath: str | None = None  #: with the local names of the elements, e.g. ``/edXML/edXMLEnvelope``
@@ -46,7 +46,7 @@ class Place:
 class ErrorEntry:
     """What the catalogue says about a code."""
 
-    fault: Fault
+    fault: FaultCategory
     en: str
     vi: str
     hint_en: str  #: the next step for the person who reads the error
@@ -69,35 +69,35 @@ class Refusal:
     """An error as a value, which can be stored, sent to other processes and translated."""
 
     code: str
-    fault: Fault
+    fault: FaultCategory
     facts: Mapping[str, Fact] = field(default_factory=dict)
-    place: Place | None = None
+    place: ErrorLocation | None = None
 
     def text(self, lang: Lang = "en") -> str:
         """Return the translated message, or the code itself if this version does not know it."""
-        entry = self._entry()
-        return entry.text(lang).format_map(_Spoken(self.facts, lang)) if entry else self.code
+        entry = self._find_entry()
+        return entry.text(lang).format_map(_DisplayFacts(self.facts, lang)) if entry else self.code
 
     def hint(self, lang: Lang = "en") -> str:
         """Return the suggested next step in the given language."""
-        entry = self._entry()
-        return entry.hint(lang).format_map(_Spoken(self.facts, lang)) if entry else self.code
+        entry = self._find_entry()
+        return entry.hint(lang).format_map(_DisplayFacts(self.facts, lang)) if entry else self.code
 
     def title(self, lang: Lang = "en") -> str:
         """Return the message without its variable details, for grouping and counting errors."""
-        entry = self._entry()
+        entry = self._find_entry()
         text = entry.text(lang) if entry else self.code
-        return _FACT.sub("…", _DETAILS.split(text, maxsplit=1)[0])
+        return _PLACEHOLDER.sub("…", _DETAILS_SEPARATOR.split(text, maxsplit=1)[0])
 
-    def _entry(self) -> ErrorEntry | None:
+    def _find_entry(self) -> ErrorEntry | None:
         """Return the catalogue entry, preferring the more specific code in the ``problem`` fact."""
-        rows = catalogue()
+        rows = load_error_catalogue()
         return rows.get(str(self.facts.get("problem"))) or rows.get(self.code)
 
 
 #: A placeholder in a message template, and the punctuation that introduces the details.
-_FACT: Final = re.compile(r"\{\w+\}")
-_DETAILS: Final = re.compile(r": | \(|; ")
+_PLACEHOLDER: Final = re.compile(r"\{\w+\}")
+_DETAILS_SEPARATOR: Final = re.compile(r": | \(|; ")
 
 
 class AxisError(Exception):
@@ -111,9 +111,11 @@ class AxisError(Exception):
 
     code: str = "axis.error"
 
-    def __init__(self, code: str = "", /, *, place: Place | None = None, **facts: Fact) -> None:
+    def __init__(
+        self, code: str = "", /, *, place: ErrorLocation | None = None, **facts: Fact
+    ) -> None:
         self.code = code or self.code
-        entry = catalogue()[self.code]
+        entry = load_error_catalogue()[self.code]
         if entry.rule is not None:
             facts.setdefault("rule", entry.rule)
         super().__init__(self.code, place, facts)
@@ -124,11 +126,11 @@ class AxisError(Exception):
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
         if "code" in vars(cls):
-            _CLASSES[cls.code] = cls
+            _ERROR_CLASSES[cls.code] = cls
 
     def __reduce__(self) -> tuple[object, ...]:
         """Support pickling, for errors from worker processes."""
-        return _rebuild, (type(self), self.code, self.place, self.facts)
+        return _rebuild_error, (type(self), self.code, self.place, self.facts)
 
     def __str__(self) -> str:
         return f"{self.code}: {self.refusal.text('en')}"
@@ -151,46 +153,46 @@ class AxisError(Exception):
 
 
 #: The error classes that define their own code, by code.
-_CLASSES: Final[dict[str, type[AxisError]]] = {}
-_FILES: Final = [Path(__file__).with_name("errors.toml")]
+_ERROR_CLASSES: Final[dict[str, type[AxisError]]] = {}
+_CATALOGUE_FILES: Final = [Path(__file__).with_name("errors.toml")]
 
 
 @cache
-def catalogue() -> Mapping[str, ErrorEntry]:
+def load_error_catalogue() -> Mapping[str, ErrorEntry]:
     """Return the catalogue entries of all error codes."""
     rows: dict[str, Any] = {}
-    for file in _FILES:
+    for file in _CATALOGUE_FILES:
         rows |= tomllib.loads(file.read_text(encoding="utf-8"))
     return {
-        code: ErrorEntry(**{**row, "fault": Fault(row["fault"])})
+        code: ErrorEntry(**{**row, "fault": FaultCategory(row["fault"])})
         for code, row in sorted(rows.items())
     }
 
 
-def add_catalogue(file: Path) -> None:
+def register_error_catalogue(file: Path) -> None:
     """Register the error codes of a protocol from a file in the ``errors.toml`` format."""
-    _FILES.append(file)
-    catalogue.cache_clear()
+    _CATALOGUE_FILES.append(file)
+    load_error_catalogue.cache_clear()
 
 
-def error_of(refusal: Refusal) -> AxisError:
+def refusal_to_error(refusal: Refusal) -> AxisError:
     """Convert a refusal to an exception, or to an internal error if its code is unknown."""
-    if refusal.code not in catalogue():
+    if refusal.code not in load_error_catalogue():
         return AxisError(got=refusal.code)
-    return _rebuild(
-        _CLASSES.get(refusal.code, AxisError), refusal.code, refusal.place, refusal.facts
+    return _rebuild_error(
+        _ERROR_CLASSES.get(refusal.code, AxisError), refusal.code, refusal.place, refusal.facts
     )
 
 
-def _rebuild(
-    cls: type[AxisError], code: str, place: Place | None, facts: Mapping[str, Fact]
+def _rebuild_error(
+    cls: type[AxisError], code: str, place: ErrorLocation | None, facts: Mapping[str, Fact]
 ) -> AxisError:
     error = cls.__new__(cls)
     AxisError.__init__(error, code, place=place, **facts)
     return error
 
 
-class _Spoken(dict[str, Fact]):
+class _DisplayFacts(dict[str, Fact]):
     """Template values for display, with times in Vietnam time and a dash for missing values."""
 
     def __init__(self, facts: Mapping[str, Fact], lang: Lang) -> None:
@@ -199,7 +201,7 @@ class _Spoken(dict[str, Fact]):
 
     def __getitem__(self, key: str) -> Fact:
         value = super().__getitem__(key)
-        return in_vietnam(value, self.lang) if key in _INSTANTS else value
+        return format_vietnam_time(value, self.lang) if key in _TIMESTAMP_FACTS else value
 
     def __missing__(self, key: str) -> str:
         """Return the fact in this language, or a dash if an older version did not record it."""
@@ -207,13 +209,13 @@ class _Spoken(dict[str, Fact]):
 
 
 #: Facts that hold timestamps. The axis writes them itself; they never come from a document.
-_INSTANTS: Final = frozenset(
+_TIMESTAMP_FACTS: Final = frozenset(
     {"at", "now", "seen", "since", "until", "closed_at", "signed_at", "start"}
 )
-_VIETNAM: Final = timezone(timedelta(hours=7))
+_VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7))
 
 
-def in_vietnam(value: Fact, lang: Lang) -> Fact:
+def format_vietnam_time(value: Fact, lang: Lang) -> Fact:
     """Format an ISO 8601 timestamp in Vietnam time.
 
     Other values, including timestamps without an offset, are returned unchanged.
@@ -222,7 +224,7 @@ def in_vietnam(value: Fact, lang: Lang) -> Fact:
         at = datetime.fromisoformat(str(value))
         if at.tzinfo is None:
             return value
-        at = at.astimezone(_VIETNAM)
+        at = at.astimezone(_VIETNAM_TIMEZONE)
     except (ValueError, OverflowError):
         return value
     return f"{at:%H:%M %d/%m/%Y} giờ Việt Nam" if lang == "vi" else f"{at:%Y-%m-%d %H:%M} UTC+7"

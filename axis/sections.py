@@ -8,11 +8,11 @@ from typing import Literal
 import msgspec
 
 
-class Section(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
+class SettingsSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """The base class of settings sections, which refuses unknown keys."""
 
 
-class BodiesSettings(Section, frozen=True):
+class BodiesSettings(SettingsSection, frozen=True):
     """Settings for the storage of package and attachment bodies."""
 
     path: str = "bodies"  #: folder on a disk that honours fsync; with S3, holds incoming data
@@ -24,7 +24,7 @@ class BodiesSettings(Section, frozen=True):
     timeout_s: float = 30.0  #: a request fails if the service sends nothing for this long
 
 
-class AttachmentSettings(Section, frozen=True):
+class AttachmentSettings(SettingsSection, frozen=True):
     """Settings for PDF signature checks and malware protection."""
 
     executables: Literal["auto", "quarantine", "warn"] = "auto"  #: ``auto`` warns after an upgrade
@@ -40,7 +40,7 @@ class AttachmentSettings(Section, frozen=True):
         return not is_upgraded if self.executables == "auto" else self.executables == "quarantine"
 
 
-class DoctorSettings(Section, frozen=True):
+class DoctorSettings(SettingsSection, frozen=True):
     """Thresholds for the health checks of ``axis doctor``."""
 
     answer_s: float = 4.0  #: timeout of a check, after which its result is unknown
@@ -55,7 +55,7 @@ class DoctorSettings(Section, frozen=True):
     quiet_least_h: float = 8.0  #: minimum silence of a quiet system, in hours of working days
 
 
-class AlertSettings(Section, frozen=True):
+class AlertSettings(SettingsSection, frozen=True):
     """Settings for the recipients, timing and delivery of alerts."""
 
     every_s: float = 60.0  #: how often the scheduler runs the checks and looks for alerts to send
@@ -79,7 +79,7 @@ class AlertSettings(Section, frozen=True):
     retry_most_s: float = 3600.0  #: maximum retry delay
 
 
-class MetricSettings(Section, frozen=True):
+class MetricSettings(SettingsSection, frozen=True):
     """Settings for the Prometheus metrics endpoint."""
 
     host: str = "127.0.0.1"  #: address that ``axis metrics`` listens on
@@ -89,14 +89,14 @@ class MetricSettings(Section, frozen=True):
     records_s: float = 15.0  #: minimum interval between reads of these metrics
 
 
-class WorkdaySettings(Section, frozen=True):
+class WorkdaySettings(SettingsSection, frozen=True):
     """Exceptions to the built-in calendar of working days."""
 
     off: tuple[date, ...] = ()  #: additional days off, such as ``["2026-01-02"]``
     worked: tuple[date, ...] = ()  #: additional working days, such as a make-up Saturday
 
 
-class ScheduledReport(Section, frozen=True):
+class ScheduledReport(SettingsSection, frozen=True):
     """The settings of one scheduled report, from a ``[[reports.schedule]]`` table."""
 
     name: str  #: prefix of the file names; lower-case letters, digits and hyphens
@@ -112,27 +112,27 @@ class ScheduledReport(Section, frozen=True):
     mail_to: tuple[str, ...] = ()  #: addresses that get the files
 
 
-class ReportSettings(Section, frozen=True):
+class ReportSettings(SettingsSection, frozen=True):
     """Settings for scheduled reports."""
 
     schedule: tuple[ScheduledReport, ...] = ()  #: see ``docs/operate/reports.md``
     every_s: float = 20.0  #: how often the scheduler closes periods and writes due reports
 
 
-class LogSettings(Section, frozen=True):
+class LogSettings(SettingsSection, frozen=True):
     """Settings for logging to stderr."""
 
     format: str = "text"  #: ``text``, or ``json`` for one JSON object per line and event
     level: str = "warning"  #: ``debug``, ``info`` (a line for each package), ``warning``, ``error``
 
 
-class TelemetrySettings(Section, frozen=True):
+class TelemetrySettings(SettingsSection, frozen=True):
     """Settings for OpenTelemetry tracing, which requires the extra ``axis[telemetry]``."""
 
     endpoint: str = ""  #: OTLP over HTTP, such as ``http://127.0.0.1:4318/v1/traces``; empty: none
 
 
-class WitnessSettings(Section, frozen=True):
+class WitnessSettings(SettingsSection, frozen=True):
     """Settings for the witness that cosigns the logs of other installations."""
 
     name: str = "witness.example"  #: name of its key, a URL without scheme
@@ -143,19 +143,19 @@ class WitnessSettings(Section, frozen=True):
     port: int = 8047  #: port to listen on
 
 
-class PeopleSettings(Section, frozen=True):
+class ApprovalSettings(SettingsSection, frozen=True):
     """Settings for the commands that require approval by a second administrator."""
 
     two_persons: tuple[str, ...] = ()  #: commands or command groups that need a second approver
 
 
-class PolicySettings(Section, frozen=True):
+class PolicySettings(SettingsSection, frozen=True):
     """Settings for the sending policy."""
 
     rules: tuple[str, ...] = ()  #: ``deny new from level=commune to level=central``; first match
 
 
-class AccessSettings(Section, frozen=True):
+class AccessSettings(SettingsSection, frozen=True):
     """Settings for the API credentials of systems."""
 
     key: str = "access.key"  #: path of the 32-byte key that shared secrets are encrypted with

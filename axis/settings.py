@@ -18,35 +18,35 @@ from urllib.parse import quote, urlsplit
 import msgspec
 
 from axis.errors import AxisError
-from axis.formats.forms import as_saved, read_bytes, read_form
+from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
 from axis.sections import (
     AccessSettings,
     AlertSettings,
+    ApprovalSettings,
     AttachmentSettings,
     BodiesSettings,
     DoctorSettings,
     LogSettings,
     MetricSettings,
-    PeopleSettings,
     PolicySettings,
     ReportSettings,
-    Section,
+    SettingsSection,
     TelemetrySettings,
     WitnessSettings,
     WorkdaySettings,
 )
 
 #: The second file, next to ``axis.toml``: settings of the last ``axis serve --private-broker``.
-RUNNING: Final = "running.toml"
+RUNNING_SETTINGS_FILE: Final = "running.toml"
 
 
-class DatabaseSettings(Section, frozen=True):
+class DatabaseSettings(SettingsSection, frozen=True):
     """Settings for the database connection."""
 
     url: str = "sqlite:///axis.db"  #: ``sqlite:///FILE`` (under home) or ``postgresql://…``
 
 
-class AmqpSettings(Section, frozen=True):
+class AmqpSettings(SettingsSection, frozen=True):
     """Settings for the connection to RabbitMQ."""
 
     url: str = "amqp://guest:guest@127.0.0.1:5672/"  #: with account and vhost; cluster: HOST:PORT,…
@@ -54,7 +54,7 @@ class AmqpSettings(Section, frozen=True):
     publish_window: int = 500  #: maximum number of outstanding publisher confirms
 
 
-class RelaySettings(Section, frozen=True):
+class RelaySettings(SettingsSection, frozen=True):
     """Settings for the parallelism and batch sizes of the relay."""
 
     workers: int = 1  #: processes that share the work
@@ -64,7 +64,7 @@ class RelaySettings(Section, frozen=True):
     prefetch: int = 750  #: packages that RabbitMQ hands to a worker before they are acknowledged
 
 
-class TrustSettings(Section, frozen=True):
+class TrustSettings(SettingsSection, frozen=True):
     """Settings for trust anchors and revocation data."""
 
     anchors: str = "certs/anchors"  #: folder of trust anchor certificates
@@ -77,14 +77,14 @@ class TrustSettings(Section, frozen=True):
     second_opinion: bool = True  #: verify each signature with two independent implementations
 
 
-class DirectorySettings(Section, frozen=True):
+class DirectorySettings(SettingsSection, frozen=True):
     """Settings for the grace periods of the directory of offices."""
 
     grace_days: int = 90  #: how long an office may still sign after it has ended
     snapshot_days: int = 30  #: validity period of a signed snapshot of the directory
 
 
-class NotarySettings(Section, frozen=True):
+class NotarySettings(SettingsSection, frozen=True):
     """Settings for the notary's ledger, witnesses and timestamps."""
 
     origin: str = "axis.example/ledger"  #: the ledger's name in checkpoints; never changes
@@ -103,14 +103,14 @@ class NotarySettings(Section, frozen=True):
     tsa_every_s: float = 60.0  #: how often a checkpoint is timestamped
 
 
-class EvidenceSettings(Section, frozen=True):
+class EvidenceSettings(SettingsSection, frozen=True):
     """Settings for the key and certificate that seal evidence packages."""
 
     key: str = ""  #: path of the seal's private key (PEM)
     certificate: str = ""  #: path of the seal's certificate (PEM)
 
 
-class AuditSettings(Section, frozen=True):
+class AuditSettings(SettingsSection, frozen=True):
     """Settings for access to audit exports and reports, and the keys that sign them."""
 
     people: tuple[str, ...] = ()  #: permitted accounts of this machine; empty: no restriction
@@ -120,7 +120,7 @@ class AuditSettings(Section, frozen=True):
     salt_key: str = ""  #: path of the key for the record of an export; empty: the notary's
 
 
-class IntakeSettings(Section, frozen=True):
+class IntakeSettings(SettingsSection, frozen=True):
     """Limits above which new packages are temporarily refused."""
 
     waiting: int = 100_000  #: maximum number of packages in the intake queue
@@ -128,7 +128,7 @@ class IntakeSettings(Section, frozen=True):
     retry_after_s: int = 30  #: retry delay that is returned to senders
 
 
-class GatewaySettings(Section, frozen=True):
+class GatewaySettings(SettingsSection, frozen=True):
     """Settings for the HTTP API."""
 
     host: str = "127.0.0.1"  #: address to listen on
@@ -164,7 +164,7 @@ class GatewaySettings(Section, frozen=True):
         return quote(urlsplit(self.url).path.rstrip("/"), safe="/%")
 
 
-class ConsoleSettings(Section, frozen=True):
+class ConsoleSettings(SettingsSection, frozen=True):
     """Settings for the web console for administrators and auditors."""
 
     name: str = "Trục liên thông văn bản"  #: name shown in page titles and authenticator apps
@@ -177,7 +177,7 @@ class ConsoleSettings(Section, frozen=True):
     openid_claim: str = "preferred_username"  #: claim that holds the name of the account
 
 
-class PartSettings(Section, frozen=True):
+class DetachedAttachmentSettings(SettingsSection, frozen=True):
     """Settings for detached attachments, which are uploaded before their envelope."""
 
     part_bytes: int = 4 * 1024 * 1024 * 1024  #: maximum size of a detached attachment
@@ -186,7 +186,7 @@ class PartSettings(Section, frozen=True):
     keep_hours: int = 72  #: lifetime of unreferenced attachments and of idle uploads
 
 
-class HubSettings(Section, frozen=True):
+class HubSettings(SettingsSection, frozen=True):
     """Settings for the AMQP API."""
 
     management: str = ""  #: URL of RabbitMQ's management API; empty: port 15672 of the broker
@@ -200,7 +200,7 @@ class HubSettings(Section, frozen=True):
     refresh_s: float = 5.0  #: how often the list of systems is reloaded
 
 
-class VxpSettings(Section, frozen=True):
+class VxpApiSettings(SettingsSection, frozen=True):
     """Settings for the API for VXP clients."""
 
     wait_s: float = 20.0  #: how long sendEdoc waits for the verdict before it reports acceptance
@@ -208,7 +208,7 @@ class VxpSettings(Section, frozen=True):
     sent_days: int = 30  #: period that getSentEdocList covers if no dates are given
 
 
-class CourierSettings(Section, frozen=True):
+class WebhookSenderSettings(SettingsSection, frozen=True):
     """Settings for the webhook sender, which pushes deliveries to systems' endpoints."""
 
     key: str = "courier.key"  #: path of the key (PEM, Ed25519) that signs webhook requests
@@ -223,7 +223,7 @@ class CourierSettings(Section, frozen=True):
     ca: str = ""  #: PEM file of additional CAs trusted for the endpoints' certificates
 
 
-class RetentionSettings(Section, frozen=True):
+class RetentionSettings(SettingsSection, frozen=True):
     """Retention periods for package bodies and the access log.
 
     A body's period starts when all its deliveries have ended. 0 means no limit.
@@ -235,7 +235,7 @@ class RetentionSettings(Section, frozen=True):
     readings_days: int = 1826  #: access log entries, in whole days
 
 
-class ClockSettings(Section, frozen=True):
+class SchedulerSettings(SettingsSection, frozen=True):
     """Settings for the scheduler, which handles repeated notifications, expiry and reminders."""
 
     interval_s: float = 5.0  #: how often the scheduler looks for due deliveries
@@ -254,20 +254,20 @@ class ClockSettings(Section, frozen=True):
     check_every_s: float = 900.0  #: how often systems get a connection check; 0: never
 
 
-class PeerSettings(Section, frozen=True):
+class PeerSettings(SettingsSection, frozen=True):
     """Settings for the links to peer axes."""
 
     patience_s: float = 10.0  #: how long a request is retried before the link counts as down
     retry_most_s: float = 60.0  #: maximum retry delay for a link that is down
 
 
-class LimitSettings(Section, frozen=True):
+class LimitSettings(SettingsSection, frozen=True):
     """Settings for the size limit of a package."""
 
     package_bytes: int = 64 * 1024 * 1024  #: maximum package size, attachments included
 
 
-class Settings(Section, frozen=True):
+class Settings(SettingsSection, frozen=True):
     """All settings of an installation."""
 
     home: str = "var"  #: base folder of relative paths
@@ -285,13 +285,13 @@ class Settings(Section, frozen=True):
     access: AccessSettings = AccessSettings()
     gateway: GatewaySettings = GatewaySettings()
     console: ConsoleSettings = ConsoleSettings()
-    parts: PartSettings = PartSettings()
+    parts: DetachedAttachmentSettings = DetachedAttachmentSettings()
     attachments: AttachmentSettings = AttachmentSettings()
     hub: HubSettings = HubSettings()
-    vxp: VxpSettings = VxpSettings()
-    courier: CourierSettings = CourierSettings()
+    vxp: VxpApiSettings = VxpApiSettings()
+    courier: WebhookSenderSettings = WebhookSenderSettings()
     peer: PeerSettings = PeerSettings()
-    clock: ClockSettings = ClockSettings()
+    clock: SchedulerSettings = SchedulerSettings()
     retention: RetentionSettings = RetentionSettings()
     doctor: DoctorSettings = DoctorSettings()
     alerts: AlertSettings = AlertSettings()
@@ -302,7 +302,7 @@ class Settings(Section, frozen=True):
     telemetry: TelemetrySettings = TelemetrySettings()
     limits: LimitSettings = LimitSettings()
     policy: PolicySettings = PolicySettings()
-    people: PeopleSettings = PeopleSettings()
+    people: ApprovalSettings = ApprovalSettings()
 
     def path(self, name: str) -> Path:
         """Return a configured path as an absolute path; relative ones are relative to ``home``."""
@@ -311,14 +311,14 @@ class Settings(Section, frozen=True):
     @property
     def database_url(self) -> str:
         """The SQLAlchemy URL, with a relative SQLite file placed under ``home``."""
-        return self._database_url(self.database.url)
+        return self._resolve_database_url(self.database.url)
 
     @property
     def audit_database_url(self) -> str:
         """The SQLAlchemy URL for audit exports and reports."""
-        return self._database_url(self.audit.database_url or self.database.url)
+        return self._resolve_database_url(self.audit.database_url or self.database.url)
 
-    def _database_url(self, url: str) -> str:
+    def _resolve_database_url(self, url: str) -> str:
         prefix = "sqlite:///"
         if url.startswith(prefix):
             return f"{prefix}{self.path(url.removeprefix(prefix))}"
@@ -341,7 +341,7 @@ def parse_settings(
     """
     overrides: dict[str, Any] = {}
     for name, value in sorted(variables.items()):
-        _override(overrides, name, value)
+        _apply_env_override(overrides, name, value)
     return read_form(
         Settings,
         text,
@@ -354,7 +354,7 @@ def parse_settings(
 
 
 #: Environment variables that control commands and are not settings.
-_OF_THE_CALL = frozenset({"AXIS_CONFIG", "AXIS_LANG"})
+_COMMAND_VARIABLES = frozenset({"AXIS_CONFIG", "AXIS_LANG"})
 
 
 def load_settings(path: Path | None = None, *, anew: bool = False) -> Settings:
@@ -368,16 +368,20 @@ def load_settings(path: Path | None = None, *, anew: bool = False) -> Settings:
     """
     chosen = path or (Path(os.environ["AXIS_CONFIG"]) if "AXIS_CONFIG" in os.environ else None)
     variables = {
-        k: v for k, v in os.environ.items() if k.startswith("AXIS_") and k not in _OF_THE_CALL
+        k: v for k, v in os.environ.items() if k.startswith("AXIS_") and k not in _COMMAND_VARIABLES
     }
     home = os.environ.get("AXIS_HOME", Settings().home)
     try:
         if chosen is None:
-            candidates = map(as_saved, (Path("axis.toml"), Path(home, "axis.toml")))
+            candidates = map(resolve_saved_path, (Path("axis.toml"), Path(home, "axis.toml")))
             chosen = next((place for place in candidates if place.is_file()), None)
-        text = read_bytes(chosen) if chosen else b""
-        running_path = chosen.with_name(RUNNING) if chosen and not anew else None
-        running = running_path.read_text(encoding="utf-8") if running_path and running_path.exists() else ""
+        text = read_form_bytes(chosen) if chosen else b""
+        running_path = chosen.with_name(RUNNING_SETTINGS_FILE) if chosen and not anew else None
+        running = (
+            running_path.read_text(encoding="utf-8")
+            if running_path and running_path.exists()
+            else ""
+        )
     except OSError as error:
         raise AxisError(
             "settings.invalid", source=str(chosen or home), reason=error.strerror or "unreadable"
@@ -386,7 +390,7 @@ def load_settings(path: Path | None = None, *, anew: bool = False) -> Settings:
     return parse_settings(text, variables, source=source, running=running)
 
 
-def _override(values: dict[str, Any], name: str, value: str) -> None:
+def _apply_env_override(values: dict[str, Any], name: str, value: str) -> None:
     if name == "AXIS_HOME":
         values["home"] = value
         return
@@ -396,7 +400,7 @@ def _override(values: dict[str, Any], name: str, value: str) -> None:
             # A list is written as in the file: ["one", "two"].
             if value.startswith("["):
                 text = f"value = {value}"
-                form = read_form(_List, text, code="settings.invalid", source=name)
+                form = read_form(_ListVariable, text, code="settings.invalid", source=name)
                 given: object = form.value
             else:
                 given = value
@@ -406,7 +410,7 @@ def _override(values: dict[str, Any], name: str, value: str) -> None:
     raise AxisError("settings.invalid", problem="settings.variable", source=name, reason=reason)
 
 
-class _List(msgspec.Struct):
+class _ListVariable(msgspec.Struct):
     """A wrapper for parsing a list value from an environment variable."""
 
     value: list[str]

@@ -2,7 +2,8 @@
 
 msgspec analyses a class when it is first used for decoding. If a second thread uses it at the same
 time, the process crashes with SIGSEGV (msgspec 0.22: in nine of twelve attempts with four threads).
-So every type used for decoding must first be passed to :func:`ready`, which holds a lock.
+So every type used for decoding must first be passed to :func:`prepare_struct_type`, which holds a
+lock.
 """
 
 from __future__ import annotations
@@ -17,8 +18,8 @@ from msgspec import inspect
 T = TypeVar("T")
 
 _LOCK: Final = threading.RLock()
-_READY: Final[set[Any]] = set()
-_JSON_KINDS: Final = {
+_PREPARED_TYPES: Final[set[Any]] = set()
+_JSON_TYPE_NAMES: Final = {
     "object": "an object",
     "array": "an array",
     "int": "an integer",
@@ -29,22 +30,22 @@ _JSON_KINDS: Final = {
 
 
 @overload
-def ready(kind: type[T]) -> type[T]: ...
+def prepare_struct_type(kind: type[T]) -> type[T]: ...
 @overload
-def ready(kind: Any) -> Any: ...
-def ready(kind: Any) -> Any:
+def prepare_struct_type(kind: Any) -> Any: ...
+def prepare_struct_type(kind: Any) -> Any:
     """Have msgspec analyse a type and its nested types under a lock, and return the type."""
-    if kind not in _READY:
+    if kind not in _PREPARED_TYPES:
         with _LOCK:
             msgspec.json.Decoder(kind)
-            _READY.add(kind)
+            _PREPARED_TYPES.add(kind)
     return kind
 
 
-def described(kind: Any) -> inspect.Type:
+def get_type_info(kind: Any) -> inspect.Type:
     """Return msgspec's description of a type, under a lock because this is not thread-safe."""
     with _LOCK:
-        return inspect.type_info(ready(kind))
+        return inspect.type_info(prepare_struct_type(kind))
 
 
 def describe_json_error(error: Exception) -> str:
@@ -65,6 +66,8 @@ def describe_json_error(error: Exception) -> str:
         name = ".".join(filter(None, (field, found[2])))[:80]
         return f"the field {name} is {'missing' if found[1].startswith('missing') else 'unknown'}"
     if found := re.fullmatch(r"Expected `([\w |]+)`, got `\w+`", message):
-        kinds = dict.fromkeys(_JSON_KINDS.get(kind, "a string") for kind in found[1].split(" | "))
+        kinds = dict.fromkeys(
+            _JSON_TYPE_NAMES.get(kind, "a string") for kind in found[1].split(" | ")
+        )
         return f"{subject} must be {' or '.join(kinds)}"
     return f"{subject} is not a UUID" if "UUID" in message else f"{subject} has an invalid value"

@@ -11,15 +11,15 @@ from uuid import UUID
 from axis.errors import AxisError
 
 #: The name of a package's root span.
-ROOT: Final = "package"
+ROOT_SPAN_NAME: Final = "package"
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 _tracer: Any = None
 _provider: Any = None
-_next = threading.local()
+_next_ids = threading.local()
 
 
-def begin_tracing(endpoint: str, process: str) -> None:
+def start_tracing(endpoint: str, process: str) -> None:
     """Start exporting spans to an OTLP endpoint over HTTP.
 
     Spans that the endpoint does not accept are dropped.
@@ -41,10 +41,10 @@ def begin_tracing(endpoint: str, process: str) -> None:
         """An id generator that derives the ids of a root span from its package."""
 
         def generate_trace_id(self) -> int:
-            return getattr(_next, "trace", None) or super().generate_trace_id()
+            return getattr(_next_ids, "trace", None) or super().generate_trace_id()
 
         def generate_span_id(self) -> int:
-            return getattr(_next, "span", None) or super().generate_span_id()
+            return getattr(_next_ids, "span", None) or super().generate_span_id()
 
     names = {"service.name": "axis", "service.instance.id": process, "axis.process": process}
     _provider = TracerProvider(
@@ -59,7 +59,7 @@ def is_tracing() -> bool:
     return _tracer is not None
 
 
-def span(
+def record_span(
     name: str,
     package_id: UUID,
     *,
@@ -70,7 +70,7 @@ def span(
     """Record a tracing span for a package if tracing is enabled.
 
     Args:
-        name: the operation, or :data:`ROOT` for the package's single root span.
+        name: the operation, or :data:`ROOT_SPAN_NAME` for the package's single root span.
         package_id: the trace id.
         began: start, timezone-aware.
         ended: end, timezone-aware.
@@ -88,24 +88,26 @@ def span(
 
     root = int.from_bytes(hashlib.sha256(package_id.bytes).digest()[:8]) or 1
     context = Context()
-    if name == ROOT:
-        _next.trace, _next.span = package_id.int, root
+    if name == ROOT_SPAN_NAME:
+        _next_ids.trace, _next_ids.span = package_id.int, root
     else:
         sampled = TraceFlags(TraceFlags.SAMPLED)
         parent = SpanContext(package_id.int, root, is_remote=True, trace_flags=sampled)
         context = set_span_in_context(NonRecordingSpan(parent), context)
     try:
-        new_span = _tracer.start_span(name, context=context, start_time=_nanoseconds(began))
+        new_span = _tracer.start_span(
+            name, context=context, start_time=_to_epoch_nanoseconds(began)
+        )
     finally:
-        _next.trace = _next.span = None
+        _next_ids.trace = _next_ids.span = None
     new_span.set_attribute("axis.package", str(package_id))
     for fact, value in facts.items():
         if value is not None:
             new_span.set_attribute(f"axis.{fact}", value)
-    new_span.end(_nanoseconds(max(began, ended)))
+    new_span.end(_to_epoch_nanoseconds(max(began, ended)))
 
 
-def end_tracing() -> None:
+def stop_tracing() -> None:
     """Flush the remaining spans and stop tracing, which also happens at process exit."""
     global _tracer, _provider  # noqa: PLW0603
     if _provider is not None:
@@ -113,5 +115,5 @@ def end_tracing() -> None:
     _tracer = _provider = None
 
 
-def _nanoseconds(at: datetime) -> int:
+def _to_epoch_nanoseconds(at: datetime) -> int:
     return (at - _EPOCH) // timedelta(microseconds=1) * 1000

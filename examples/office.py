@@ -12,8 +12,8 @@ from xml.sax.saxutils import escape
 
 from adapters.client import Client, ProblemError, Trust
 from adapters.client.values import Delivery, Received
-from axis.envelope.types.compose import File, frame_around
-from axis.trust.sign import Signer, sign
+from axis.envelope.types.compose import MessageAttachmentFile, wrap_payload
+from axis.trust.sign import Signer, sign_package
 
 #: Seconds that a program waits for further deliveries before it ends.
 IDLE_S = 1.0
@@ -28,14 +28,14 @@ class Office:
     signer: Signer
     folder: Path
 
-    def send(self, payload: str, type_id: str, files: Sequence[File] = ()) -> str:
+    def send(self, payload: str, type_id: str, files: Sequence[MessageAttachmentFile] = ()) -> str:
         """Send a payload; return ``accepted``, ``waiting``, or the code of the refusal.
 
         Sending the same content again is safe: the axis answers that it has it.
         """
         name, _, version = type_id.partition("/")
-        package = frame_around(payload.encode(), name, version, files)
-        return self.send_package(sign(package, self.signer))
+        package = wrap_payload(payload.encode(), name, version, files)
+        return self.send_package(sign_package(package, self.signer))
 
     def send_package(self, package: bytes) -> str:
         """Send a signed package; return ``accepted``, ``waiting``, or the code of the refusal."""

@@ -12,13 +12,13 @@ from typing import Any
 from office import Office, opened
 
 from adapters.client.values import Received
-from axis.envelope.values import Message
+from axis.envelope.values import CustomMessage
 
 
 def keep(office: Office, received: Received) -> bool:
     """Store a dossier; return whether it was new or had a new revision."""
     message = received.envelope
-    if not isinstance(message, Message) or message.type != "dossier":
+    if not isinstance(message, CustomMessage) or message.type != "dossier":
         return False
     folder = office.folder / "dossiers"
     folder.mkdir(exist_ok=True)

@@ -16,21 +16,21 @@ from pathlib import Path
 from lxml import etree
 from office import Office, element, opened
 
-from axis.envelope.dates import write_date
+from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import (
-    Code,
+    CustomMessage,
     DocumentEnvelope,
+    DocumentNumber,
     DocumentType,
-    Message,
+    EnvelopeOrganization,
     OrganId,
-    Organization,
     PromulgationInfo,
     ResponseForTask,
     SignerInfo,
     compose_document_id,
 )
-from axis.envelope.writer import encode
-from axis.trust.sign import sign
+from axis.envelope.writer import encode_package
+from axis.trust.sign import sign_package
 
 DOSSIER = "urn:axis:type:dossier:1"
 REPORT = "urn:axis:type:report:1"
@@ -85,7 +85,7 @@ def answer(office: Office) -> int:
     for _, received in office.take():
         count += 1
         asked = received.envelope
-        if not isinstance(asked, Message):
+        if not isinstance(asked, CustomMessage):
             continue
         payload = next(etree.fromstring(received.body).iter(f"{{{REPORT}}}Report"), None)
         if asked.type == "report" and asked.step == "request" and payload is not None:
@@ -98,7 +98,7 @@ def answer(office: Office) -> int:
     return count
 
 
-def report(office: Office, asked: Message, request: etree._Element) -> str:
+def report(office: Office, asked: CustomMessage, request: etree._Element) -> str:
     """Return the requested report: the number of our dossiers by state."""
     states = Counter(json.loads(path.read_text())["state"] for path in files(office))
     rows = "".join(
@@ -124,25 +124,27 @@ def report(office: Office, asked: Message, request: etree._Element) -> str:
     )
 
 
-def document(office: Office, asked: Message) -> bytes:
+def document(office: Office, asked: CustomMessage) -> bytes:
     """Return a signed document that answers a task by its code, as eOffice systems send it."""
     today = (datetime.now(UTC) + timedelta(hours=7)).date()
-    code = Code(number="55", notation="UBND-TH")
+    code = DocumentNumber(number="55", notation="UBND-TH")
     letter = DocumentEnvelope(
-        sender=Organization(organ_id=OrganId(office.code)),
-        recipients=(Organization(organ_id=asked.sender.organ_id),),
+        sender=EnvelopeOrganization(organ_id=OrganId(office.code)),
+        recipients=(EnvelopeOrganization(organ_id=asked.sender.organ_id),),
         document_id=compose_document_id(office.code, today, code),
         code=code,
-        promulgation_info=PromulgationInfo(place="Nghệ An", promulgation_date=write_date(today)),
+        promulgation_info=PromulgationInfo(
+            place="Nghệ An", promulgation_date=format_edxml_date(today)
+        ),
         document_type=DocumentType(type=14, type_name="Báo cáo"),
         subject=f"Kết quả thực hiện: {asked.title}",
         signer_info=SignerInfo(full_name="Nguyễn Văn Mẫu"),
         response_for_task=ResponseForTask(task_codes=(asked.sign or "",)),
     )
-    return sign(encode(letter), office.signer)
+    return sign_package(encode_package(letter), office.signer)
 
 
-def completion(office: Office, asked: Message) -> str:
+def completion(office: Office, asked: CustomMessage) -> str:
     """Return the payload that reports a task as completed."""
     return "".join(
         (

@@ -9,7 +9,7 @@ import sys
 from lxml import etree
 from office import Office, element, opened
 
-from axis.envelope.values import Message
+from axis.envelope.values import CustomMessage
 
 REPORT = "urn:axis:type:report:1"
 TASK = "urn:axis:type:task:1"
@@ -61,13 +61,13 @@ def collect(office: Office) -> None:
     for _, received in office.take():
         message = received.envelope
         print(f"{message.type} {message.sign or ''} from {message.sender.organ_id}")
-        if isinstance(message, Message) and message.type == "report":
+        if isinstance(message, CustomMessage) and message.type == "report":
             root = etree.fromstring(received.body)
             for table in root.iter(f"{{{REPORT}}}Table"):
                 write(office, message, table)
 
 
-def write(office: Office, message: Message, table: etree._Element) -> None:
+def write(office: Office, message: CustomMessage, table: etree._Element) -> None:
     """Write a table as CSV; a corrected report overwrites the earlier one."""
     facts = dict(message.facts)
     name = f"{facts['template']}_{facts['period']}_{message.sender.organ_id}_{table.get('name')}"

@@ -39,13 +39,13 @@ import pytest
 import sqlalchemy as sa
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
-from axis.operations.doctor.disks import LOSES, file_system_of
+from axis.operations.doctor.disks import VOLATILE_FILE_SYSTEMS, get_file_system_type
 from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError
-from axis.operations.embedded.lease import is_kept, wait_until_gone
+from axis.operations.embedded.lease import is_keeper_running, wait_for_keeper_exit
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.operations.embedded.server import PrivateServer
 from axis.store.engine import open_engine
-from axis.store.migrate import upgrade
+from axis.store.migrate import upgrade_schema
 from tests.support.installation import axis, axis_on_postgresql
 from tests.support.passwords import cheap_passwords
 from tests.support.paths import CHECKOUT
@@ -69,7 +69,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if file_system_of(Path(tempfile.gettempdir())) in LOSES:
+    if get_file_system_type(Path(tempfile.gettempdir())) in VOLATILE_FILE_SYSTEMS:
         # Some tests judge disks, and all together write more than memory should hold.
         os.environ["TMPDIR"] = tempfile.tempdir = "/var/tmp"
     if not hasattr(config, "workerinput"):
@@ -103,8 +103,8 @@ def pytest_unconfigure(config: pytest.Config) -> None:
         return
     folder = config.stash[SERVERS]
     for name in ("rabbitmq", "postgresql"):
-        if is_kept(folder / name):
-            wait_until_gone(folder / name)
+        if is_keeper_running(folder / name):
+            wait_for_keeper_exit(folder / name)
     shutil.rmtree(folder, ignore_errors=True)
 
 
@@ -297,7 +297,7 @@ def uncalled_url() -> Iterator[str]:
 def _migrate(url: str) -> None:
     engine = open_engine(url)
     try:
-        upgrade(engine)
+        upgrade_schema(engine)
     finally:
         engine.dispose()
 

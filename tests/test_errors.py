@@ -5,13 +5,20 @@ from __future__ import annotations
 import copy
 import pickle
 
-from axis.errors import AxisError, Fault, Place, Refusal, catalogue, error_of
+from axis.errors import (
+    AxisError,
+    ErrorLocation,
+    FaultCategory,
+    Refusal,
+    load_error_catalogue,
+    refusal_to_error,
+)
 from axis.store.errors import DatabaseUnavailableError
 
 
 def test_a_refusal_survives_the_way_between_processes():
     error = AxisError(
-        "sandbox.in-use", server="RabbitMQ", folder="x", place=Place(xpath="/edXML", line=3)
+        "sandbox.in-use", server="RabbitMQ", folder="x", place=ErrorLocation(xpath="/edXML", line=3)
     )
     arrived = pickle.loads(pickle.dumps(error))
     assert type(arrived) is AxisError
@@ -28,7 +35,9 @@ def test_it_speaks_both_languages():
 
 
 def test_a_fact_that_was_not_recorded_reads_as_a_dash():
-    refusal = Refusal(code="sandbox.in-use", fault=Fault.OUTAGE, facts={"server": "RabbitMQ"})
+    refusal = Refusal(
+        code="sandbox.in-use", fault=FaultCategory.OUTAGE, facts={"server": "RabbitMQ"}
+    )
     assert "– " in refusal.text() or refusal.text().endswith("–")
 
 
@@ -42,16 +51,16 @@ def test_an_instant_is_told_in_vietnams_time_and_a_day_as_it_is():
 
 
 def test_a_code_of_a_newer_version_is_shown_as_it_is():
-    assert Refusal(code="future.code", fault=Fault.INPUT).text("vi") == "future.code"
+    assert Refusal(code="future.code", fault=FaultCategory.INPUT).text("vi") == "future.code"
 
 
 def test_an_error_that_is_caught_keeps_its_class_between_processes():
     error = DatabaseUnavailableError(host="db")
     assert type(pickle.loads(pickle.dumps(error))) is DatabaseUnavailableError
-    assert type(error_of(error.refusal)) is DatabaseUnavailableError
+    assert type(refusal_to_error(error.refusal)) is DatabaseUnavailableError
 
 
 def test_the_catalogue_is_sorted_and_complete():
-    codes = list(catalogue())
+    codes = list(load_error_catalogue())
     assert codes == sorted(codes)
     assert {"sandbox.in-use", "store.unavailable", "envelope.truncated"} <= set(codes)

@@ -21,13 +21,20 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from axis import metrics
 from axis.errors import AxisError
-from axis.metrics import METRICS, Kind, begin_counting, count, end_counting, observe
+from axis.metrics import (
+    METRICS,
+    MetricType,
+    increment_counter,
+    observe_histogram,
+    start_metrics,
+    stop_metrics,
+)
 from axis.sections import MetricSettings
 from axis.settings import AmqpSettings, DatabaseSettings, Settings
 from axis.store.alarms import CheckResult, save_check_results
 from axis.store.engine import transaction
 from axis.workers.serve.errors import MetricsAddressError
-from axis.workers.serve.metrics import forget_dead, serving
+from axis.workers.serve.metrics import remove_stale_metric_files, start_metrics_server
 from tests.support.paths import CHECKOUT
 
 RULES = CHECKOUT / "deploy" / "prometheus" / "axis.yml"
@@ -37,11 +44,11 @@ DASHBOARD = CHECKOUT / "deploy" / "grafana" / "axis.json"
 PROCESS = """
 import os, sys
 from pathlib import Path
-from axis.metrics import begin_counting, count, observe
-begin_counting(Path(sys.argv[1]), "relay-7")
-count("axis_packages", 5, verdict="accepted")
-count("axis_refusals", code="signature.absent")
-observe("axis_batch_seconds", 0.02)
+from axis.metrics import start_metrics, increment_counter, observe_histogram
+start_metrics(Path(sys.argv[1]), "relay-7")
+increment_counter("axis_packages", 5, verdict="accepted")
+increment_counter("axis_refusals", code="signature.absent")
+observe_histogram("axis_batch_seconds", 0.02)
 os._exit(9)
 """
 
@@ -49,14 +56,15 @@ os._exit(9)
 @pytest.fixture(autouse=True)
 def not_counting() -> Iterator[None]:
     yield
-    end_counting()
+    stop_metrics()
 
 
 def test_before_counting_begins_nothing_is_counted_or_imported() -> None:
-    count("axis_packages", verdict="accepted")
-    observe("axis_batch_seconds", 1.0)
+    increment_counter("axis_packages", verdict="accepted")
+    observe_histogram("axis_batch_seconds", 1.0)
     code = (
-        "import sys; from axis.metrics import count; count('axis_packages', verdict='x');"
+        "import sys; from axis.metrics import increment_counter; "
+        "increment_counter('axis_packages', verdict='x');"
         "print('prometheus_client' in sys.modules)"
     )
     done = subprocess.run(
@@ -66,10 +74,10 @@ def test_before_counting_begins_nothing_is_counted_or_imported() -> None:
 
 
 def test_a_count_with_wrong_labels_raises(tmp_path: Path) -> None:
-    begin_counting(tmp_path, "test")
+    start_metrics(tmp_path, "test")
     with pytest.raises(ValueError, match="verdict"):
-        count("axis_packages", outcome="accepted")
-    begin_counting(tmp_path, "test")  # a second call has no effect
+        increment_counter("axis_packages", outcome="accepted")
+    start_metrics(tmp_path, "test")  # a second call has no effect
     assert metrics._counters
 
 
@@ -92,7 +100,7 @@ def test_metrics_of_processes_and_database_are_served_together(
             troubles=[],
         )
         save_check_results(connection, [result])
-    with serving(settings) as port:
+    with start_metrics_server(settings) as port:
         for _ in range(2):
             subprocess.run([sys.executable, "-c", PROCESS, str(folder)], cwd=CHECKOUT, check=False)
         shown = _figures(port)
@@ -108,12 +116,12 @@ def test_metrics_of_processes_and_database_are_served_together(
         Path(sqlite_engine.url.database or "").rename(tmp_path / "away.db")
         sqlite_engine.dispose()
         taken = replace(settings, metrics=replace(settings.metrics, port=port))
-        with pytest.raises(MetricsAddressError) as refused, serving(taken):
+        with pytest.raises(MetricsAddressError) as refused, start_metrics_server(taken):
             pass
         assert isinstance(refused.value, AxisError)
         assert refused.value.code == "metrics.address"
     assert list(folder.glob("*.db"))
-    forget_dead(folder)
+    remove_stale_metric_files(folder)
     assert list(folder.glob("*.db")) == []
 
 
@@ -129,10 +137,10 @@ def _figures(port: int) -> dict[tuple[object, ...], float]:
 def _names() -> set[str]:
     names = set()
     for metric in METRICS.values():
-        if metric.kind is Kind.HISTOGRAM:
+        if metric.kind is MetricType.HISTOGRAM:
             names |= {f"{metric.name}_{part}" for part in ("bucket", "sum", "count")}
         else:
-            names.add(metric.shown)
+            names.add(metric.query_name)
     return names
 
 

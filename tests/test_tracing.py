@@ -13,11 +13,11 @@ from uuid import UUID
 import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
-from axis.delivery.states import Event as Step
-from axis.services.deliveries.mailbox_batch import StepRequest, take_steps
-from axis.store.deliveries import deliveries_of
+from axis.delivery.states import DeliveryEvent
+from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_step_requests
+from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
-from axis.tracing import begin_tracing, end_tracing, is_tracing, span
+from axis.tracing import is_tracing, record_span, start_tracing, stop_tracing
 from tests.support.documents import G22, H14, document, package
 from tests.support.installation import SYSTEM_OF, Installation
 from tests.support.paths import CHECKOUT
@@ -62,7 +62,7 @@ def collector() -> Iterator[Collector]:
     thread = threading.Thread(target=made.server.serve_forever)
     thread.start()
     yield made
-    end_tracing()
+    stop_tracing()
     made.server.shutdown()
     thread.join()
     made.server.server_close()
@@ -72,20 +72,22 @@ async def test_one_document_is_followed_across_processes_by_its_id(
     axis_on_postgresql: Installation, collector: Collector
 ) -> None:
     axis = axis_on_postgresql
-    begin_tracing(collector.url, "relay-0")
+    start_tracing(collector.url, "relay-0")
     paper = axis.sign(G22, package(document(1, to=(H14,))))
     async with axis.running():
         ticket = await axis.submit(paper, system=SYSTEM_OF[G22])
         await axis.verdict(ticket.package_id)
-    end_tracing()
+    stop_tracing()
 
-    begin_tracing(collector.url, "gateway")
+    start_tracing(collector.url, "gateway")
     with transaction(axis.engine) as connection:
-        (delivery,) = deliveries_of(connection, [ticket.package_id])
-    for step in (Step.FETCH, Step.CONFIRM):
-        order = StepRequest(delivery_id=delivery.id, system_id=delivery.system_id or "", step=step)
-        take_steps(axis.engine, axis.sealer, [order], now=datetime.now(UTC))
-    end_tracing()
+        (delivery,) = list_package_deliveries(connection, [ticket.package_id])
+    for step in (DeliveryEvent.FETCH, DeliveryEvent.CONFIRM):
+        order = DeliveryStepRequest(
+            delivery_id=delivery.id, system_id=delivery.system_id or "", step=step
+        )
+        apply_step_requests(axis.engine, axis.sealer, [order], now=datetime.now(UTC))
+    stop_tracing()
 
     assert {UUID(bytes=recorded.trace_id) for _, recorded in collector.spans} == {ticket.package_id}
     names = {recorded.name: process for process, recorded in collector.spans}
@@ -108,7 +110,7 @@ async def test_one_document_is_followed_across_processes_by_its_id(
 def test_without_tracing_the_library_is_not_imported() -> None:
     assert not is_tracing()
     now = datetime.now(UTC)
-    span("relay", UUID(int=1), began=now, ended=now)
+    record_span("relay", UUID(int=1), began=now, ended=now)
     code = (
         "import sys, axis.workers.relay.pipeline, axis.workers.webhooks.process;"
         "import axis.services.deliveries.mailbox_batch;"
@@ -123,8 +125,8 @@ def test_without_tracing_the_library_is_not_imported() -> None:
 def test_tracing_without_the_library_is_refused() -> None:
     code = (
         "import sys; sys.modules['opentelemetry.sdk.trace'] = None\n"
-        "from axis.tracing import begin_tracing\n"
-        f"try: begin_tracing('http://127.0.0.1:{REFUSING}/', 'relay')\n"
+        "from axis.tracing import start_tracing\n"
+        f"try: start_tracing('http://127.0.0.1:{REFUSING}/', 'relay')\n"
         "except Exception as error: print(error.code)"
     )
     done = subprocess.run(

@@ -13,44 +13,57 @@ from typing import Final
 
 import msgspec
 
-from adapters.agent.folders import Places, keep
-from adapters.agent.spool import Delivery, Spool
+from adapters.agent.folders import AgentFolders, write_file_atomically
+from adapters.agent.spool import AgentSpool, SpooledDelivery
 from adapters.client import Client
 from adapters.client.errors import ProblemError
 from adapters.client.flows import list_attachments
-from axis.errors import AxisError, Fault, Lang
-from axis.formats.sanitizing import one_line
-from axis.structs import ready
-from axis.trust.attachments import PENDING, AttachmentReport, describe_report, summarize_report
+from axis.errors import AxisError, FaultCategory, Lang
+from axis.formats.sanitizing import to_single_line
+from axis.structs import prepare_struct_type
+from axis.trust.attachments import (
+    PENDING_STATUS,
+    AttachmentReport,
+    describe_report,
+    summarize_report,
+)
 
 log = logging.getLogger(__name__)
 
-NOTE: Final = "thong-tin.txt"
+INFO_FILE_NAME: Final = "thong-tin.txt"
 _HEADINGS: Final = {
     "vi": "Kết quả kiểm tra tệp đính kèm (do trục thực hiện):",
     "en": "Attachment check (performed by the axis):",
 }
 _PENDING_KEY: Final = "pending attachment reports"
 _FIRST_WAIT_S: Final = 2.0
-_GIVE_UP_S: Final = 86400.0
+_POLL_TIMEOUT_S: Final = 86400.0
 
 
-class AttachmentNotes:
+class AttachmentNoteUpdater:
     """Updater of the attachment check results in the information files in ``inbox``.
 
     Args:
-        keeps_summaries: also save a summary for a local eOffice; see :func:`read_summary`.
+        keeps_summaries: also save a summary for a local eOffice; see
+            :func:`read_attachment_summary`.
     """
 
     def __init__(
-        self, places: Places, spool: Spool, client: Client, lang: Lang, *, keeps_summaries: bool
+        self,
+        places: AgentFolders,
+        spool: AgentSpool,
+        client: Client,
+        lang: Lang,
+        *,
+        keeps_summaries: bool,
     ) -> None:
         self._places, self._spool, self._client = places, spool, client
         self._lang = lang
         self._keeps_summaries = keeps_summaries
         #: Maps a delivery id to the times of the first and the next request, in POSIX seconds.
         self._pending = msgspec.json.decode(
-            spool.word(_PENDING_KEY) or "{}", type=ready(dict[str, tuple[float, float]])
+            spool.get_value(_PENDING_KEY) or "{}",
+            type=prepare_struct_type(dict[str, tuple[float, float]]),
         )
 
     def limit_wait(self, wait_s: float) -> float:
@@ -66,60 +79,62 @@ class AttachmentNotes:
         reports: Sequence[AttachmentReport] = ()
         try:
             reports = self._client.run(list_attachments(f"/v1/deliveries/{delivery_id}"))
-            is_final = all(report.status != PENDING for report in reports)
+            is_final = all(report.status != PENDING_STATUS for report in reports)
         except AxisError as error:  # an earlier version of the axis has no reports
-            is_final = isinstance(error, ProblemError) and error.fault is not Fault.OUTAGE
-        self._schedule(delivery_id, is_final=is_final)
+            is_final = isinstance(error, ProblemError) and error.fault is not FaultCategory.OUTAGE
+        self._schedule_next_poll(delivery_id, is_final=is_final)
         summaries = list(filter(None, (summarize_report(each, self._lang) for each in reports)))
         if not summaries:
             return b""
         if self._keeps_summaries:
-            self._spool.keep_word(_summary_key(delivery_id), "; ".join(summaries))
-        lines = [one_line(line) for each in reports for line in describe_report(each, self._lang)]
-        return self._heading() + "".join(f"{line}\r\n" for line in lines).encode()
+            self._spool.set_value(_build_summary_key(delivery_id), "; ".join(summaries))
+        lines = [
+            to_single_line(line) for each in reports for line in describe_report(each, self._lang)
+        ]
+        return self._format_heading() + "".join(f"{line}\r\n" for line in lines).encode()
 
     def refresh(self) -> None:
         """Fetch the pending attachment reports that are due, and rewrite their notes."""
         for delivery_id, (_, due) in list(self._pending.items()):
             if due > time.time():
                 continue
-            delivery = self._spool.find(Delivery, delivery_id)
+            delivery = self._spool.find(SpooledDelivery, delivery_id)
             section = self.fetch_section(delivery_id)
             if not section or delivery is None or delivery.target is None:
                 continue
-            path = self._places.inbox / delivery.target / NOTE
+            path = self._places.inbox / delivery.target / INFO_FILE_NAME
             try:
                 before = path.read_bytes()
-                if (after := before.partition(self._heading())[0] + section) != before:
-                    keep(path, after)
+                if (after := before.partition(self._format_heading())[0] + section) != before:
+                    write_file_atomically(path, after)
             except FileNotFoundError:
                 continue  # staff have moved the folder
             except (OSError, AxisError):
                 log.warning("a note cannot be updated now", extra={"id": delivery_id})
-                self._schedule(delivery_id, is_final=False)
+                self._schedule_next_poll(delivery_id, is_final=False)
 
-    def _heading(self) -> bytes:
+    def _format_heading(self) -> bytes:
         return f"\r\n{_HEADINGS[self._lang]}\r\n".encode()
 
-    def _schedule(self, delivery_id: str, *, is_final: bool) -> None:
+    def _schedule_next_poll(self, delivery_id: str, *, is_final: bool) -> None:
         if is_final and delivery_id not in self._pending:
             return
         now = time.time()
         since, _ = self._pending.pop(delivery_id, (now, now))
-        if not is_final and now - since < _GIVE_UP_S:
+        if not is_final and now - since < _POLL_TIMEOUT_S:
             self._pending[delivery_id] = since, now + max(_FIRST_WAIT_S, (now - since) / 4)
-        self._spool.keep_word(_PENDING_KEY, msgspec.json.encode(self._pending).decode())
+        self._spool.set_value(_PENDING_KEY, msgspec.json.encode(self._pending).decode())
 
 
-def read_summary(spool: Spool, delivery_id: str) -> str | None:
+def read_attachment_summary(spool: AgentSpool, delivery_id: str) -> str | None:
     """Return the one-line summary of a delivery's attachment reports, or None."""
-    return spool.word(_summary_key(delivery_id))
+    return spool.get_value(_build_summary_key(delivery_id))
 
 
-def forget_summary(spool: Spool, delivery_id: str) -> None:
+def delete_attachment_summary(spool: AgentSpool, delivery_id: str) -> None:
     """Delete the summary of a delivery that is no longer offered to the local eOffice."""
-    spool.keep_word(_summary_key(delivery_id), None)
+    spool.set_value(_build_summary_key(delivery_id), None)
 
 
-def _summary_key(delivery_id: str) -> str:
+def _build_summary_key(delivery_id: str) -> str:
     return f"attachments {delivery_id}"

@@ -10,29 +10,29 @@ from typing import Any
 import click
 
 from axis.commands.support.output import (
+    add_output_format_options,
     json_option,
-    rows_option,
-    say,
-    show_line,
-    show_object,
-    show_rows,
+    print_json_object,
+    print_line,
+    print_message,
+    print_rows,
 )
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
-def _folder_option(command: Callable[..., None]) -> Callable[..., None]:
+def _add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the ``--folder`` option to a command, and report a full disk as a clear error."""
 
     @wraps(command)
     def run_command(*arguments: Any, folder: Path, **options: Any) -> None:
-        from adapters.agent.folders import Places
+        from adapters.agent.folders import AgentFolders
 
         try:
             command(*arguments, folder=folder, **options)
         except Exception as error:
-            full = Places(folder.absolute()).explain_full_disk(error)
+            full = AgentFolders(folder.absolute()).explain_full_disk(error)
             if full is None:
                 raise
             raise full from error
@@ -46,19 +46,21 @@ def _folder_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 @click.command
-@click.argument("bundle", type=_FILE)
-@_folder_option
-@click.option("--certificate", type=_FILE, help="A certificate that the office has already.")
-@click.option("--key", type=_FILE, help="Its private key (PEM).")
+@click.argument("bundle", type=_EXISTING_FILE)
+@_add_folder_option
+@click.option(
+    "--certificate", type=_EXISTING_FILE, help="A certificate that the office has already."
+)
+@click.option("--key", type=_EXISTING_FILE, help="Its private key (PEM).")
 @click.option("--module", help="Or the library of the token that holds the key (PKCS#11).")
 @click.option("--token", help="With --module: the token's label.")
 @click.option("--label", help="With --module: the key's label.")
-@click.option("--pin-file", type=_FILE, help="With --module: file with the PIN.")
+@click.option("--pin-file", type=_EXISTING_FILE, help="With --module: file with the PIN.")
 @click.option("--wait", is_flag=True, help="Wait until somebody has approved it.")
 @json_option
 @click.pass_obj
 def enroll(
-    session: Session,
+    session: CommandSession,
     bundle: Path,
     folder: Path,
     certificate: Path | None,
@@ -82,9 +84,9 @@ def enroll(
     """
     import time
 
-    from adapters.agent.enrollment import Own, enroll, read_bundle
-    from adapters.agent.errors import WaitsForApprovalError
-    from adapters.agent.settings import TokenSettings
+    from adapters.agent.enrollment import ExistingCredentials, enroll_office, read_bundle
+    from adapters.agent.errors import ApprovalPendingError
+    from adapters.agent.settings import Pkcs11TokenSettings
 
     credentials = None
     if certificate is not None:
@@ -92,32 +94,34 @@ def enroll(
         if module is not None:
             if not (token and label and pin_file):
                 raise click.UsageError("--module needs --token, --label and --pin-file")
-            pkcs11 = TokenSettings(
+            pkcs11 = Pkcs11TokenSettings(
                 module=module, token=token, label=label, pin_file=str(pin_file.absolute())
             )
-        credentials = Own(certificate=certificate, key=key, pkcs11=pkcs11)
+        credentials = ExistingCredentials(certificate=certificate, key=key, pkcs11=pkcs11)
     parsed_bundle, is_shown = read_bundle(bundle), False
     while True:
         try:
-            places = enroll(folder, parsed_bundle, own=credentials, lang=session.lang)
+            places = enroll_office(folder, parsed_bundle, own=credentials, lang=session.lang)
             break
-        except WaitsForApprovalError as error:
+        except ApprovalPendingError as error:
             if not is_shown:
-                say(str(error.refusal.text(session.lang)))
-                say(error.refusal.hint(session.lang))
+                print_message(str(error.refusal.text(session.lang)))
+                print_message(error.refusal.hint(session.lang))
                 is_shown = True
             if not wait:
                 raise
             time.sleep(5)
     if as_json:
-        show_object({"office": parsed_bundle.office, "url": parsed_bundle.url, "folder": str(places.home)})
+        print_json_object(
+            {"office": parsed_bundle.office, "url": parsed_bundle.url, "folder": str(places.home)}
+        )
     else:
-        say(f"{parsed_bundle.office}: {places.home}")
-        say("axis agent doctor --folder {home}", home=places.home)
+        print_message(f"{parsed_bundle.office}: {places.home}")
+        print_message("axis agent doctor --folder {home}", home=places.home)
 
 
 @click.command
-@_folder_option
+@_add_folder_option
 @click.option("--vxp", metavar="ADDRESS:PORT", help="Serve the VXP API there, for an eOffice.")
 def run(folder: Path, vxp: str | None) -> None:
     """Send what is dropped into ``outbox`` and lay what comes into ``inbox``, until told to stop.
@@ -133,20 +137,22 @@ def run(folder: Path, vxp: str | None) -> None:
     import signal
     import threading
 
-    from adapters.agent.run import Agent
+    from adapters.agent.run import OfficeAgent
     from axis.sections import LogSettings
-    from axis.workers.process import keep_files_private
-    from axis.workers.serve.logs import begin_logging
+    from axis.workers.process import restrict_file_permissions
+    from axis.workers.serve.logs import configure_logging
 
-    begin_logging(LogSettings(), "agent")
-    keep_files_private(0o027)  # clerks in the agent's group must be able to read received files
+    configure_logging(LogSettings(), "agent")
+    restrict_file_permissions(
+        0o027
+    )  # clerks in the agent's group must be able to read received files
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
-    agent = Agent(folder, listen=vxp)
-    say(f"{agent.settings.office}: {agent.places.home}")
+    agent = OfficeAgent(folder, listen=vxp)
+    print_message(f"{agent.settings.office}: {agent.places.home}")
     if agent.listening is not None:
-        say(
+        print_message(
             "VXP: http://{listening}:{listening_2}",
             listening=agent.listening[0],
             listening_2=agent.listening[1],
@@ -155,7 +161,7 @@ def run(folder: Path, vxp: str | None) -> None:
 
 
 @click.command
-@_folder_option
+@_add_folder_option
 @click.option("--new", is_flag=True, help="Make a new secret; the old one counts no more.")
 @json_option
 def vxp(folder: Path, new: bool, as_json: bool) -> None:
@@ -167,30 +173,35 @@ def vxp(folder: Path, new: bool, as_json: bool) -> None:
       axis agent vxp --folder /srv/truc --new --json
     """
     from adapters.agent.settings import load_agent_settings
-    from adapters.agent.vxp_endpoint import listening_at, renew_secret, secret_of, system_of
+    from adapters.agent.vxp_endpoint import (
+        get_vxp_system_id,
+        load_or_create_secret,
+        renew_secret,
+        resolve_listen_address,
+    )
 
     settings = load_agent_settings(folder)
-    secret = (renew_secret if new else secret_of)(settings, folder)
-    found = listening_at(settings.vxp)
+    secret = (renew_secret if new else load_or_create_secret)(settings, folder)
+    found = resolve_listen_address(settings.vxp)
     row = {
         "endpoint": f"http://{found[0]}:{found[1]}" if found else None,
-        "systemid": system_of(settings),
+        "systemid": get_vxp_system_id(settings),
         "secret": secret.decode("utf-8", "replace"),
     }
     if as_json:
-        show_object(row)
+        print_json_object(row)
         return
     for name, value in row.items():
-        show_line(f"{name:10}{value or '–'}")
+        print_line(f"{name:10}{value or '–'}")
     if found is None:
-        say("axis agent run --vxp 127.0.0.1:8041")
+        print_message("axis agent run --vxp 127.0.0.1:8041")
 
 
 @click.command
 @click.argument("document")
 @click.argument("code", type=click.Choice(["01", "02", "03", "04", "05", "06", "15", "16"]))
 @click.option("--say", "said", help="What the status says, such as why it is refused.")
-@_folder_option
+@_add_folder_option
 @json_option
 def status(document: str, code: str, said: str | None, folder: Path, as_json: bool) -> None:
     """Report a status about DOCUMENT: its folder in ``inbox``, or its number and notation.
@@ -204,14 +215,14 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
     """
     from datetime import UTC, datetime
 
-    from adapters.agent.reporting import find_delivery, report_job
-    from adapters.agent.run import Agent
+    from adapters.agent.reporting import create_status_job, find_delivery
+    from adapters.agent.run import OfficeAgent
     from axis.envelope.values import StatusCode
 
-    agent = Agent(folder)
-    with agent.spool() as spool:
+    agent = OfficeAgent(folder)
+    with agent.open_spool() as spool:
         delivery = find_delivery(spool, document)
-        job = report_job(
+        job = create_status_job(
             delivery,
             StatusCode(code),
             agent.places,
@@ -222,15 +233,15 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
         )
         spool.put(job)
     if as_json:
-        show_object({"job": job.id, "document": delivery.target, "status_code": code})
+        print_json_object({"job": job.id, "document": delivery.target, "status_code": code})
     else:
-        say(f"{code}: {delivery.target}")
+        print_message(f"{code}: {delivery.target}")
 
 
 @click.command("list")
-@_folder_option
+@_add_folder_option
 @click.option("--all", "everything", is_flag=True, help="What is over, too.")
-@rows_option
+@add_output_format_options
 def list_(folder: Path, everything: bool, as_json: bool) -> None:
     """List what is on its way, in both directions, and what is in the way of it.
 
@@ -241,19 +252,23 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
       axis agent list
       axis agent list --all --json
     """
-    from adapters.agent.compose import told_of
-    from adapters.agent.outbox import count_entries
-    from adapters.agent.run import Agent
-    from adapters.agent.sending import unsent
-    from adapters.agent.spool import OPEN_JOBS, Delivery, Job
-    from adapters.agent.tracking import list_undelivered
+    from adapters.agent.compose import build_staff_note
+    from adapters.agent.outbox import count_folder_entries
+    from adapters.agent.run import OfficeAgent
+    from adapters.agent.sending import list_unsent_items
+    from adapters.agent.spool import OPEN_JOB_STATES, SendJob, SpooledDelivery
+    from adapters.agent.tracking import list_undelivered_jobs
 
-    agent = Agent(folder)
-    with agent.spool() as spool:
-        jobs = spool.all(Job) if everything else spool.due(Job, OPEN_JOBS, float("inf"))
-        jobs += [] if everything else list_undelivered(agent.places, spool)
-        deliveries = spool.all(Delivery)
-        items, blocked = unsent(agent.places, spool)
+    agent = OfficeAgent(folder)
+    with agent.open_spool() as spool:
+        jobs = (
+            spool.list_all(SendJob)
+            if everything
+            else spool.list_due(SendJob, OPEN_JOB_STATES, float("inf"))
+        )
+        jobs += [] if everything else list_undelivered_jobs(agent.places, spool)
+        deliveries = spool.list_all(SpooledDelivery)
+        items, blocked = list_unsent_items(agent.places, spool)
     rows = [
         {
             "way": "out",
@@ -267,7 +282,7 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
         for job in jobs
     ]
     outbox_reasons = {drop.name: None for drop in items} | {
-        files.name: told_of(files.error, agent.settings.lang) for files in blocked
+        files.name: build_staff_note(files.error, agent.settings.lang) for files in blocked
     }
     rows += [
         {
@@ -294,13 +309,17 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
         for delivery in deliveries
         if everything or delivery.state not in {"done", "stored", "gone", "refused"}
     ]
-    show_rows(rows, as_json=as_json, columns=("way", "name", "state", "tries", "code", "text"))
+    print_rows(rows, as_json=as_json, columns=("way", "name", "state", "tries", "code", "text"))
     if not as_json:
-        say(", ".join(f"{name} {count}" for name, count in count_entries(agent.places).items()))
+        print_message(
+            ", ".join(
+                f"{name} {count}" for name, count in count_folder_entries(agent.places).items()
+            )
+        )
 
 
 @click.command
-@_folder_option
+@_add_folder_option
 @json_option
 @click.pass_context
 def doctor(context: click.Context, folder: Path, as_json: bool) -> None:
@@ -311,13 +330,13 @@ def doctor(context: click.Context, folder: Path, as_json: bool) -> None:
       axis agent doctor
       axis agent doctor --folder /srv/truc --json
     """
-    from adapters.agent.doctor import examine
+    from adapters.agent.doctor import run_agent_checks
 
     has_failed = False
-    for finding in examine(folder):
+    for finding in run_agent_checks(folder):
         has_failed = has_failed or finding.outcome == "wrong"
         if as_json:
-            show_object(
+            print_json_object(
                 {
                     "check": finding.check,
                     "outcome": finding.outcome,
@@ -326,8 +345,8 @@ def doctor(context: click.Context, folder: Path, as_json: bool) -> None:
                 }
             )
         else:
-            show_line(f"{finding.outcome:8} {finding.check:9} {finding.text}")
+            print_line(f"{finding.outcome:8} {finding.check:9} {finding.text}")
             if finding.hint:
-                show_line(f"         → {finding.hint}")
+                print_line(f"         → {finding.hint}")
     if has_failed:
         context.exit(1)

@@ -8,62 +8,64 @@ import zipfile
 from pathlib import Path
 from typing import Final
 
-from adapters.agent.file_names import visible_name
+from adapters.agent.file_names import normalize_file_name
 from axis.errors import AxisError
 
 #: Extensions of the temporary files that programs write while they copy or download.
-UNFINISHED: Final = (
+PARTIAL_FILE_SUFFIXES: Final = (
     ".part", ".partial", ".tmp", ".crdownload", ".filepart", ".download", ".opdownload",
 )  # fmt: skip
 #: Extensions of shortcut files, which only link to a document.
-_SHORTCUTS: Final = frozenset({".lnk", ".url", ".webloc", ".gdoc", ".gsheet", ".gslides"})
-_HEAD: Final = 512
-_TAIL: Final = 64 * 1024
+_SHORTCUT_SUFFIXES: Final = frozenset({".lnk", ".url", ".webloc", ".gdoc", ".gsheet", ".gslides"})
+_HEAD_BYTES: Final = 512
+_TAIL_BYTES: Final = 64 * 1024
 #: Maximum distance of the ``%%EOF`` marker from the end of a PDF, as PDF readers accept it.
-_PDF_END: Final = 1024
+_PDF_TRAILER_BYTES: Final = 1024
 #: The first line of a PDF. A file that merely starts with ``%PDF`` is not checked as a PDF.
-_PDF: Final = re.compile(rb"%PDF-\d\.\d *[\r\n]")
-_OLE: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  #: .doc, .xls and .ppt
+_PDF_HEADER: Final = re.compile(rb"%PDF-\d\.\d *[\r\n]")
+_OLE_SIGNATURE: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  #: .doc, .xls and .ppt
 _FREE_SECTOR: Final = 0xFFFFFFFF
 
 
-def flaw_of(path: Path) -> AxisError | None:
+def find_file_problem(path: Path) -> AxisError | None:
     """Return the error that currently prevents sending a file, or None.
 
     Copy programs may preallocate the whole file, so trailing zeros are ignored.
     """
-    name = visible_name(path.name)
-    if not _is_text(path.name):
+    name = normalize_file_name(path.name)
+    if not _is_valid_unicode(path.name):
         return AxisError("agent.name-unreadable", name=name)
-    if path.is_symlink() or path.suffix.lower() in _SHORTCUTS:
+    if path.is_symlink() or path.suffix.lower() in _SHORTCUT_SUFFIXES:
         return AxisError("agent.shortcut", name=name)
     try:
         size = path.stat().st_size
         if size == 0 or path.is_dir():
             return AxisError("agent.empty-file", name=name)
         with path.open("rb") as file:
-            head = file.read(_HEAD)
-            file.seek(max(0, size - _TAIL))
+            head = file.read(_HEAD_BYTES)
+            file.seek(max(0, size - _TAIL_BYTES))
             tail = file.read().rstrip(b"\0\t\r\n\x1a ")
-        is_whole = not path.name.lower().endswith(UNFINISHED) and _is_whole(path, size, head, tail)
+        is_whole = not path.name.lower().endswith(PARTIAL_FILE_SUFFIXES) and _is_complete_file(
+            path, size, head, tail
+        )
     except OSError as error:  # also while another program keeps it locked
         return AxisError("agent.unreadable", name=name, reason=error.strerror or "–")
     return None if is_whole else AxisError("agent.incomplete", name=name)
 
 
-def _is_text(name: str) -> bool:
+def _is_valid_unicode(name: str) -> bool:
     """Return whether a file name is valid Unicode rather than bytes of a legacy code page."""
     return not any("\ud800" <= letter <= "\udfff" for letter in name)
 
 
-def _is_whole(path: Path, size: int, head: bytes, tail: bytes) -> bool:
+def _is_complete_file(path: Path, size: int, head: bytes, tail: bytes) -> bool:
     if not head.strip(b"\0"):
         return False
-    if _PDF.match(head):
-        return b"%%EOF" in tail[-_PDF_END:]
+    if _PDF_HEADER.match(head):
+        return b"%%EOF" in tail[-_PDF_TRAILER_BYTES:]
     if head.startswith(b"PK\x03\x04"):  # .docx, .xlsx, .odt, .zip
         return zipfile.is_zipfile(path)
-    if head.startswith(_OLE) and len(head) == _HEAD and head[30] in (9, 12):
+    if head.startswith(_OLE_SIGNATURE) and len(head) == _HEAD_BYTES and head[30] in (9, 12):
         return _has_all_sectors(path, size, head)
     return True
 

@@ -5,11 +5,16 @@ from __future__ import annotations
 from functools import cached_property
 from pathlib import Path
 
-from adapters.agent.folders import Places
-from adapters.agent.settings import AgentSettings, load_agent_settings, open_signer, read_text
-from adapters.agent.spool import Spool, SpoolMemory
+from adapters.agent.folders import AgentFolders
+from adapters.agent.settings import (
+    AgentSettings,
+    load_agent_settings,
+    open_signer,
+    read_configured_file,
+)
+from adapters.agent.spool import AgentSpool, SpoolStateStore
 from adapters.agent.trust_refresh import RefreshingTrust
-from adapters.agent.vxp_endpoint import listening_at
+from adapters.agent.vxp_endpoint import resolve_listen_address
 from adapters.client import Client
 from axis.trust.sign import Signer
 
@@ -27,9 +32,9 @@ class AgentContext:
         Raises:
             AxisError: the settings are invalid.
         """
-        self.places = Places(home.absolute())
+        self.places = AgentFolders(home.absolute())
         self.settings: AgentSettings = load_agent_settings(self.places.home)
-        self.listening = listening_at(self.settings.vxp, listen=listen)
+        self.listening = resolve_listen_address(self.settings.vxp, listen=listen)
         self.places.prepare()
 
     @cached_property
@@ -37,11 +42,11 @@ class AgentContext:
         """The office's signer, opened on first use and retried if the token is unavailable."""
         return open_signer(self.settings, self.places.home)
 
-    def spool(self) -> Spool:
+    def open_spool(self) -> AgentSpool:
         """Open a new connection to the spool database."""
-        return Spool(self.places.state / "spool.db")
+        return AgentSpool(self.places.state / "spool.db")
 
-    def client(self, spool: Spool, *, patience_s: float = 20.0) -> Client:
+    def create_client(self, spool: AgentSpool, *, patience_s: float = 20.0) -> Client:
         """Create a client for the REST API of the axis.
 
         Raises:
@@ -50,10 +55,10 @@ class AgentContext:
         settings, home = self.settings, self.places.home
         return Client(
             settings.url,
-            token=read_text(home, settings.token_file),
+            token=read_configured_file(home, settings.token_file),
             trust=RefreshingTrust(settings, self.places),
-            log_key=read_text(home, settings.log_key),
-            memory=SpoolMemory(spool),
+            log_key=read_configured_file(home, settings.log_key),
+            memory=SpoolStateStore(spool),
             patience_s=patience_s,
             lang=settings.lang,
             ca=home / settings.ca if settings.ca else None,

@@ -25,30 +25,30 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from cryptography.x509.oid import NameOID
 from tenacity import Retrying
 
-from adapters.agent.errors import WaitsForApprovalError
-from adapters.agent.folders import Places, keep, remove
-from adapters.agent.settings import FILE, AgentSettings, TokenSettings
-from adapters.agent.vxp_endpoint import secret_of
+from adapters.agent.errors import ApprovalPendingError
+from adapters.agent.folders import AgentFolders, remove_path, write_file_atomically
+from adapters.agent.settings import SETTINGS_FILE_NAME, AgentSettings, Pkcs11TokenSettings
+from adapters.agent.vxp_endpoint import load_or_create_secret
 from adapters.client.errors import ProblemError, UnreachableError
-from adapters.client.exchange import Request
+from adapters.client.exchange import ClientRequest
 from adapters.client.problem import parse_problem
-from adapters.client.setup import Setup, retries
+from adapters.client.setup import ClientConfig, build_retry_options
 from axis.errors import AxisError, Lang
 from axis.formats.bounded import read_file
-from axis.formats.forms import read_bytes, read_form
-from axis.services.installation.key_files import replace_private
-from axis.services.systems.enrollment.request import fingerprint_of, statement
-from axis.structs import ready
-from axis.trust.access.tokens import id_of, mint, parse_token
+from axis.formats.forms import read_form, read_form_bytes
+from axis.services.installation.key_files import replace_private_file
+from axis.services.systems.enrollment.request import build_proof_payload, compute_key_fingerprint
+from axis.structs import prepare_struct_type
+from axis.trust.access.tokens import derive_token_id, generate_token, parse_token
 from axis.trust.algorithms import ECDSA_SHA256, ED25519, RSA_SHA256
-from axis.trust.certificates import read_one
+from axis.trust.certificates import parse_leaf_certificate
 from axis.trust.keys import PrivateKey, load_key, write_key
 from axis.trust.pki import KeyKind, generate_key
-from axis.trust.sign import Signer, signer_of
-from axis.trust.token import open_token_key, signer_of_token
+from axis.trust.sign import Signer, create_signer
+from axis.trust.token import create_token_signer, open_token_key
 
 
-class Bundle(msgspec.Struct, frozen=True, kw_only=True):
+class AgentEnrollmentBundle(msgspec.Struct, frozen=True, kw_only=True):
     """The enrollment file that the axis operator gives to an office."""
 
     url: str
@@ -61,7 +61,7 @@ class Bundle(msgspec.Struct, frozen=True, kw_only=True):
     intermediates: tuple[str, ...] = ()
 
 
-class Standing(msgspec.Struct, frozen=True):
+class EnrollmentResponse(msgspec.Struct, frozen=True):
     """The response of the axis to an enrollment or renewal request."""
 
     state: str
@@ -70,39 +70,45 @@ class Standing(msgspec.Struct, frozen=True):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Own:
+class ExistingCredentials:
     """An existing certificate of the office, with its key in a file or a token."""
 
     certificate: Path
     key: Path | None = None
-    pkcs11: TokenSettings | None = None
+    pkcs11: Pkcs11TokenSettings | None = None
 
 
-def read_bundle(path: Path) -> Bundle:
+def read_bundle(path: Path) -> AgentEnrollmentBundle:
     """Read an enrollment bundle from a file.
 
     Raises:
         AxisError: ``agent.bundle``: it is invalid.
     """
     try:
-        data = read_bytes(path)
+        data = read_form_bytes(path)
     except OSError as error:
         reason = error.strerror or "unreadable"
         raise AxisError("agent.bundle", path=str(path), reason=reason) from error
-    return read_form(Bundle, data, code="agent.bundle", source=str(path))
+    return read_form(AgentEnrollmentBundle, data, code="agent.bundle", source=str(path))
 
 
-def enroll(home: Path, bundle: Bundle, *, own: Own | None = None, lang: Lang = "vi") -> Places:
+def enroll_office(
+    home: Path,
+    bundle: AgentEnrollmentBundle,
+    *,
+    own: ExistingCredentials | None = None,
+    lang: Lang = "vi",
+) -> AgentFolders:
     """Request enrollment, and create the agent's credentials and settings once approved.
 
     Raises:
         AxisError: ``agent.enrolled``: the folder is already enrolled.
-        WaitsForApprovalError: the request is not approved yet; call again.
+        ApprovalPendingError: the request is not approved yet; call again.
         ProblemError: the axis refused it.
         UnreachableError: the axis does not answer; call again.
     """
-    places = Places(home.absolute())
-    if (places.home / FILE).exists():
+    places = AgentFolders(home.absolute())
+    if (places.home / SETTINGS_FILE_NAME).exists():
         raise AxisError("agent.enrolled", path=str(places.home), office=bundle.office)
     places.home.mkdir(parents=True, exist_ok=True)
     places.state.mkdir(mode=0o700, exist_ok=True)
@@ -112,7 +118,7 @@ def enroll(home: Path, bundle: Bundle, *, own: Own | None = None, lang: Lang = "
     bundle_id = hashlib.sha256(bundle.code.encode()).hexdigest()[:12]
     pending, last_bundle = f"pending-{bundle_id}", keys / "bundle-id"
     is_repeated = last_bundle.exists() and last_bundle.read_bytes() == bundle_id.encode()
-    token = own_token(keys / ("token" if is_repeated else f"{pending}.token"))
+    token = load_or_create_token(keys / ("token" if is_repeated else f"{pending}.token"))
     current_key = keys / "office.key"
     key_file = keys / f"{pending}.key" if (keys / "office.pem").exists() else current_key
     # 2. Send the request. Repeating it after approval returns the credentials.
@@ -125,48 +131,52 @@ def enroll(home: Path, bundle: Bundle, *, own: Own | None = None, lang: Lang = "
         status = _request_approval(places, bundle, key_file, token, lang)
     # 3. Write the folder's files. The settings come last and complete the enrollment.
     if own is None and key_file != current_key:
-        replace_private(current_key, key_file.read_bytes())
-    replace_private(keys / "token", token.encode())
-    keep(last_bundle, bundle_id.encode())
-    remove(keys / "token.next")  # left by a renewal under the earlier enrollment
-    _write_folder(places, bundle, status, own)
+        replace_private_file(current_key, key_file.read_bytes())
+    replace_private_file(keys / "token", token.encode())
+    write_file_atomically(last_bundle, bundle_id.encode())
+    remove_path(keys / "token.next")  # left by a renewal under the earlier enrollment
+    _write_agent_files(places, bundle, status, own)
     for path in keys.glob("pending-*"):
-        remove(path)
+        remove_path(path)
     places.prepare()
     return places
 
 
 def _request_approval(
-    places: Places, bundle: Bundle, identity: Own | Path, token: str, lang: Lang
-) -> Standing:
+    places: AgentFolders,
+    bundle: AgentEnrollmentBundle,
+    identity: ExistingCredentials | Path,
+    token: str,
+    lang: Lang,
+) -> EnrollmentResponse:
     """Send the enrollment request and return the response if it is approved.
 
     The identity is either an existing certificate or a key file, which is created if it is missing.
 
     Raises:
-        WaitsForApprovalError: the request is not approved yet.
+        ApprovalPendingError: the request is not approved yet.
     """
     if isinstance(identity, Path):
-        key = _own_key(identity)
-        payload = _asking_for_certificate(key, bundle, token)
+        key = _load_or_create_key(identity)
+        payload = _build_request_with_csr(key, bundle, token)
         spki = key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
     else:
-        signer = _signer_of(identity, places)
-        payload = asking_with_certificate(bundle.code, signer, token)
+        signer = _create_signer(identity, places)
+        payload = build_request_with_certificate(bundle.code, signer, token)
         spki = signer.certificate.key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    status = ask(bundle.url, payload, ca=bundle.ca, lang=lang)
+    status = send_enrollment_request(bundle.url, payload, ca=bundle.ca, lang=lang)
     if not status.certificate:
-        raise WaitsForApprovalError(fingerprint=status.fingerprint or fingerprint_of(spki))
+        raise ApprovalPendingError(fingerprint=status.fingerprint or compute_key_fingerprint(spki))
     return status
 
 
-def _own_key(path: Path) -> PrivateKey:
+def _load_or_create_key(path: Path) -> PrivateKey:
     if not path.exists():
         write_key(path, generate_key(KeyKind.P256))
     return load_key(path)
 
 
-def own_token(path: Path) -> str:
+def load_or_create_token(path: Path) -> str:
     """Load the locally generated API token from a file, or create and save a new one.
 
     The token is saved before the axis learns of it, so a lost response cannot make it unusable.
@@ -175,14 +185,16 @@ def own_token(path: Path) -> str:
         text = path.read_text(encoding="utf-8").strip()
         with suppress(AxisError):
             parsed = parse_token(text)
-            if parsed.id == id_of(parsed.digest):
+            if parsed.id == derive_token_id(parsed.digest):
                 return text
-    text = mint().text
-    replace_private(path, text.encode())
+    text = generate_token().text
+    replace_private_file(path, text.encode())
     return text
 
 
-def _asking_for_certificate(key: PrivateKey, bundle: Bundle, token: str) -> dict[str, str]:
+def _build_request_with_csr(
+    key: PrivateKey, bundle: AgentEnrollmentBundle, token: str
+) -> dict[str, str]:
     name = x509.Name(
         [
             x509.NameAttribute(NameOID.COUNTRY_NAME, "VN"),
@@ -191,10 +203,8 @@ def _asking_for_certificate(key: PrivateKey, bundle: Bundle, token: str) -> dict
         ]
     )
     builder = x509.CertificateSigningRequestBuilder().subject_name(name)
-    csr = builder.sign(
-        key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
-    )
-    return _asking(bundle.code, _UncertifiedKey(key), token) | {
+    csr = builder.sign(key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256())
+    return _build_signed_request(bundle.code, _UncertifiedKey(key), token) | {
         "request": csr.public_bytes(Encoding.PEM).decode()
     }
 
@@ -225,8 +235,10 @@ class _UncertifiedKey:
         self.sign_bytes = sign
 
 
-def _signer_of(credentials: Own, places: Places) -> Signer:
-    certificate = read_one(read_file(credentials.certificate), source=str(credentials.certificate))
+def _create_signer(credentials: ExistingCredentials, places: AgentFolders) -> Signer:
+    certificate = parse_leaf_certificate(
+        read_file(credentials.certificate), source=str(credentials.certificate)
+    )
     if credentials.pkcs11 is not None:
         token = credentials.pkcs11
         found = open_token_key(
@@ -236,15 +248,15 @@ def _signer_of(credentials: Own, places: Places) -> Signer:
             pin_file=Path(token.pin_file),
             state_folder=places.state,
         )
-        return signer_of_token(found, certificate)
+        return create_token_signer(found, certificate)
     if credentials.key is None:
         raise AxisError(
             "agent.bundle", path=str(credentials.certificate), reason="its key is not named"
         )
-    return signer_of(load_key(credentials.key), certificate)
+    return create_signer(load_key(credentials.key), certificate)
 
 
-def asking_with_certificate(code: str, signer: Signer, token: str) -> dict[str, str]:
+def build_request_with_certificate(code: str, signer: Signer, token: str) -> dict[str, str]:
     """Build the enrollment request of an office that already has a certificate.
 
     Args:
@@ -253,13 +265,15 @@ def asking_with_certificate(code: str, signer: Signer, token: str) -> dict[str, 
         token: the token that the office has made.
     """
     pem = signer.certificate.x509.public_bytes(Encoding.PEM).decode()
-    return _asking(code, signer, token) | {"certificate": pem}
+    return _build_signed_request(code, signer, token) | {"certificate": pem}
 
 
-def _asking(code: str, signer: Signer | _UncertifiedKey, token: str) -> dict[str, str]:
+def _build_signed_request(
+    code: str, signer: Signer | _UncertifiedKey, token: str
+) -> dict[str, str]:
     at = datetime.now(UTC).isoformat(timespec="seconds")
     digest = parse_token(token).digest.hex()
-    proof = signer.sign_bytes(statement(code, at, digest))
+    proof = signer.sign_bytes(build_proof_payload(code, at, digest))
     return {
         "code": code,
         "at": at,
@@ -269,7 +283,9 @@ def _asking(code: str, signer: Signer | _UncertifiedKey, token: str) -> dict[str
     }
 
 
-def ask(url: str, payload: dict[str, str], *, ca: str, lang: Lang) -> Standing:
+def send_enrollment_request(
+    url: str, payload: dict[str, str], *, ca: str, lang: Lang
+) -> EnrollmentResponse:
     """Send an enrollment request to the axis and return its status.
 
     Raises:
@@ -277,7 +293,7 @@ def ask(url: str, payload: dict[str, str], *, ca: str, lang: Lang) -> Standing:
         UnreachableError: the axis does not answer; call again.
     """
     # Not a secret: with a token, the URL must be https.
-    setup = Setup(url=url, token="-", lang=lang, patience_s=20)  # noqa: S106
+    setup = ClientConfig(url=url, token="-", lang=lang, patience_s=20)  # noqa: S106
     options = dict(setup.options())
     options["headers"] = {"Accept-Language": lang}
     if ca:
@@ -286,7 +302,9 @@ def ask(url: str, payload: dict[str, str], *, ca: str, lang: Lang) -> Standing:
         options["verify"] = ssl.create_default_context(cadata=ca)
     try:
         with httpx.Client(**options, timeout=setup.timeout(0)) as http:
-            for attempt in Retrying(**retries(setup, Request(method="POST", path="/enroll"))):
+            for attempt in Retrying(
+                **build_retry_options(setup, ClientRequest(method="POST", path="/enroll"))
+            ):
                 with attempt:
                     response = http.post("/enroll", content=json.dumps(payload))
     except httpx.TransportError as error:
@@ -294,25 +312,28 @@ def ask(url: str, payload: dict[str, str], *, ca: str, lang: Lang) -> Standing:
     if response.status_code not in (200, 202):
         raise ProblemError(parse_problem(response.status_code, response.content))
     try:
-        return msgspec.json.decode(response.content, type=ready(Standing))
+        return msgspec.json.decode(response.content, type=prepare_struct_type(EnrollmentResponse))
     except msgspec.MsgspecError as error:
         raise AxisError("agent.bundle", path=url, reason="this is no axis") from error
 
 
-def _write_folder(
-    places: Places, bundle: Bundle, status: Standing, credentials: Own | None
+def _write_agent_files(
+    places: AgentFolders,
+    bundle: AgentEnrollmentBundle,
+    status: EnrollmentResponse,
+    credentials: ExistingCredentials | None,
 ) -> None:
     home = places.home
     for name, texts in (("anchors", bundle.anchors), ("intermediates", bundle.intermediates)):
         folder = home / "trust" / name
         folder.mkdir(parents=True, exist_ok=True)
         for number, text in enumerate(texts):
-            keep(folder / f"{number}.pem", text.encode())
+            write_file_atomically(folder / f"{number}.pem", text.encode())
     (home / "trust/crls").mkdir(exist_ok=True)
-    keep(home / "trust/axis.vkey", f"{bundle.log_key}\n".encode())
+    write_file_atomically(home / "trust/axis.vkey", f"{bundle.log_key}\n".encode())
     if bundle.ca:
-        keep(home / "trust/ca.pem", bundle.ca.encode())
-    keep(home / "keys/office.pem", status.certificate.encode())
+        write_file_atomically(home / "trust/ca.pem", bundle.ca.encode())
+    write_file_atomically(home / "keys/office.pem", status.certificate.encode())
     defaults = AgentSettings(url=bundle.url, office=bundle.office)
     settings: dict[str, object] = {
         "url": bundle.url,
@@ -325,5 +346,5 @@ def _write_folder(
         settings["key"] = str(credentials.key.absolute())
     if credentials is not None and credentials.pkcs11 is not None:
         settings["pkcs11"] = msgspec.to_builtins(credentials.pkcs11)
-    secret_of(defaults, home)  # for a local eOffice, if there is one
-    keep(home / FILE, tomli_w.dumps(settings).encode())
+    load_or_create_secret(defaults, home)  # for a local eOffice, if there is one
+    write_file_atomically(home / SETTINGS_FILE_NAME, tomli_w.dumps(settings).encode())

@@ -8,7 +8,7 @@ from __future__ import annotations
 from axis.errors import AxisError
 
 
-class WaitsForApprovalError(AxisError):
+class ApprovalPendingError(AxisError):
     """The enrollment request was received but has not been approved yet."""
 
     code = "agent.waits"

@@ -14,20 +14,20 @@ from typing import Final
 
 from pathvalidate import sanitize_filename
 
-from axis.envelope.dates import VIETNAM
+from axis.envelope.dates import VIETNAM_TIMEZONE
 
-MOST_LETTERS: Final = 100
-MOST_BYTES: Final = 180  #: file systems allow 255; leaves room for additions
+MAX_NAME_LENGTH: Final = 100
+MAX_NAME_BYTES: Final = 180  #: file systems allow 255; leaves room for additions
 #: Unicode categories to remove: control, format, surrogate, private use, unassigned.
-_INVISIBLE: Final = frozenset({"Cc", "Cf", "Cs", "Co", "Cn"})
+_INVISIBLE_CATEGORIES: Final = frozenset({"Cc", "Cf", "Cs", "Co", "Cn"})
 _SPACES: Final = re.compile(r"\s+")
 #: Reserved device names on Windows, regardless of the extension.
-_DEVICES: Final = frozenset(
+_WINDOWS_DEVICE_NAMES: Final = frozenset(
     {"con", "prn", "aux", "nul", "conin$", "conout$"}
     | {port + digit for port in ("com", "lpt") for digit in "0123456789¹²³"}
 )
 #: Extensions of files that run when opened. An appended character makes them harmless.
-_EXECUTABLE: Final = frozenset(
+_EXECUTABLE_EXTENSIONS: Final = frozenset(
     {"appinstaller", "application", "appref-ms", "bat", "chm", "cmd", "com", "cpl", "desktop"}
     | {"diagcab", "exe", "gadget", "hta", "inf", "ins", "iso", "img", "isp", "jar", "jnlp", "js"}
     | {"jse", "lnk", "mde", "msc", "msh", "msi", "msix", "msp", "mst", "pif", "ps1", "psc1", "py"}
@@ -36,8 +36,8 @@ _EXECUTABLE: Final = frozenset(
 )
 
 
-def safe_name(
-    name: str | None, *, otherwise: str, taken: Collection[str] = (), most: int = MOST_LETTERS
+def make_safe_file_name(
+    name: str | None, *, otherwise: str, taken: Collection[str] = (), most: int = MAX_NAME_LENGTH
 ) -> str:
     """Return a file name that is safe on Linux and Windows and unique in its folder.
 
@@ -49,32 +49,36 @@ def safe_name(
         most: maximum number of characters before the extension.
     """
     last = re.split(r"[/\\]", name or "")[-1]
-    clean = sanitize_filename(visible_name(last), platform="universal")
+    clean = sanitize_filename(normalize_file_name(last), platform="universal")
     clean = clean.strip(" .") or otherwise
     stem, dot, suffix = clean.rpartition(".")
     if not dot or len(suffix) > 10:
         stem, suffix = clean, ""
-    known = {_comparable(taken_name) for taken_name in taken}
+    known = {_casefold_name(taken_name) for taken_name in taken}
     number = 1
     while True:
         count, ending = f" ({number})" if number > 1 else "", f".{suffix}" if suffix else ""
         # Do this last, because truncation can produce a device name or executable extension.
-        candidate = _harmless(_fit(stem, count, ending, most, MOST_BYTES))
-        if len(candidate.encode()) > MOST_BYTES:
-            candidate = _harmless(_fit(stem, count, ending, most, MOST_BYTES - 2))
-        if _comparable(candidate) not in known:
+        candidate = _escape_dangerous_name(
+            _truncate_name(stem, count, ending, most, MAX_NAME_BYTES)
+        )
+        if len(candidate.encode()) > MAX_NAME_BYTES:
+            candidate = _escape_dangerous_name(
+                _truncate_name(stem, count, ending, most, MAX_NAME_BYTES - 2)
+            )
+        if _casefold_name(candidate) not in known:
             return candidate
         number += 1
 
 
-def format_day(instant: object) -> str:
+def format_local_date(instant: object) -> str:
     """Return the date in Vietnam of an ISO 8601 timestamp, as a folder name prefix."""
     if not instant:
         return ""
-    return datetime.fromisoformat(str(instant)).astimezone(VIETNAM).date().isoformat()
+    return datetime.fromisoformat(str(instant)).astimezone(VIETNAM_TIMEZONE).date().isoformat()
 
 
-def visible_name(name: str) -> str:
+def normalize_file_name(name: str) -> str:
     """Normalize a name to NFC, remove invisible characters and collapse whitespace."""
     seen = "".join(
         " " if letter.isspace() else letter
@@ -84,25 +88,27 @@ def visible_name(name: str) -> str:
     return _SPACES.sub(" ", seen).strip()
 
 
-def _fit(stem: str, count: str, ending: str, letters: int, size_bytes: int) -> str:
+def _truncate_name(stem: str, count: str, ending: str, letters: int, size_bytes: int) -> str:
     available = size_bytes - len((count + ending).encode())
     stem = stem[:letters].encode()[:available].decode("utf-8", "ignore").rstrip(" .") or "_"
     return f"{stem}{count}{ending}"
 
 
-def _harmless(name: str) -> str:
+def _escape_dangerous_name(name: str) -> str:
     """Alter a file name if it is a Windows device name or has an executable extension."""
     first, dot, rest = name.partition(".")
-    if first.strip().lower() in _DEVICES:
+    if first.strip().lower() in _WINDOWS_DEVICE_NAMES:
         name = f"{first.strip()}_{dot}{rest}"
-    is_executable = name.rpartition(".")[2].strip().lower() in _EXECUTABLE and "." in name
+    is_executable = (
+        name.rpartition(".")[2].strip().lower() in _EXECUTABLE_EXTENSIONS and "." in name
+    )
     return f"{name}_" if is_executable else name
 
 
 def _is_visible(letter: str) -> bool:
-    return unicodedata.category(letter) not in _INVISIBLE
+    return unicodedata.category(letter) not in _INVISIBLE_CATEGORIES
 
 
-def _comparable(name: str) -> str:
+def _casefold_name(name: str) -> str:
     """Return a case-folded, Unicode-normalized file name for collision checks."""
     return unicodedata.normalize("NFKC", name).casefold()

@@ -12,20 +12,20 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Final, TypeAlias
 
-from adapters.agent.file_names import MOST_LETTERS
+from adapters.agent.file_names import MAX_NAME_LENGTH
 from axis.errors import AxisError
-from axis.trust.file_modes import close_to_all_but_group
+from axis.trust.file_modes import restrict_to_owner_and_group
 
 #: Content of a new file: bytes, a file to copy, or a function that writes it.
-Content: TypeAlias = bytes | Path | Callable[[IO[bytes]], None]
+FileContent: TypeAlias = bytes | Path | Callable[[IO[bytes]], None]
 
 _ON_WINDOWS: Final = not hasattr(os, "O_DIRECTORY")
-_SPOOL_BYTES: Final = 128 * 1024  #: free space that SQLite needs to open the spool
-_WINDOWS_PATH: Final = 259  #: longest path that all Windows programs can open
+_MIN_SPOOL_FREE_BYTES: Final = 128 * 1024  #: free space that SQLite needs to open the spool
+_MAX_WINDOWS_PATH: Final = 259  #: longest path that all Windows programs can open
 
 
 @dataclass(frozen=True, slots=True)
-class Places:
+class AgentFolders:
     """The paths of the agent's folders.
 
     The ``state`` folder is private to the agent.
@@ -69,18 +69,18 @@ class Places:
         return self.state / "bytes"
 
     @property
-    def making(self) -> Path:
+    def staging(self) -> Path:
         """The staging folder for incomplete folders, which is cleaned up after a crash."""
         return self.state / "making"
 
     @property
-    def most_letters(self) -> int:
+    def max_name_length(self) -> int:
         """The maximum length of a folder name or file name, excluding the extension."""
         if not _ON_WINDOWS:
-            return MOST_LETTERS
-        around = len(str(self.making)) + len("\\2026-01-01 ") + len("\\")
+            return MAX_NAME_LENGTH
+        around = len(str(self.staging)) + len("\\2026-01-01 ") + len("\\")
         endings = 2 * len(" (99).abcdefghij_")
-        return max(16, min(MOST_LETTERS, (_WINDOWS_PATH - around - endings) // 2))
+        return max(16, min(MAX_NAME_LENGTH, (_MAX_WINDOWS_PATH - around - endings) // 2))
 
     def prepare(self) -> None:
         """Create the missing folders and restrict their permissions.
@@ -89,18 +89,18 @@ class Places:
         """
         for folder in (self.outbox, self.sent, self.rejected, self.inbox, self.suspect):
             folder.mkdir(parents=True, exist_ok=True)
-            close_to_all_but_group(folder)
+            restrict_to_owner_and_group(folder)
         self.state.mkdir(mode=0o700, exist_ok=True)
         self.bytes.mkdir(exist_ok=True)
-        self.making.mkdir(exist_ok=True)
+        self.staging.mkdir(exist_ok=True)
 
     def remove_unfinished(self) -> None:
         """Delete the incomplete folders left by a crash.
 
         Call this only while no agent is running.
         """
-        shutil.rmtree(self.making, ignore_errors=True)
-        self.making.mkdir(exist_ok=True)
+        shutil.rmtree(self.staging, ignore_errors=True)
+        self.staging.mkdir(exist_ok=True)
 
     def explain_full_disk(self, error: BaseException) -> AxisError | None:
         """Return the error for staff if a failure was caused by a full disk, else None."""
@@ -111,12 +111,12 @@ class Places:
             # SQLite reports some of these failures as I/O errors, or as files that it cannot open.
             is_full = isinstance(cause, sqlite3.OperationalError) and (
                 cause.sqlite_errorcode == sqlite3.SQLITE_FULL
-                or shutil.disk_usage(self.home).free < _SPOOL_BYTES
+                or shutil.disk_usage(self.home).free < _MIN_SPOOL_FREE_BYTES
             )
         return AxisError("agent.disk-full", path=str(self.home)) if is_full else None
 
 
-def keep(path: Path, data: bytes) -> None:
+def write_file_atomically(path: Path, data: bytes) -> None:
     """Write a file atomically, so that a power cut leaves the old or the new content."""
     temporary = path.with_name(f".{path.name}.part")
     try:
@@ -130,7 +130,9 @@ def keep(path: Path, data: bytes) -> None:
     sync_folder(path.parent)
 
 
-def lay(folder: Path, files: Mapping[str, Content], *, making: Path) -> None:
+def create_folder_atomically(
+    folder: Path, files: Mapping[str, FileContent], *, making: Path
+) -> None:
     """Create a folder with its files atomically, unless the folder already exists.
 
     Args:
@@ -146,7 +148,7 @@ def lay(folder: Path, files: Mapping[str, Content], *, making: Path) -> None:
     try:
         for name, content in files.items():
             with (staged / name).open("wb") as file:
-                _write(content, file)
+                _write_content(content, file)
                 file.flush()
                 os.fsync(file.fileno())
     except BaseException:
@@ -157,7 +159,7 @@ def lay(folder: Path, files: Mapping[str, Content], *, making: Path) -> None:
     sync_folder(folder.parent)
 
 
-def _write(content: Content, file: IO[bytes]) -> None:
+def _write_content(content: FileContent, file: IO[bytes]) -> None:
     if isinstance(content, bytes):
         file.write(content)
     elif isinstance(content, Path):
@@ -167,7 +169,7 @@ def _write(content: Content, file: IO[bytes]) -> None:
         content(file)
 
 
-def remove(path: Path) -> None:
+def remove_path(path: Path) -> None:
     """Remove a file or folder if it exists."""
     if path.is_dir():
         shutil.rmtree(path, ignore_errors=True)
@@ -188,7 +190,7 @@ def sync_folder(folder: Path) -> None:
         os.close(handle)
 
 
-def free_name(folder: Path, name: str) -> str:
+def find_unused_name(folder: Path, name: str) -> str:
     """Return a name that is unused in a folder, adding a number if necessary."""
     number, candidate = 1, name
     while (folder / candidate).exists():

@@ -12,34 +12,36 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Final
 
-from adapters.agent.folders import keep, remove
-from axis.formats.forms import read_bytes
+from adapters.agent.folders import remove_path, write_file_atomically
+from axis.formats.forms import read_form_bytes
 
 log = logging.getLogger(__name__)
 
 #: The suffix of a note's file name.
-NOTE: Final = ".chua-gui.txt"
+NOTE_SUFFIX: Final = ".chua-gui.txt"
 #: File systems allow 255 bytes for a name. The temporary name adds six bytes.
-_MOST_BYTES: Final = 249 - len(NOTE)
+_MAX_STEM_BYTES: Final = 249 - len(NOTE_SUFFIX)
 #: A line of a form that has not been filled in.
-_OPEN: Final = re.compile(rb'^\s*(\w+) *= *\[? *"\s*"', re.MULTILINE)
+_EMPTY_FIELD: Final = re.compile(rb'^\s*(\w+) *= *\[? *"\s*"', re.MULTILINE)
 #: Number and notation in one field, as printed on the document. The other field may be empty.
-_SIGN: Final = re.compile(rb'^\s*(?:number|notation) *= *"[^"\n]*\d[^"\n]*/', re.MULTILINE)
-_QUESTION: Final = b"recipients"
+_COMBINED_NUMBER_FIELD: Final = re.compile(
+    rb'^\s*(?:number|notation) *= *"[^"\n]*\d[^"\n]*/', re.MULTILINE
+)
+_FORM_MARKER: Final = b"recipients"
 
 
 def is_note(path: Path) -> bool:
     """Return whether a file is an agent's note, as opposed to a completely filled-in form."""
-    if not path.name.lower().endswith(NOTE):
+    if not path.name.lower().endswith(NOTE_SUFFIX):
         return False
-    data = _read(path)
-    if _QUESTION not in data:
+    data = _read_note(path)
+    if _FORM_MARKER not in data:
         return True
-    filled = {b"number", b"notation"} if _SIGN.search(data) else set()
-    return not filled.issuperset(_OPEN.findall(data))
+    filled = {b"number", b"notation"} if _COMBINED_NUMBER_FIELD.search(data) else set()
+    return not filled.issuperset(_EMPTY_FIELD.findall(data))
 
 
-def show_notes(outbox: Path, notes: Mapping[str, bytes | None]) -> None:
+def sync_outbox_notes(outbox: Path, notes: Mapping[str, bytes | None]) -> None:
     """Write the given notes to the outbox and remove all other notes.
 
     A note that staff have begun to fill in is not overwritten.
@@ -48,45 +50,45 @@ def show_notes(outbox: Path, notes: Mapping[str, bytes | None]) -> None:
         outbox: the folder.
         notes: the text for each document name. None leaves an existing note unchanged.
     """
-    wanted = {_free_name(outbox, name, text): text for name, text in notes.items()}
+    wanted = {_choose_note_name(outbox, name, text): text for name, text in notes.items()}
     for name, text in wanted.items():
         path = outbox / name
-        if text is not None and not (path.exists() and _QUESTION in _read(path)):
-            _write(path, text)
-    _remove_others(outbox, wanted)
+        if text is not None and not (path.exists() and _FORM_MARKER in _read_note(path)):
+            _write_note(path, text)
+    _remove_obsolete_notes(outbox, wanted)
 
 
-def _free_name(outbox: Path, name: str, text: bytes | None) -> str:
+def _choose_note_name(outbox: Path, name: str, text: bytes | None) -> str:
     """Return a file name for a note that does not overwrite a filled-in form."""
-    path = outbox / _note_name(name)
+    path = outbox / _build_note_name(name)
     is_form = text is not None and path.exists() and not is_note(path)
-    return _note_name(f"{name} (2)") if is_form else path.name
+    return _build_note_name(f"{name} (2)") if is_form else path.name
 
 
-def _note_name(name: str) -> str:
-    return name.encode(errors="ignore")[:_MOST_BYTES].decode(errors="ignore") + NOTE
+def _build_note_name(name: str) -> str:
+    return name.encode(errors="ignore")[:_MAX_STEM_BYTES].decode(errors="ignore") + NOTE_SUFFIX
 
 
-def _write(path: Path, text: bytes) -> None:
+def _write_note(path: Path, text: bytes) -> None:
     try:
         if not path.exists() or path.read_bytes() != text:
-            keep(path, text)
+            write_file_atomically(path, text)
     except OSError as error:
         log.warning("a note cannot be written now", extra={"why": error.strerror})
 
 
-def _remove_others(outbox: Path, wanted: Collection[str]) -> None:
-    for path in outbox.glob(f"*{NOTE}"):
+def _remove_obsolete_notes(outbox: Path, wanted: Collection[str]) -> None:
+    for path in outbox.glob(f"*{NOTE_SUFFIX}"):
         if path.name not in wanted and is_note(path):
             try:
-                remove(path)
+                remove_path(path)
             except OSError as error:  # the file may be open in another program
                 log.warning("a note cannot be removed now", extra={"why": error.strerror})
 
 
-def _read(path: Path) -> bytes:
+def _read_note(path: Path) -> bytes:
     """Read a small text file, removing the zero bytes of UTF-16."""
     try:
-        return read_bytes(path).replace(b"\0", b"")
+        return read_form_bytes(path).replace(b"\0", b"")
     except OSError:
         return b""

@@ -5,12 +5,17 @@ from __future__ import annotations
 import logging
 from pathlib import Path
 
-from adapters.agent.enrollment import Standing, ask, asking_with_certificate, own_token
-from adapters.agent.folders import keep, remove
-from adapters.agent.settings import AgentSettings, read_text
+from adapters.agent.enrollment import (
+    EnrollmentResponse,
+    build_request_with_certificate,
+    load_or_create_token,
+    send_enrollment_request,
+)
+from adapters.agent.folders import remove_path, write_file_atomically
+from adapters.agent.settings import AgentSettings, read_configured_file
 from adapters.client.errors import ProblemError
-from axis.services.installation.key_files import replace_private
-from axis.trust.certificates import read_one
+from axis.services.installation.key_files import replace_private_file
+from axis.trust.certificates import parse_leaf_certificate
 from axis.trust.sign import Signer
 
 log = logging.getLogger(__name__)
@@ -28,34 +33,36 @@ def renew_credentials(settings: AgentSettings, home: Path, signer: Signer) -> bo
     file = home / settings.token_file
     next_file = file.with_name(f"{file.name}.next")
     # 1. Save the next token to disk before sending it to the axis.
-    next_token = own_token(next_file)
+    next_token = load_or_create_token(next_file)
     try:
-        status = _ask(settings, home, signer, read_text(home, settings.token_file), next_token)
+        status = _request_renewal(
+            settings, home, signer, read_configured_file(home, settings.token_file), next_token
+        )
     except ProblemError as error:
         if error.code == "enrollment.unknown":
             return False
         if error.code != "access.expired":
             raise
         # The current token has expired. It may have been replaced just before a crash.
-        status = _ask(settings, home, signer, next_token, next_token)
+        status = _request_renewal(settings, home, signer, next_token, next_token)
     # 2. The next token is now valid. After a crash the same request gets the same response.
     is_renewed = status.state == "renewed"
     if is_renewed:
-        replace_private(file, next_token.encode())
-        remove(next_file)
+        replace_private_file(file, next_token.encode())
+        remove_path(next_file)
         log.info("the token was renewed")
-    received = read_one(status.certificate.encode(), source=settings.url)
+    received = parse_leaf_certificate(status.certificate.encode(), source=settings.url)
     current = signer.certificate
     if received.spki_sha256 != current.spki_sha256 or received.not_after <= current.not_after:
         return is_renewed
-    keep(home / settings.certificate, status.certificate.encode())
+    write_file_atomically(home / settings.certificate, status.certificate.encode())
     log.info("the certificate was renewed", extra={"until": received.not_after.isoformat()})
     return True
 
 
-def _ask(
+def _request_renewal(
     settings: AgentSettings, home: Path, signer: Signer, token: str, next_token: str
-) -> Standing:
-    ca = read_text(home, settings.ca) if settings.ca else ""
-    payload = asking_with_certificate(token, signer, next_token)
-    return ask(settings.url, payload, ca=ca, lang=settings.lang)
+) -> EnrollmentResponse:
+    ca = read_configured_file(home, settings.ca) if settings.ca else ""
+    payload = build_request_with_certificate(token, signer, next_token)
+    return send_enrollment_request(settings.url, payload, ca=ca, lang=settings.lang)

@@ -9,27 +9,27 @@ from typing import Final
 from msgspec.structs import replace
 
 from adapters.agent import staff_notes
-from adapters.agent.compose import LIMITS
-from adapters.agent.outbox import PACKAGES
+from adapters.agent.compose import PARSE_LIMITS
+from adapters.agent.outbox import PACKAGE_SUFFIXES
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import StaffNote
 from adapters.client import Client
 from adapters.client.errors import ProblemError
-from axis.envelope.diagnosis import diagnose
-from axis.envelope.package import parse
-from axis.envelope.repair import is_repairable, mend
+from axis.envelope.diagnosis import diagnose_package
+from axis.envelope.package import parse_package
+from axis.envelope.repair import is_repairable, repair_package
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError
 from axis.formats.bounded import read_package
-from axis.trust.sign import Signer, sign_again
+from axis.trust.sign import Signer, sign_modified_package
 
 #: File name of the repaired package, which staff may copy into ``outbox``.
-MENDED: Final = "da-sua.edxml"
+REPAIRED_PACKAGE_NAME: Final = "da-sua.edxml"
 #: Maximum number of offices shown for one name, since many communes share a name.
-_MOST_ALIKE: Final = 10
+_MAX_NAME_MATCHES: Final = 10
 
 
-def explain(error: AxisError, package: bytes, client: Client) -> AxisError:
+def suggest_office_codes(error: AxisError, package: bytes, client: Client) -> AxisError:
     """Replace an unknown-recipient error with one that lists matching office codes.
 
     This applies when staff wrote office names instead of codes. Any other error is returned
@@ -37,12 +37,12 @@ def explain(error: AxisError, package: bytes, client: Client) -> AxisError:
     """
     if error.code != "recipient.unknown":
         return error
-    envelope = parse(package, LIMITS, attachments_apart=True).envelope
+    envelope = parse_package(package, PARSE_LIMITS, attachments_apart=True).envelope
     recipients = envelope.recipients if isinstance(envelope, DocumentEnvelope) else ()
     found = []
     for name in (office.organ_id for office in recipients if " " in office.organ_id):
         try:
-            offices = client.search(name, limit=_MOST_ALIKE)
+            offices = client.search(name, limit=_MAX_NAME_MATCHES)
         except ProblemError:
             return error
         found += [f"{office['name']}: {office['code']}" for office in offices]
@@ -66,7 +66,7 @@ def offer_repair(
     packages = [
         file
         for name, file in files.items()
-        if isinstance(file, Path) and Path(name).suffix.lower() in PACKAGES
+        if isinstance(file, Path) and Path(name).suffix.lower() in PACKAGE_SUFFIXES
     ]
     if len(packages) != 1 or not is_repairable(told.code):
         return {}
@@ -75,14 +75,16 @@ def offer_repair(
         return settings.office if is_sender and code in settings.former else code
 
     try:
-        repaired = mend(read_package(packages[0]), current_code=current_code, limits=LIMITS)
-        if not repaired.repairs or diagnose(repaired.body, LIMITS):
+        repaired = repair_package(
+            read_package(packages[0]), current_code=current_code, limits=PARSE_LIMITS
+        )
+        if not repaired.repairs or diagnose_package(repaired.body, PARSE_LIMITS):
             return {}
-        package = sign_again(repaired.body, open_signer())
+        package = sign_modified_package(repaired.body, open_signer())
     except (AxisError, OSError):
         return {}  # the original refusal and its hint still apply
     changes = "; ".join(f"{repair.before} → {repair.after or '–'}" for repair in repaired.repairs)
-    offer = AxisError("agent.repaired", name=MENDED, changes=changes[:2000]).refusal
+    offer = AxisError("agent.repaired", name=REPAIRED_PACKAGE_NAME, changes=changes[:2000]).refusal
     text = f"{offer.text(settings.lang)} → {offer.hint(settings.lang)}"
-    note = staff_notes.refused(replace(told, more=(*told.more, text)), settings.lang)
-    return {MENDED: package, "ly-do.txt": note}
+    note = staff_notes.render_refusal_note(replace(told, more=(*told.more, text)), settings.lang)
+    return {REPAIRED_PACKAGE_NAME: package, "ly-do.txt": note}

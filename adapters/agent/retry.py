@@ -9,29 +9,29 @@ from typing import Final
 
 from adapters.agent.settings import AgentSettings
 from adapters.client.errors import ProblemError
-from axis.delivery.backoff import Pace, delay
-from axis.errors import AxisError, Fault
+from axis.delivery.backoff import RetryPolicy, compute_backoff
+from axis.errors import AxisError, FaultCategory
 
 #: HTTP statuses that concern the package itself, if the response has an axis error code. All others
 #: concern our credentials, the network, a proxy or the axis, and must not refuse a document.
-_ABOUT_THE_PACKAGE: Final = frozenset({413, 422})
+_PACKAGE_ERROR_STATUSES: Final = frozenset({413, 422})
 
 
-def is_final(error: AxisError) -> bool:
+def is_permanent_error(error: AxisError) -> bool:
     """Return whether an error is permanent, so that resending the package cannot succeed."""
     if isinstance(error, ProblemError):
         problem = error.problem
-        is_refusal = problem.status in _ABOUT_THE_PACKAGE and problem.code != ""
-        return is_refusal and error.fault is Fault.INPUT
+        is_refusal = problem.status in _PACKAGE_ERROR_STATUSES and problem.code != ""
+        return is_refusal and error.fault is FaultCategory.INPUT
     is_about_agent = error.code.startswith(("client.", "key.", "agent.settings"))
-    return error.fault is Fault.INPUT and not is_about_agent
+    return error.fault is FaultCategory.INPUT and not is_about_agent
 
 
-def next_try(settings: AgentSettings, tries: int) -> float:
+def compute_retry_time(settings: AgentSettings, tries: int) -> float:
     """Return the time of the next retry after ``tries`` failures, in epoch seconds."""
-    policy = Pace(
+    policy = RetryPolicy(
         first=timedelta(seconds=settings.retry_first_s),
         most=timedelta(seconds=settings.retry_most_s),
     )
-    wait = delay(tries, policy, chance=random.random())  # noqa: S311  not for security: spreads retries
+    wait = compute_backoff(tries, policy, chance=random.random())  # noqa: S311  not for security: spreads retries
     return time.time() + wait.total_seconds()

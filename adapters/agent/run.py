@@ -11,34 +11,34 @@ from datetime import UTC, datetime
 from typing import IO
 
 from adapters.agent.context import AgentContext
-from adapters.agent.folders import Places
-from adapters.agent.receiving import Receiver
+from adapters.agent.folders import AgentFolders
+from adapters.agent.receiving import InboxReceiver
 from adapters.agent.renewal import renew_credentials
-from adapters.agent.sending import Sender
+from adapters.agent.sending import OutboxSender
 from adapters.agent.tracking import DeliveryTracker
 from adapters.agent.trust_refresh import refresh_own_trust
 from axis.errors import AxisError
-from axis.services.certificates.crl_download import fetch_lists
+from axis.services.certificates.crl_download import download_crls
 
 log = logging.getLogger(__name__)
 
 
-class Agent(AgentContext):
+class OfficeAgent(AgentContext):
     """The office agent, which runs the worker threads for one office's folder."""
 
     _renewals = 0  #: clients created before the last renewal use the old token
 
     @contextmanager
-    def sending(self) -> Iterator[Sender]:
+    def open_sender(self) -> Iterator[OutboxSender]:
         """Yield an outbox sender with its own spool connection and client."""
-        with self.spool() as spool, self.client(spool) as client:
-            yield Sender(self.settings, self.places, spool, client, lambda: self.signer)
+        with self.open_spool() as spool, self.create_client(spool) as client:
+            yield OutboxSender(self.settings, self.places, spool, client, lambda: self.signer)
 
     @contextmanager
-    def receiving(self) -> Iterator[Receiver]:
+    def open_receiver(self) -> Iterator[InboxReceiver]:
         """Yield an inbox receiver with its own spool connection and client."""
-        with self.spool() as spool, self.client(spool) as client:
-            yield Receiver(
+        with self.open_spool() as spool, self.create_client(spool) as client:
+            yield InboxReceiver(
                 self.settings,
                 self.places,
                 spool,
@@ -50,19 +50,19 @@ class Agent(AgentContext):
     @contextmanager
     def open_tracker(self) -> Iterator[DeliveryTracker]:
         """Yield a new tracker of deliveries."""
-        with self.spool() as spool, self.client(spool) as client:
+        with self.open_spool() as spool, self.create_client(spool) as client:
             yield DeliveryTracker(self.settings, self.places, spool, client)
 
-    def fetch_lists(self) -> None:
+    def fetch_revocation_lists(self) -> None:
         """Download the revocation lists, keeping the previous version of any that fails."""
         folder = self.places.home / self.settings.trust / "crls"
-        for revocation_list in fetch_lists(self.settings.crl_urls, folder, now=datetime.now(UTC)):
+        for revocation_list in download_crls(self.settings.crl_urls, folder, now=datetime.now(UTC)):
             if revocation_list.refusal is not None:
                 log.warning("a revocation list was not fetched", extra={"url": revocation_list.url})
 
     def renew_credentials(self) -> None:
         """Renew the token and the certificate if they expire soon."""
-        with _logged("renewing the token"):
+        with _log_errors("renewing the token"):
             if renew_credentials(self.settings, self.places.home, self.signer):
                 vars(self).pop("signer", None)  # read again with its new certificate
                 self._renewals += 1
@@ -74,15 +74,19 @@ class Agent(AgentContext):
             AxisError: ``agent.busy``: another agent works in this folder.
             AxisError: ``gateway.address``: the VXP API's address is in use.
         """
-        loops = {"watches": self._watch, "sends": self._send, "takes": self._take}
-        loops["tracks"] = self._track
-        with only_one(self.places), ExitStack() as stack:
+        loops = {
+            "watches": self._run_watch_loop,
+            "sends": self._run_send_loop,
+            "takes": self._run_receive_loop,
+        }
+        loops["tracks"] = self._run_track_loop
+        with lock_agent_folder(self.places), ExitStack() as stack:
             self.places.remove_unfinished()
             if self.listening is not None:
-                from adapters.agent.vxp_serve import serving
+                from adapters.agent.vxp_serve import serve_vxp_api
 
-                loops["settles"] = self._settle
-                url = stack.enter_context(serving(self))
+                loops["settles"] = self._run_settle_loop
+                url = stack.enter_context(serve_vxp_api(self))
                 log.info("the VXP API is served", extra={"url": url})
             threads = [
                 threading.Thread(target=loop, args=(stop,), name=name)
@@ -94,59 +98,59 @@ class Agent(AgentContext):
                 while thread.is_alive():
                     thread.join(0.2)
 
-    def _going_on(self, stop: threading.Event) -> Callable[[], bool]:
+    def _make_continue_check(self, stop: threading.Event) -> Callable[[], bool]:
         """Return a predicate that is true until the agent stops or renews its credentials."""
         renewals = self._renewals
         return lambda: not stop.is_set() and self._renewals == renewals
 
-    def _watch(self, stop: threading.Event) -> None:
+    def _run_watch_loop(self, stop: threading.Event) -> None:
         while not stop.is_set():
-            should_continue = self._going_on(stop)
-            with _logged("watching outbox"), self.sending() as sender:
+            should_continue = self._make_continue_check(stop)
+            with _log_errors("watching outbox"), self.open_sender() as sender:
                 while should_continue():
-                    if not sender.take():
+                    if not sender.queue_outbox_items():
                         stop.wait(self.settings.look_s)
             stop.wait(self.settings.look_s)
 
-    def _send(self, stop: threading.Event) -> None:
+    def _run_send_loop(self, stop: threading.Event) -> None:
         while not stop.is_set():
-            should_continue = self._going_on(stop)
-            with _logged("sending"), self.sending() as sender:
+            should_continue = self._make_continue_check(stop)
+            with _log_errors("sending"), self.open_sender() as sender:
                 while should_continue():
-                    if not sender.advance():
+                    if not sender.process_due_jobs():
                         stop.wait(self.settings.look_s)
             stop.wait(self.settings.look_s)
 
-    def _take(self, stop: threading.Event) -> None:
+    def _run_receive_loop(self, stop: threading.Event) -> None:
         lists_at = float("-inf")
         while not stop.is_set():
             if time.monotonic() - lists_at > self.settings.crl_every_s:
                 self.renew_credentials()
-                with _logged("fetching revocation lists"):
-                    self.fetch_lists()
-                with _logged("refreshing the trust folder"):
+                with _log_errors("fetching revocation lists"):
+                    self.fetch_revocation_lists()
+                with _log_errors("refreshing the trust folder"):
                     refresh_own_trust(self.settings, self.places)
                 lists_at = time.monotonic()
-            with _logged("receiving"), self.receiving() as receiver:
+            with _log_errors("receiving"), self.open_receiver() as receiver:
                 until = lists_at + self.settings.crl_every_s
                 while not stop.is_set() and time.monotonic() <= until:
-                    receiver.round(wait_s=self.settings.poll_s)
+                    receiver.run_once(wait_s=self.settings.poll_s)
             stop.wait(self.settings.retry_first_s)
 
-    def _track(self, stop: threading.Event) -> None:
+    def _run_track_loop(self, stop: threading.Event) -> None:
         named_at = float("-inf")
         while not stop.is_set():
-            with _logged("tracking deliveries"), self.open_tracker() as tracker:
+            with _log_errors("tracking deliveries"), self.open_tracker() as tracker:
                 if time.monotonic() - named_at > self.settings.crl_every_s:
                     tracker.refresh_office_name()
                     named_at = time.monotonic()
                 tracker.check(datetime.now(UTC))
             stop.wait(self.settings.track_s)
 
-    def _settle(self, stop: threading.Event) -> None:
+    def _run_settle_loop(self, stop: threading.Event) -> None:
         while not stop.is_set():
-            should_continue = self._going_on(stop)
-            with _logged("settling"), self.receiving() as receiver:
+            should_continue = self._make_continue_check(stop)
+            with _log_errors("settling"), self.open_receiver() as receiver:
                 while should_continue():
                     if not receiver.settle():
                         stop.wait(self.settings.look_s)
@@ -154,7 +158,7 @@ class Agent(AgentContext):
 
 
 @contextmanager
-def _logged(activity: str) -> Iterator[None]:
+def _log_errors(activity: str) -> Iterator[None]:
     """Log errors of one thread's work, so that the other threads continue."""
     try:
         yield
@@ -165,7 +169,7 @@ def _logged(activity: str) -> Iterator[None]:
 
 
 @contextmanager
-def only_one(places: Places) -> Iterator[None]:
+def lock_agent_folder(places: AgentFolders) -> Iterator[None]:
     """Lock the agent's folder so that only one agent process can use it.
 
     The lock is released when its process ends, even after a crash.
@@ -175,13 +179,13 @@ def only_one(places: Places) -> Iterator[None]:
     """
     with (places.state / "lock").open("a+b") as file:
         try:
-            _lock()(file)
+            _get_lock_function()(file)
         except OSError as error:
             raise AxisError("agent.busy", path=str(places.home)) from error
         yield
 
 
-def _lock() -> Callable[[IO[bytes]], None]:
+def _get_lock_function() -> Callable[[IO[bytes]], None]:
     try:
         import fcntl
     except ImportError:  # Windows

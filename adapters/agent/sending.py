@@ -27,42 +27,48 @@ from uuid import UUID
 from msgspec.structs import replace
 
 from adapters.agent import staff_notes
-from adapters.agent.compose import keep_package, make_job, signed_package, told_of
-from adapters.agent.file_names import format_day, safe_name
-from adapters.agent.folders import Places, free_name, keep, lay, remove
-from adapters.agent.notes import NOTE, show_notes
-from adapters.agent.outbox import (
-    FORM_WAITS_S,
-    SENT_PACKAGE,
-    Drop,
-    Held,
-    Looks,
-    is_by_agent,
-    is_ignored,
+from adapters.agent.compose import build_staff_note, create_send_job, save_package, sign_if_unsigned
+from adapters.agent.file_names import format_local_date, make_safe_file_name
+from adapters.agent.folders import (
+    AgentFolders,
+    create_folder_atomically,
+    find_unused_name,
+    remove_path,
+    write_file_atomically,
 )
-from adapters.agent.repairs import explain, offer_repair
-from adapters.agent.reporting import StatusFiles, report_job
-from adapters.agent.retry import is_final, next_try
+from adapters.agent.notes import NOTE_SUFFIX, sync_outbox_notes
+from adapters.agent.outbox import (
+    ATTACHMENT_WAIT_S,
+    SENT_PACKAGE_NAME,
+    BlockedOutboxItem,
+    OutboxItem,
+    OutboxScanner,
+    is_generated_by_agent,
+    is_ignored_file,
+)
+from adapters.agent.repairs import offer_repair, suggest_office_codes
+from adapters.agent.reporting import StatusFileScanner, create_status_job
+from adapters.agent.retry import compute_retry_time, is_permanent_error
 from adapters.agent.settings import AgentSettings
-from adapters.agent.spool import OPEN_JOBS, Job, Spool
-from adapters.agent.tracking import RESULT, fetch_office_names
+from adapters.agent.spool import OPEN_JOB_STATES, AgentSpool, SendJob
+from adapters.agent.tracking import RESULT_FILE_NAME, fetch_office_names
 from adapters.client import Client
-from adapters.client.digests import measure
+from adapters.client.digests import hash_content
 from adapters.client.errors import ProblemError
-from axis.errors import AxisError, Fault
+from axis.errors import AxisError, FaultCategory
 from axis.trust.sign import Signer
 
 log = logging.getLogger(__name__)
 
 
-class Sender:
+class OutboxSender:
     """The agent's single-threaded worker that sends the documents in the outbox."""
 
     def __init__(
         self,
         settings: AgentSettings,
-        places: Places,
-        spool: Spool,
+        places: AgentFolders,
+        spool: AgentSpool,
         client: Client,
         open_signer: Callable[[], Signer],
     ) -> None:
@@ -71,17 +77,19 @@ class Sender:
         self._spool = spool
         self._client = client
         self._open_signer = open_signer
-        self._held: list[Held] = []
-        self._looks = Looks(places.outbox, settle_s=settings.settle_s)
-        self._statuses = StatusFiles(places, spool, settle_s=settings.settle_s, lang=settings.lang)
+        self._blocked: list[BlockedOutboxItem] = []
+        self._scanner = OutboxScanner(places.outbox, settle_s=settings.settle_s)
+        self._statuses = StatusFileScanner(
+            places, spool, settle_s=settings.settle_s, lang=settings.lang
+        )
 
-    def round(self, *, clock: float | None = None) -> int:
+    def run_once(self, *, clock: float | None = None) -> int:
         """Scan the outbox, process all due jobs, and return the number of jobs that advanced."""
-        progressed = self.take(clock=clock) + self.advance()
-        self._tell()
+        progressed = self.queue_outbox_items(clock=clock) + self.process_due_jobs()
+        self._write_notes()
         return progressed
 
-    def take(self, *, clock: float | None = None) -> int:
+    def queue_outbox_items(self, *, clock: float | None = None) -> int:
         """Create send jobs for the complete outbox items and write notes for the rest.
 
         This does not contact the axis, so staff can see what is missing while large files are being
@@ -89,49 +97,53 @@ class Sender:
         """
         progressed = 0
         now = time.monotonic() if clock is None else clock
-        items, self._held = self._looks.look(now, busy=_busy(self._places, self._spool))
+        items, self._blocked = self._scanner.scan(
+            now, busy=_list_busy_paths(self._places, self._spool)
+        )
         for item in items:
-            error = self._take(item)
+            error = self._queue_item(item)
             if error is None:
                 progressed += 1
             else:
-                self._held.append(Held(name=item.name, error=error, is_due=True))
-        progressed += self._report()
-        self._tell()
+                self._blocked.append(BlockedOutboxItem(name=item.name, error=error, is_due=True))
+        progressed += self._queue_status_reports()
+        self._write_notes()
         return progressed
 
-    def advance(self) -> int:
+    def process_due_jobs(self) -> int:
         """Run the next steps of all due send jobs, leaving jobs with large files for last."""
-        jobs = self._spool.due(Job, OPEN_JOBS, time.time())
-        return sum(self._advance(job) for job in sorted(jobs, key=lambda job: bool(job.parts)))
+        jobs = self._spool.list_due(SendJob, OPEN_JOB_STATES, time.time())
+        return sum(self._process_job(job) for job in sorted(jobs, key=lambda job: bool(job.parts)))
 
-    def _tell(self) -> None:
+    def _write_notes(self) -> None:
         """Write an explanatory note next to each item in ``outbox`` that is not sent yet."""
         lang = self._settings.lang
         notes: dict[str, bytes | None] = {}
-        for files in self._held:
+        for files in self._blocked:
             if not files.is_due:
                 notes[files.name] = None
             elif files.error.code == "agent.no-form":
-                notes[files.name] = staff_notes.question(told_of(files.error, lang), lang)
+                notes[files.name] = staff_notes.render_blank_form(
+                    build_staff_note(files.error, lang), lang
+                )
             else:
-                note = told_of(files.error, lang)
-                notes[files.name] = staff_notes.refused(note, lang, head="waiting")
-        late = (datetime.now(UTC) - timedelta(seconds=FORM_WAITS_S)).isoformat()
-        for job in self._spool.due(Job, OPEN_JOBS, math.inf):
+                note = build_staff_note(files.error, lang)
+                notes[files.name] = staff_notes.render_refusal_note(note, lang, head="waiting")
+        late = (datetime.now(UTC) - timedelta(seconds=ATTACHMENT_WAIT_S)).isoformat()
+        for job in self._spool.list_due(SendJob, OPEN_JOB_STATES, math.inf):
             if job.sources and job.report_of is None and job.made_at < late:
-                note = job.told or told_of(AxisError("agent.sending", name=job.name), lang)
+                note = job.told or build_staff_note(AxisError("agent.sending", name=job.name), lang)
                 heads = {"accepted": "sent", "refused": "refused"}
                 head = heads.get(job.state, "waiting")
-                notes[job.name] = staff_notes.refused(note, lang, head=head)
-        show_notes(self._places.outbox, notes)
+                notes[job.name] = staff_notes.render_refusal_note(note, lang, head=head)
+        sync_outbox_notes(self._places.outbox, notes)
 
-    def _report(self) -> int:
+    def _queue_status_reports(self) -> int:
         """Create send jobs for the status request files in ``inbox``."""
         queued = 0
-        for delivery, code, description, source in list(self._statuses.look(time.time())):
+        for delivery, code, description, source in list(self._statuses.scan(time.time())):
             try:
-                job = report_job(
+                job = create_status_job(
                     delivery,
                     code,
                     self._places,
@@ -143,20 +155,20 @@ class Sender:
                 )
             except AxisError as error:
                 log.warning("a status cannot be taken now", extra={"code": error.code})
-                if error.fault is Fault.INPUT:
-                    self._statuses.refuse(self._places.home / source.path, code, error)
+                if error.fault is FaultCategory.INPUT:
+                    self._statuses.write_refusal(self._places.home / source.path, code, error)
                 continue
             self._spool.put(job)
             queued += 1
         return queued
 
-    def _take(self, item: Drop) -> AxisError | None:
+    def _queue_item(self, item: OutboxItem) -> AxisError | None:
         """Create the send job for an outbox item (step 1), or return the blocking error.
 
         A crash during this step leaves only unreferenced bytes and the item itself.
         """
         try:
-            job = make_job(
+            job = create_send_job(
                 item,
                 self._settings,
                 self._places,
@@ -175,51 +187,53 @@ class Sender:
                 return AxisError("agent.no-room", got=free, expected=2 * size)
             reason = (error.strerror if isinstance(error, OSError) else None) or "–"
             return AxisError("agent.unreadable", name=item.name, reason=reason)
-        with self._spool.together():
+        with self._spool.transaction():
             # An earlier job with the same bytes may have ended and removed them just now.
             needed = [digest for digest in (job.sha256, *job.parts) if digest is not None]
             if all((self._places.bytes / digest).exists() for digest in needed):
                 self._spool.put(job)
         return None
 
-    def _advance(self, job: Job) -> bool:
+    def _process_job(self, job: SendJob) -> bool:
         try:
             if job.state == "taken":
-                job = self._sign(job)
+                job = self._sign_job(job)
             if job.state == "ready":
-                job = self._hand_over(job)
+                job = self._submit_job(job)
             if job.state in ("accepted", "refused"):
-                self._show(job)
+                self._finish_job(job)
         except AxisError as error:
-            if job.state in ("taken", "ready") and is_final(error):
-                more = _more(error)
+            if job.state in ("taken", "ready") and is_permanent_error(error):
+                more = _format_other_errors(error)
                 if job.sha256 is not None:
                     package = (self._places.bytes / job.sha256).read_bytes()
-                    error = explain(error, package, self._client)
-                reason = told_of(error, self._settings.lang, more)
+                    error = suggest_office_codes(error, package, self._client)
+                reason = build_staff_note(error, self._settings.lang, more)
                 job = replace(job, state="refused", told=reason)
                 self._spool.put(job)
                 return True
-            self._later(job, error)
+            self._schedule_retry(job, error)
             return False
         except Exception as error:  # one failed job must not stop the others
             log.exception("a job cannot go on", extra={"job": job.id})
-            self._later(job, self._places.explain_full_disk(error) or AxisError())
+            self._schedule_retry(job, self._places.explain_full_disk(error) or AxisError())
             return False
         return True
 
-    def _sign(self, job: Job) -> Job:
+    def _sign_job(self, job: SendJob) -> SendJob:
         """Sign a package that was received through the VXP API (step 1).
 
         After a crash the package is signed again; the first signature was never sent.
         """
         assert job.came is not None  # noqa: S101  such a job has its original bytes
-        package = signed_package((self._places.bytes / job.came).read_bytes(), self._open_signer())
-        job = replace(job, state="ready", sha256=keep_package(package, self._places))
+        package = sign_if_unsigned(
+            (self._places.bytes / job.came).read_bytes(), self._open_signer()
+        )
+        job = replace(job, state="ready", sha256=save_package(package, self._places))
         self._spool.put(job)
         return job
 
-    def _hand_over(self, job: Job) -> Job:
+    def _submit_job(self, job: SendJob) -> SendJob:
         assert job.sha256 is not None  # noqa: S101  only refused jobs have no package
         # 2. Upload the attachments. Completed uploads are kept, and the spool records partial ones.
         for part in job.parts:
@@ -232,48 +246,54 @@ class Sender:
         self._spool.put(job)
         return job
 
-    def _show(self, job: Job) -> None:
+    def _finish_job(self, job: SendJob) -> None:
         """Create the result folder of a job and remove its source files (steps 4 and 5)."""
         if job.report_of is not None:
-            self._show_report(job)
+            self._write_status_result(job)
         else:
-            files = self._result(job)
+            files = self._collect_result_files(job)
             folder = self._places.sent if job.state == "accepted" else self._places.rejected
             if job.target is None:
                 # Record the name first, so that after a crash the folder is not created twice.
-                day = format_day(job.made_at)
-                named = safe_name(job.name, otherwise="van-ban", most=self._places.most_letters)
-                name = free_name(folder, f"{day} {named.removeprefix(f'{day} ')}")
+                day = format_local_date(job.made_at)
+                named = make_safe_file_name(
+                    job.name, otherwise="van-ban", most=self._places.max_name_length
+                )
+                name = find_unused_name(folder, f"{day} {named.removeprefix(f'{day} ')}")
                 job = replace(job, target=name)
                 self._spool.put(job)
             assert job.target is not None  # noqa: S101  set above
-            lay(folder / job.target, files, making=self._places.making)
-        self._clear(job)
+            create_folder_atomically(folder / job.target, files, making=self._places.staging)
+        self._remove_source_files(job)
         reason = job.told if job.state == "refused" else None  # the problem has been resolved
         self._spool.put(replace(job, state="done", told=reason))
         for digest in {
             sha256 for sha256 in (job.sha256, job.came, *job.parts) if sha256 is not None
         }:
-            with self._spool.together():  # the eOffice may submit the same file again now
-                if not self._spool.needs(digest):
-                    remove(self._places.bytes / digest)
+            with self._spool.transaction():  # the eOffice may submit the same file again now
+                if not self._spool.is_file_needed(digest):
+                    remove_path(self._places.bytes / digest)
 
-    def _result(self, job: Job) -> dict[str, bytes | Path]:
+    def _collect_result_files(self, job: SendJob) -> dict[str, bytes | Path]:
         files: dict[str, bytes | Path] = {}
         earlier: dict[str, bytes | Path] = {}  # generated files in a resubmitted folder
         for source in job.sources:
             path = self._places.home / source.path
-            if path.is_file() and measure(path).sha256.hex() == source.sha256:
-                if is_by_agent(path):
-                    earlier[safe_name(f"truoc-{path.name}", otherwise="tep", taken=earlier)] = path
+            if path.is_file() and hash_content(path).sha256.hex() == source.sha256:
+                if is_generated_by_agent(path):
+                    earlier[
+                        make_safe_file_name(f"truoc-{path.name}", otherwise="tep", taken=earlier)
+                    ] = path
                     continue
                 # A note that was filled in is a form now.
-                name = path.name.replace(NOTE, ".toml")
-                max_length = self._places.most_letters
-                files[safe_name(name, otherwise="tep", taken=files, most=max_length)] = path
+                name = path.name.replace(NOTE_SUFFIX, ".toml")
+                max_length = self._places.max_name_length
+                files[make_safe_file_name(name, otherwise="tep", taken=files, most=max_length)] = (
+                    path
+                )
         if job.state == "refused":
             assert job.told is not None  # noqa: S101  a refusal has its reason
-            files["ly-do.txt"] = staff_notes.refused(job.told, self._settings.lang)
+            files["ly-do.txt"] = staff_notes.render_refusal_note(job.told, self._settings.lang)
             if job.came is not None:
                 files["goi-tin.edxml"] = self._places.bytes / job.came
             repaired = offer_repair(files, job.told, self._settings, self._open_signer)
@@ -285,67 +305,73 @@ class Sender:
         for number, receipt in enumerate(self._client.receipts(sent, body=body), 1):
             event = receipt.event.rsplit("/", 1)[-1].rsplit(":", 1)[-1]
             files[f"bien-nhan-{number:02}-{event}.tlog-proof"] = receipt.proof.encode()
-        files[SENT_PACKAGE] = body
+        files[SENT_PACKAGE_NAME] = body
         codes = [recipient.address for recipient in sent.recipients]
         names = fetch_office_names(self._client, self._spool, codes)
-        files[RESULT] = staff_notes.accepted(job, sent, names, self._settings.lang)
+        files[RESULT_FILE_NAME] = staff_notes.render_accepted_note(
+            job, sent, names, self._settings.lang
+        )
         return earlier | files
 
-    def _show_report(self, job: Job) -> None:
+    def _write_status_result(self, job: SendJob) -> None:
         """Write the result of a status next to the document that it is about."""
         folder = (self._places.home / job.sources[0].path).parent if job.sources else None
         if folder is None or not folder.is_dir():
             return  # staff have moved it, or the agent created the report itself
         code = job.name
         if job.state == "accepted":
-            text = staff_notes.status_text(code, self._settings.lang).encode()
-            keep(folder / f"trang-thai-{code}-da-gui.txt", b"\xef\xbb\xbf" + text)
+            text = staff_notes.format_status_code(code, self._settings.lang).encode()
+            write_file_atomically(folder / f"trang-thai-{code}-da-gui.txt", b"\xef\xbb\xbf" + text)
         elif job.told is not None:
-            text = staff_notes.refused(job.told, self._settings.lang, head="unreported")
-            keep(folder / f"trang-thai-{code}-bi-tu-choi.txt", text)
+            text = staff_notes.render_refusal_note(job.told, self._settings.lang, head="unreported")
+            write_file_atomically(folder / f"trang-thai-{code}-bi-tu-choi.txt", text)
 
-    def _clear(self, job: Job) -> None:
+    def _remove_source_files(self, job: SendJob) -> None:
         """Remove a job's source files, unless they have changed since they were sent."""
         folders = set()
         for source in job.sources:
             path = self._places.home / source.path
-            if path.is_file() and measure(path).sha256.hex() == source.sha256:
-                remove(path)
+            if path.is_file() and hash_content(path).sha256.hex() == source.sha256:
+                remove_path(path)
                 folders |= {
                     parent for parent in path.parents if self._places.outbox in parent.parents
                 }
         for folder in sorted(folders, key=lambda folder: len(folder.parts), reverse=True):
             entries = list(folder.iterdir())
-            if all(is_ignored(path) for path in entries):
+            if all(is_ignored_file(path) for path in entries):
                 with suppress(OSError):  # a program has a file open, or a new file appeared
                     for path in entries:
-                        remove(path)
+                        remove_path(path)
                     folder.rmdir()
 
-    def _later(self, job: Job, error: AxisError) -> None:
-        job = self._spool.find(Job, job.id) or job  # keep the steps that were recorded meanwhile
+    def _schedule_retry(self, job: SendJob, error: AxisError) -> None:
+        job = (
+            self._spool.find(SendJob, job.id) or job
+        )  # keep the steps that were recorded meanwhile
         tries = job.tries + 1
-        reason = told_of(error, self._settings.lang)
+        reason = build_staff_note(error, self._settings.lang)
         self._spool.put(
             replace(job, tries=tries, told=reason if job.state != "refused" else job.told),
-            due=next_try(self._settings, tries),
+            due=compute_retry_time(self._settings, tries),
         )
         log.warning("a job is tried again later", extra={"code": error.code, "tries": tries})
 
 
-def unsent(places: Places, spool: Spool) -> tuple[list[Drop], list[Held]]:
+def list_unsent_items(
+    places: AgentFolders, spool: AgentSpool
+) -> tuple[list[OutboxItem], list[BlockedOutboxItem]]:
     """Return the ready and the blocked outbox items that have no send job yet."""
-    scanner, busy = Looks(places.outbox, settle_s=0), _busy(places, spool)
-    scanner.look(0, busy=busy)
-    return scanner.look(math.inf, busy=busy)
+    scanner, busy = OutboxScanner(places.outbox, settle_s=0), _list_busy_paths(places, spool)
+    scanner.scan(0, busy=busy)
+    return scanner.scan(math.inf, busy=busy)
 
 
-def _busy(places: Places, spool: Spool) -> set[Path]:
-    jobs = spool.due(Job, OPEN_JOBS, math.inf)
+def _list_busy_paths(places: AgentFolders, spool: AgentSpool) -> set[Path]:
+    jobs = spool.list_due(SendJob, OPEN_JOB_STATES, math.inf)
     return {places.home / source.path for job in jobs for source in job.sources}
 
 
-def _more(error: AxisError) -> list[str]:
+def _format_other_errors(error: AxisError) -> list[str]:
     if not isinstance(error, ProblemError):
         return []
     return [f"{detail.text} → {detail.hint}" for detail in error.problem.errors[1:]]

@@ -10,21 +10,21 @@ from typing import Final, Literal
 
 import msgspec
 
-from adapters.agent.folders import Places
+from adapters.agent.folders import AgentFolders
 from axis.errors import AxisError
 from axis.formats import decoding
 from axis.formats.bounded import read_file
-from axis.formats.forms import as_saved, read_bytes, read_form
-from axis.trust.certificates import read_one
+from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
+from axis.trust.certificates import parse_leaf_certificate
 from axis.trust.keys import load_key
-from axis.trust.sign import Signer, signer_of
-from axis.trust.token import open_token_key, signer_of_token
-from axis.trust.values import Weakness
+from axis.trust.sign import Signer, create_signer
+from axis.trust.token import create_token_signer, open_token_key
+from axis.trust.values import SignatureWeakness
 
-FILE: Final = "agent.toml"
+SETTINGS_FILE_NAME: Final = "agent.toml"
 
 
-class TokenSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class Pkcs11TokenSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The settings for a signing key in a PKCS#11 token."""
 
     module: str  #: path of the token's PKCS#11 library
@@ -33,7 +33,7 @@ class TokenSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     pin_file: str  #: file with the PIN, readable only by its owner
 
 
-class VxpSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class AgentVxpSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The settings of the VXP API that the agent serves to a local eOffice."""
 
     listen: str = ""  #: address and port, such as ``127.0.0.1:8041``; empty: it is not served
@@ -60,13 +60,15 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     ca: str = ""  #: PEM file of the CA for the axis's TLS certificate; empty: system CAs
     certificate: str = "keys/office.pem"  #: the office's certificate
     key: str = "keys/office.key"  #: its private key (PEM); not used with ``pkcs11``
-    pkcs11: TokenSettings | None = None  #: the key is in a token instead
+    pkcs11: Pkcs11TokenSettings | None = None  #: the key is in a token instead
     trust: str = "trust"  #: folder of trusted certificate authorities
     trust_from_axis: bool = True  #: accept authorities and the office's other codes from the axis
     crl_urls: tuple[str, ...] = ()  #: revocation lists to download to the trust folder
     crl_every_s: float = 21600.0  #: how often they are fetched
     log_key: str = "trust/axis.vkey"  #: file with the line of ``axis ledger key``
-    weak: tuple[Weakness, ...] = ()  #: signature weaknesses to tolerate from existing systems
+    weak: tuple[
+        SignatureWeakness, ...
+    ] = ()  #: signature weaknesses to tolerate from existing systems
     arrived: bool = True  #: report 01 (arrived) automatically
     apart_bytes: int = 16 * 1024 * 1024  #: larger files are sent as detached attachments
     settle_s: float = 2.0  #: a file unchanged for this time is complete
@@ -77,7 +79,7 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     retry_first_s: float = 5.0  #: the first wait after a failure; it doubles
     retry_most_s: float = 900.0  #: the maximum wait between retries
     lang: Literal["vi", "en"] = "vi"  #: language of texts for staff
-    vxp: VxpSettings = VxpSettings()
+    vxp: AgentVxpSettings = AgentVxpSettings()
 
 
 def load_agent_settings(folder: Path) -> AgentSettings:
@@ -86,9 +88,9 @@ def load_agent_settings(folder: Path) -> AgentSettings:
     Raises:
         AxisError: ``agent.settings``: the file is missing or invalid.
     """
-    path = as_saved(folder / FILE)
+    path = resolve_saved_path(folder / SETTINGS_FILE_NAME)
     try:
-        data = read_bytes(path)
+        data = read_form_bytes(path)
     except OSError as error:
         reason = error.strerror or "unreadable"
         raise AxisError("agent.settings", path=str(path), reason=reason) from error
@@ -108,21 +110,21 @@ def open_signer(settings: AgentSettings, folder: Path) -> Signer:
     except OSError as error:
         reason = error.strerror or "unreadable"
         raise AxisError("agent.settings", path=str(path), reason=reason) from error
-    certificate = read_one(data, source=str(path))
+    certificate = parse_leaf_certificate(data, source=str(path))
     if settings.pkcs11 is None:
-        return signer_of(load_key(folder / settings.key), certificate)
+        return create_signer(load_key(folder / settings.key), certificate)
     token = settings.pkcs11
     key = open_token_key(
         Path(token.module),
         token=token.token,
         label=token.label,
         pin_file=folder / token.pin_file,
-        state_folder=Places(folder).state,
+        state_folder=AgentFolders(folder).state,
     )
-    return signer_of_token(key, certificate)
+    return create_token_signer(key, certificate)
 
 
-def read_text(folder: Path, name: str) -> str:
+def read_configured_file(folder: Path, name: str) -> str:
     """Read a small text file that is named in the settings.
 
     Raises:

@@ -15,18 +15,18 @@ from typing import Any, Final, Literal, Self, TypeVar
 
 import msgspec
 
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 
 #: ``taken``: saved as received from the local eOffice, still to be signed.
 JobState = Literal["taken", "ready", "accepted", "refused", "done"]
 #: ``offered``: waits for the local eOffice's answer, ``agreed`` or ``declined``; ``stored``: done,
 #: and the bytes are kept for the eOffice.
-DeliveryState = Literal[
+SpooledDeliveryState = Literal[
     "known", "kept", "shown", "offered", "agreed", "declined",
     "confirmed", "stored", "done", "suspect", "refused", "gone",
 ]  # fmt: skip
 
-_TABLES: Final = """
+_SCHEMA_SQL: Final = """
 create table if not exists job (
     id text primary key, state text not null, due real not null, value blob not null
 ) strict;
@@ -43,7 +43,7 @@ create table if not exists kept (name text primary key, value text not null) str
 """
 
 
-class Source(msgspec.Struct, frozen=True, kw_only=True):
+class SourceFile(msgspec.Struct, frozen=True, kw_only=True):
     """A source file of a send job, which is removed after sending only if unchanged."""
 
     path: str  #: relative to the agent's folder
@@ -59,13 +59,13 @@ class StaffNote(msgspec.Struct, frozen=True, kw_only=True):
     more: tuple[str, ...] = ()  #: further errors
 
 
-class Job(msgspec.Struct, frozen=True, kw_only=True):
+class SendJob(msgspec.Struct, frozen=True, kw_only=True):
     """A package in the agent's send queue, whose bytes never change once they are built."""
 
     id: str
     state: JobState = "ready"
     name: str  #: display name, also used for the folder in ``sent`` or ``rejected``
-    sources: tuple[Source, ...] = ()
+    sources: tuple[SourceFile, ...] = ()
     sha256: str | None = None  #: of the package, in ``.agent/bytes``; None: it could not be made
     parts: tuple[str, ...] = ()  #: SHA-256 of detached attachments, in ``.agent/bytes``
     made_at: str = ""
@@ -84,11 +84,11 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     notice: str | None = None  #: name of the folder in ``rejected`` that reports failed deliveries
 
 
-class Delivery(msgspec.Struct, frozen=True, kw_only=True):
+class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     """The agent's local record of a received delivery."""
 
     id: str
-    state: DeliveryState = "known"
+    state: SpooledDeliveryState = "known"
     facts: dict[str, Any] = {}  #: its data from the mailbox
     target: str | None = None  #: name of its folder in ``inbox`` or ``suspect``
     about: dict[str, Any] = {}  #: for a document: the data that a status must contain
@@ -99,8 +99,8 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True):
 
 
 #: States of jobs and deliveries whose bytes are still needed.
-OPEN_JOBS: Final = ("taken", "ready", "accepted", "refused")
-_WITH_BYTES: Final = (
+OPEN_JOB_STATES: Final = ("taken", "ready", "accepted", "refused")
+_STATES_NEEDING_BODY: Final = (
     "known",
     "kept",
     "shown",
@@ -111,11 +111,11 @@ _WITH_BYTES: Final = (
     "stored",
 )
 
-T = TypeVar("T", Job, Delivery)
-_TABLE_OF: Final[dict[type, str]] = {Job: "job", Delivery: "delivery"}
+T = TypeVar("T", SendJob, SpooledDelivery)
+_TABLE_BY_TYPE: Final[dict[type, str]] = {SendJob: "job", SpooledDelivery: "delivery"}
 
 
-class Spool:
+class AgentSpool:
     """A connection to the agent's SQLite spool database.
 
     Each thread and each process needs its own connection.
@@ -125,7 +125,7 @@ class Spool:
         self._connection = sqlite3.connect(path, timeout=30, isolation_level=None)
         self._connection.execute("pragma journal_mode = wal")
         self._connection.execute("pragma synchronous = full")
-        self._connection.executescript(_TABLES)
+        self._connection.executescript(_SCHEMA_SQL)
 
     def __enter__(self) -> Self:
         return self
@@ -139,7 +139,7 @@ class Spool:
         self._connection.close()
 
     @contextmanager
-    def together(self) -> Iterator[None]:
+    def transaction(self) -> Iterator[None]:
         """Run the enclosed block in one database transaction."""
         self._connection.execute("begin immediate")
         try:
@@ -149,9 +149,9 @@ class Spool:
             if self._connection.in_transaction:  # on a full disk SQLite has rolled back already
                 self._connection.execute("rollback")
 
-    def put(self, value: Job | Delivery, *, due: float = 0.0) -> None:
+    def put(self, value: SendJob | SpooledDelivery, *, due: float = 0.0) -> None:
         """Save a job or a delivery, and schedule its next processing for the time ``due``."""
-        table = _TABLE_OF[type(value)]
+        table = _TABLE_BY_TYPE[type(value)]
         self._connection.execute(
             f"insert into {table} (id, state, due, value) values (?, ?, ?, ?) "  # noqa: S608
             "on conflict (id) do update set state = excluded.state, due = excluded.due, "
@@ -162,29 +162,29 @@ class Spool:
     def find(self, kind: type[T], id_: str) -> T | None:
         """Return a job or a delivery by id, or None."""
         row = self._connection.execute(
-            f"select value from {_TABLE_OF[kind]} where id = ?",  # noqa: S608  a word of ours
+            f"select value from {_TABLE_BY_TYPE[kind]} where id = ?",  # noqa: S608  a word of ours
             (id_,),
         ).fetchone()
-        return msgspec.json.decode(row[0], type=ready(kind)) if row else None
+        return msgspec.json.decode(row[0], type=prepare_struct_type(kind)) if row else None
 
-    def due(self, kind: type[T], states: Sequence[str], now: float) -> list[T]:
+    def list_due(self, kind: type[T], states: Sequence[str], now: float) -> list[T]:
         """Return the due jobs or deliveries in the given states, most overdue first."""
         marks = ", ".join("?" * len(states))
         rows = self._connection.execute(
-            f"select value from {_TABLE_OF[kind]} "  # noqa: S608  words of ours
+            f"select value from {_TABLE_BY_TYPE[kind]} "  # noqa: S608  words of ours
             f"where state in ({marks}) and due <= ? order by due, rowid",
             (*states, now),
         )
-        return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
+        return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
 
-    def all(self, kind: type[T]) -> list[T]:
+    def list_all(self, kind: type[T]) -> list[T]:
         """Return all jobs or all deliveries, newest first."""
         rows = self._connection.execute(
-            f"select value from {_TABLE_OF[kind]} order by rowid desc"  # noqa: S608
+            f"select value from {_TABLE_BY_TYPE[kind]} order by rowid desc"  # noqa: S608
         )
-        return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
+        return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
 
-    def having(
+    def list_by_field(
         self,
         kind: type[T],
         field: Literal["target", "document_id", "about.sign", "about.document_id"],
@@ -192,18 +192,18 @@ class Spool:
     ) -> list[T]:
         """Return the jobs or deliveries whose field has the given value, newest first."""
         rows = self._connection.execute(
-            f"select value from {_TABLE_OF[kind]} "  # noqa: S608  words of ours
+            f"select value from {_TABLE_BY_TYPE[kind]} "  # noqa: S608  words of ours
             f"where json_extract(cast(value as text), '$.{field}') = ? order by rowid desc",
             (value,),
         )
-        return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
+        return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
 
-    def needs(self, sha256: str, *, besides: str | None = None) -> bool:
+    def is_file_needed(self, sha256: str, *, besides: str | None = None) -> bool:
         """Return whether an unfinished job or delivery still needs the file with this digest.
 
         The job or delivery with the id ``besides`` is ignored.
         """
-        for table, states in (("job", OPEN_JOBS), ("delivery", _WITH_BYTES)):
+        for table, states in (("job", OPEN_JOB_STATES), ("delivery", _STATES_NEEDING_BODY)):
             marks = ", ".join("?" * len(states))
             found = self._connection.execute(
                 f"select 1 from {table} where state in ({marks}) "  # noqa: S608  words of ours
@@ -214,51 +214,51 @@ class Spool:
                 return True
         return False
 
-    def newest(
+    def list_page(
         self, kind: type[T], *, before: int | None = None, limit: int = 200
     ) -> tuple[list[T], int | None]:
         """Return a page of jobs or deliveries, newest first, and the next page's cursor."""
         rows = self._connection.execute(
-            f"select rowid, value from {_TABLE_OF[kind]} "  # noqa: S608  a word of ours
+            f"select rowid, value from {_TABLE_BY_TYPE[kind]} "  # noqa: S608  a word of ours
             "where rowid < ? order by rowid desc limit ?",
             (2**62 if before is None else before, limit),
         ).fetchall()
-        found = [msgspec.json.decode(value, type=ready(kind)) for _, value in rows]
+        found = [msgspec.json.decode(value, type=prepare_struct_type(kind)) for _, value in rows]
         return found, rows[-1][0] if len(rows) == limit else None
 
-    def between(self, kind: type[T], first: str, last: str) -> list[T]:
+    def list_in_id_range(self, kind: type[T], first: str, last: str) -> list[T]:
         """Return up to three jobs or deliveries whose ids are in an inclusive range."""
         rows = self._connection.execute(
-            f"select value from {_TABLE_OF[kind]} where id between ? and ? limit 3",  # noqa: S608
+            f"select value from {_TABLE_BY_TYPE[kind]} where id between ? and ? limit 3",  # noqa: S608
             (first, last),
         )
-        return [msgspec.json.decode(row[0], type=ready(kind)) for row in rows]
+        return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
 
-    def count(self, kind: type[T]) -> dict[str, int]:
+    def count_by_state(self, kind: type[T]) -> dict[str, int]:
         """Count the jobs or deliveries in each state."""
         rows = self._connection.execute(
-            f"select state, count(*) from {_TABLE_OF[kind]} group by state"  # noqa: S608
+            f"select state, count(*) from {_TABLE_BY_TYPE[kind]} group by state"  # noqa: S608
         )
         return dict(rows.fetchall())
 
-    def check(self) -> str:
+    def check_integrity(self) -> str:
         """Run SQLite's integrity check and return ``ok`` or the error found."""
         return str(self._connection.execute("pragma quick_check").fetchone()[0])
 
-    def word(self, name: str) -> str | None:
+    def get_value(self, name: str) -> str | None:
         """Return the value of a key in the spool's key-value table, or None."""
         row = self._connection.execute("select value from kept where name = ?", (name,)).fetchone()
         return None if row is None else str(row[0])
 
     def find_office_name(self, code: str) -> str | None:
         """Return the name of an office as the axis last reported it, or None."""
-        return self.word(f"name {code}")
+        return self.get_value(f"name {code}")
 
-    def keep_office_name(self, code: str, name: str) -> None:
+    def save_office_name(self, code: str, name: str) -> None:
         """Save the name of an office."""
-        self.keep_word(f"name {code}", name)
+        self.set_value(f"name {code}", name)
 
-    def keep_word(self, name: str, value: str | None) -> None:
+    def set_value(self, name: str, value: str | None) -> None:
         """Set a key in the spool's key-value table, or delete it if the value is None."""
         if value is None:
             self._connection.execute("delete from kept where name = ?", (name,))
@@ -270,27 +270,27 @@ class Spool:
             )
 
 
-class SpoolMemory:
+class SpoolStateStore:
     """An implementation of the client's state store that uses the agent's spool.
 
-    See :class:`adapters.client.state.Memory`.
+    See :class:`adapters.client.state.ClientStateStore`.
     """
 
-    def __init__(self, spool: Spool) -> None:
+    def __init__(self, spool: AgentSpool) -> None:
         self._spool = spool
 
     def checkpoint(self, origin: str) -> str | None:
         """Return the last verified checkpoint of a log, or None."""
-        return self._spool.word(f"log {origin}")
+        return self._spool.get_value(f"log {origin}")
 
     def keep_checkpoint(self, origin: str, note: str) -> None:
         """Save a ledger checkpoint durably."""
-        self._spool.keep_word(f"log {origin}", note)
+        self._spool.set_value(f"log {origin}", note)
 
     def upload(self, sha256: str) -> str | None:
         """Return the path of an unfinished upload, or None."""
-        return self._spool.word(f"upload {sha256}")
+        return self._spool.get_value(f"upload {sha256}")
 
     def keep_upload(self, sha256: str, path: str | None) -> None:
         """Save the path of an upload, or delete it if ``path`` is None."""
-        self._spool.keep_word(f"upload {sha256}", path)
+        self._spool.set_value(f"upload {sha256}", path)

@@ -5,26 +5,26 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from adapters.agent.spool import Job, StaffNote
-from adapters.client.redirection import Instead
-from adapters.client.values import Recipient, Submission
-from axis.delivery.causes import CAUSES
-from axis.delivery.states import OPEN, State
+from adapters.agent.spool import SendJob, StaffNote
+from adapters.client.redirection import ProvenRedirection
+from adapters.client.values import RecipientStatus, Submission
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.envelope.values import (
-    PRIORITIES,
-    Business,
+    PRIORITY_NAMES,
+    BusinessInfo,
     BusinessType,
+    CustomMessage,
     DocumentEnvelope,
     Envelope,
-    Message,
     StatusEnvelope,
 )
-from axis.errors import Lang, in_vietnam
-from axis.formats.sanitizing import one_line
-from axis.ledger.events import ADDED, HOLDER
+from axis.errors import Lang, format_vietnam_time
+from axis.formats.sanitizing import to_single_line
+from axis.ledger.events import RECEIVER_ADDED, RECEIVER_HOLDER
 from axis.trust.values import VerifiedSignature
 
-_WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
+_LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
     "vi": {
         "sent": "Trục đã tiếp nhận văn bản.",
         "refused": "Văn bản KHÔNG được gửi.",
@@ -90,7 +90,7 @@ _WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
 }
 
 #: A form for staff to fill in. Lines that start with # are comments.
-_QUESTIONS: Final[Mapping[Lang, str]] = {
+_FORM_TEMPLATES: Final[Mapping[Lang, str]] = {
     "vi": """\
 # CHƯA GỬI: {reason}.
 # Điền vào giữa các dấu "" ở cả 5 dòng dưới đây rồi lưu (Ctrl+S): văn bản sẽ được gửi.
@@ -124,14 +124,14 @@ signer = ""
 }
 
 #: The verb for each kind of change to an earlier document, in English and Vietnamese.
-_CHANGES: Final = {
+_CHANGE_VERBS: Final = {
     BusinessType.RECALL: ("takes back", "thu hồi"),
     BusinessType.UPDATE: ("changes", "cập nhật"),
     BusinessType.REPLACE: ("replaces", "thay thế"),
 }
 
 #: The status codes of QCVN 102 in words.
-STATUSES: Final[Mapping[str, tuple[str, str]]] = {
+STATUS_DESCRIPTIONS: Final[Mapping[str, tuple[str, str]]] = {
     "01": ("đã đến", "arrived"),
     "02": ("từ chối tiếp nhận", "refused"),
     "03": ("đã tiếp nhận, vào sổ", "registered"),
@@ -144,8 +144,8 @@ STATUSES: Final[Mapping[str, tuple[str, str]]] = {
 }
 
 
-def accepted(
-    job: Job,
+def render_accepted_note(
+    job: SendJob,
     sent: Submission,
     names: Mapping[str, str],
     lang: Lang,
@@ -167,13 +167,13 @@ def accepted(
         ("sign", sent.sign),
         ("package", str(sent.package_id)),
         ("sha256", job.sha256),
-        ("at", str(in_vietnam(str(sent.decided_at), lang)) if sent.decided_at else None),
-        ("to", list_recipients(sent.recipients, names, lang)),
+        ("at", str(format_vietnam_time(str(sent.decided_at), lang)) if sent.decided_at else None),
+        ("to", format_recipients(sent.recipients, names, lang)),
     ]
-    return _text("sent", lines, lang, end="receipt")
+    return _render_note("sent", lines, lang, end="receipt")
 
 
-def refused(told: StaffNote, lang: Lang, *, head: str = "refused") -> bytes:
+def render_refusal_note(told: StaffNote, lang: Lang, *, head: str = "refused") -> bytes:
     """Render the staff note that explains why a document was not sent or must not be used."""
     lines: list[tuple[str, str | None]] = [
         ("reason", told.text),
@@ -181,28 +181,28 @@ def refused(told: StaffNote, lang: Lang, *, head: str = "refused") -> bytes:
         ("code", told.code),
     ]
     lines += [("more", text) for text in told.more]
-    return _text(head, lines, lang)
+    return _render_note(head, lines, lang)
 
 
-def question(told: StaffNote, lang: Lang) -> bytes:
+def render_blank_form(told: StaffNote, lang: Lang) -> bytes:
     """Render a blank form that asks staff for the missing document details."""
-    text = _QUESTIONS[lang].format(reason=one_line(told.text))
+    text = _FORM_TEMPLATES[lang].format(reason=to_single_line(told.text))
     return f"\ufeff{text}".replace("\n", "\r\n").encode()
 
 
-def came(
+def render_received_note(
     envelope: Envelope,
     facts: Mapping[str, Any],
     signature: VerifiedSignature,
     files: Sequence[str],
     lang: Lang,
-    instead: Instead | None = None,
+    instead: ProvenRedirection | None = None,
 ) -> bytes:
     """Render the staff note for a received document.
 
     ``instead`` is given if the document was addressed to another office.
     """
-    lines: list[tuple[str, str | None]] = [("from", _sender(envelope))]
+    lines: list[tuple[str, str | None]] = [("from", _format_sender(envelope))]
     end = None
     if isinstance(envelope, DocumentEnvelope):
         date, due = envelope.promulgation_info.promulgation_date, envelope.due_date
@@ -211,28 +211,30 @@ def came(
             ("date", date.raw if date else None),
             ("subject", envelope.subject),
             ("due", due.raw if due else None),
-            ("priority", _priority(envelope.priority, lang)),
+            ("priority", _format_priority(envelope.priority, lang)),
             ("to", ", ".join(f"{r.organ_name or r.organ_id}" for r in envelope.recipients)),
             *(("files", name) for name in files),
         ]
         if envelope.business and envelope.business.doc_type is not BusinessType.NEW:
-            lines.insert(0, ("note", _change(envelope.business, lang)))
+            lines.insert(0, ("note", _describe_change_request(envelope.business, lang)))
         end = "report"
-    elif isinstance(envelope, Message):
+    elif isinstance(envelope, CustomMessage):
         lines += [
             ("sign", envelope.sign),
             ("subject", envelope.title),
             (
                 "due",
-                str(in_vietnam(envelope.due_at.isoformat(), lang)) if envelope.due_at else None,
+                str(format_vietnam_time(envelope.due_at.isoformat(), lang))
+                if envelope.due_at
+                else None,
             ),
-            ("priority", _priority(envelope.priority, lang)),
+            ("priority", _format_priority(envelope.priority, lang)),
             ("to", ", ".join(envelope.addresses)),
             *(("files", name) for name in files),
         ]
     else:
         lines += [
-            ("status", status_text(envelope.status_code, lang)),
+            ("status", format_status_code(envelope.status_code, lang)),
             ("sign", envelope.response_for.code),
             ("said", envelope.description),
         ]
@@ -242,16 +244,16 @@ def came(
         ("weak", str(signature.weak) if signature.weak else None),
     ]
     if instead is not None:
-        lines.insert(0, ("note", _instead(instead, lang)))
-    return _text(None, lines, lang, end=end)
+        lines.insert(0, ("note", _describe_redirection(instead, lang)))
+    return _render_note(None, lines, lang, end=end)
 
 
-def _change(business: Business, lang: Lang) -> str:
+def _describe_change_request(business: BusinessInfo, lang: Lang) -> str:
     """Describe the sender's request to change an earlier document, and how to respond."""
     named = business.document_id, *(each.document_id for each in business.replacements)
     documents = ", ".join(str(each) for each in named if each) or "–"
     vi = lang == "vi"
-    verb = _CHANGES[business.doc_type][vi]
+    verb = _CHANGE_VERBS[business.doc_type][vi]
     return (
         f"bên gửi {verb} văn bản {documents}; lý do: {business.reason or '–'}; "
         "để trả lời, tạo tệp 15.txt (đồng ý) hoặc 16.txt (từ chối) trong thư mục này"
@@ -261,15 +263,15 @@ def _change(business: Business, lang: Lang) -> str:
     )
 
 
-def _priority(priority: int, lang: Lang) -> str | None:
+def _format_priority(priority: int, lang: Lang) -> str | None:
     """Return the priority label as printed on documents, or None for normal priority."""
-    words = dict(enumerate(PRIORITIES)).get(priority, (str(priority),) * 2)
+    words = dict(enumerate(PRIORITY_NAMES)).get(priority, (str(priority),) * 2)
     return words[lang == "vi"] if priority else None
 
 
-def _instead(instead: Instead, lang: Lang) -> str:
+def _describe_redirection(instead: ProvenRedirection, lang: Lang) -> str:
     vi = lang == "vi"
-    if instead.receiver == ADDED and not instead.is_redirected:
+    if instead.receiver == RECEIVER_ADDED and not instead.is_redirected:
         return (
             f"bên gửi đã bổ sung nơi nhận {instead.written} bằng một bản cập nhật; "
             f"việc này có ghi trong sổ của trục lúc {instead.at}"
@@ -277,7 +279,7 @@ def _instead(instead: Instead, lang: Lang) -> str:
             else f"the sender added {instead.written} by an update; "
             f"the axis's ledger has it at {instead.at}"
         )
-    if instead.receiver == HOLDER and not instead.is_redirected:
+    if instead.receiver == RECEIVER_HOLDER and not instead.is_redirected:
         return (
             f"gói tin này liên quan đến một văn bản mà {instead.written} đã nhận; "
             f"việc này có ghi trong sổ của trục lúc {instead.at}"
@@ -303,58 +305,64 @@ def _instead(instead: Instead, lang: Lang) -> str:
     )
 
 
-def status_text(code: str, lang: Lang) -> str:
+def format_status_code(code: str, lang: Lang) -> str:
     """Return a status code followed by its description."""
-    vi, en = STATUSES.get(code, ("", ""))
+    vi, en = STATUS_DESCRIPTIONS.get(code, ("", ""))
     return f"{code} {vi if lang == 'vi' else en}".strip()
 
 
-def status_line(envelope: StatusEnvelope, lang: Lang) -> bytes:
+def render_status_note(envelope: StatusEnvelope, lang: Lang) -> bytes:
     """Render the staff note for a status received about a sent document."""
     lines = [
-        ("status", status_text(envelope.status_code, lang)),
-        ("from", _sender(envelope)),
+        ("status", format_status_code(envelope.status_code, lang)),
+        ("from", _format_sender(envelope)),
         ("at", envelope.timestamp.raw),
         ("said", envelope.description),
     ]
-    return _text(None, lines, lang)
+    return _render_note(None, lines, lang)
 
 
-def list_recipients(recipients: Iterable[Recipient], names: Mapping[str, str], lang: Lang) -> str:
+def format_recipients(
+    recipients: Iterable[RecipientStatus], names: Mapping[str, str], lang: Lang
+) -> str:
     """Return recipients on one line, each with its state and the cause of a delay or failure."""
-    return ", ".join(_recipient(recipient, names, lang) for recipient in recipients)
+    return ", ".join(_format_recipient(recipient, names, lang) for recipient in recipients)
 
 
-def _recipient(recipient: Recipient, names: Mapping[str, str], lang: Lang) -> str:
-    from axis.services.search.trace.summary import STATES
+def _format_recipient(recipient: RecipientStatus, names: Mapping[str, str], lang: Lang) -> str:
+    from axis.services.search.trace.summary import DELIVERY_STATE_LABELS
 
-    words = STATES[State(recipient.state)] if recipient.state in set(State) else None
+    words = (
+        DELIVERY_STATE_LABELS[DeliveryState(recipient.state)]
+        if recipient.state in set(DeliveryState)
+        else None
+    )
     state = words[lang == "vi"] if words else recipient.state  # unknown state from a newer axis
-    cause = CAUSES.get(recipient.held_reason or "")
-    details = [cause.of(lang) if cause else None, recipient.why]
-    if any(details) and recipient.state not in OPEN | {State.CONFIRMED}:
+    cause = DELIVERY_CAUSES.get(recipient.held_reason or "")
+    details = [cause.get_text(lang) if cause else None, recipient.why]
+    if any(details) and recipient.state not in OPEN_STATES | {DeliveryState.CONFIRMED}:
         state += f" ({': '.join(filter(None, details))})"
-    return f"{_office(recipient.address, names.get(recipient.address))}: {state}"
+    return f"{_format_office(recipient.address, names.get(recipient.address))}: {state}"
 
 
-def _sender(envelope: Envelope) -> str:
-    return _office(envelope.sender.organ_id, envelope.sender.organ_name)
+def _format_sender(envelope: Envelope) -> str:
+    return _format_office(envelope.sender.organ_id, envelope.sender.organ_name)
 
 
-def _office(code: str, name: str | None) -> str:
+def _format_office(code: str, name: str | None) -> str:
     return f"{name} ({code})" if name and name != code else str(code)
 
 
-def _text(
+def _render_note(
     head: str | None,
     lines: Iterable[tuple[str, str | None]],
     lang: Lang,
     *,
     end: str | None = None,
 ) -> bytes:
-    words = _WORDS[lang]
+    words = _LABELS[lang]
     parts = [words[head]] if head else []
-    parts += [f"{words[key]}: {one_line(value)}" for key, value in lines if value]
+    parts += [f"{words[key]}: {to_single_line(value)}" for key, value in lines if value]
     if end:
         parts.append(words[end])
     # Notepad needs the byte order mark and CRLF.

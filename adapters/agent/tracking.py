@@ -19,53 +19,62 @@ from uuid import UUID
 from msgspec.structs import replace
 
 from adapters.agent import staff_notes
-from adapters.agent.compose import told_of
-from adapters.agent.file_names import safe_name
-from adapters.agent.folders import Places, free_name, keep, remove
+from adapters.agent.compose import build_staff_note
+from adapters.agent.file_names import make_safe_file_name
+from adapters.agent.folders import (
+    AgentFolders,
+    find_unused_name,
+    remove_path,
+    write_file_atomically,
+)
 from adapters.agent.settings import AgentSettings
-from adapters.agent.spool import Delivery, Job, Spool, StaffNote
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, StaffNote
 from adapters.client import Client
 from adapters.client.errors import ProblemError
 from adapters.client.values import Submission
-from axis.delivery.states import FINAL, State
+from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError
 
 log = logging.getLogger(__name__)
 
-RESULT: Final = "ket-qua.txt"
-_REASON: Final = "ly-do.txt"
-_FAILED: Final = frozenset({State.REFUSED, State.EXPIRED, State.UNDELIVERABLE})
-_BLOCKED: Final = frozenset({State.HELD, State.PARKED})
+RESULT_FILE_NAME: Final = "ket-qua.txt"
+_REASON_FILE_NAME: Final = "ly-do.txt"
+_FAILED_STATES: Final = frozenset(
+    {DeliveryState.REFUSED, DeliveryState.EXPIRED, DeliveryState.UNDELIVERABLE}
+)
+_BLOCKED_STATES: Final = frozenset({DeliveryState.HELD, DeliveryState.PARKED})
 #: Maximum number of recipients shown by name, because each name needs a request.
-_NAMED: Final = 50
+_MAX_NAMED_RECIPIENTS: Final = 50
 #: Maximum number of packages that one check asks about.
-_ASKED: Final = 100
+_MAX_PACKAGES_PER_CHECK: Final = 100
 #: A failed delivery can still be confirmed or reopened, so it is checked at this interval (s).
 _RECHECK_S: Final = 3600.0
 #: Age of a document after which only its pending deliveries are tracked.
 _MAXIMUM_AGE: Final = timedelta(days=30)
 
 
-def fetch_office_names(client: Client, spool: Spool, codes: Sequence[str]) -> Mapping[str, str]:
+def fetch_office_names(
+    client: Client, spool: AgentSpool, codes: Sequence[str]
+) -> Mapping[str, str]:
     """Fetch the current names for a limited number of office codes, and cache them."""
     names = {}
-    for code in codes[:_NAMED]:
+    for code in codes[:_MAX_NAMED_RECIPIENTS]:
         with suppress(ProblemError):
             name = (client.office(code).get("office") or {}).get("name")
             if name:
                 names[code] = str(name)
                 if name != spool.find_office_name(code):
-                    spool.keep_office_name(code, name)
+                    spool.save_office_name(code, name)
     return names
 
 
-def list_undelivered(places: Places, spool: Spool) -> list[Job]:
+def list_undelivered_jobs(places: AgentFolders, spool: AgentSpool) -> list[SendJob]:
     """Return the sent jobs with a blocked delivery, or with a failure notice in ``rejected``."""
     # Jobs that are no longer tracked are due at infinity.
     return [
         job
-        for job in spool.due(Job, ("done",), sys.float_info.max)
+        for job in spool.list_due(SendJob, ("done",), sys.float_info.max)
         if job.package_id is not None
         and job.told is not None
         and (job.notice is None or (places.rejected / job.notice).exists())
@@ -76,7 +85,7 @@ class DeliveryTracker:
     """The agent's single-threaded worker that polls the delivery states of sent packages."""
 
     def __init__(
-        self, settings: AgentSettings, places: Places, spool: Spool, client: Client
+        self, settings: AgentSettings, places: AgentFolders, spool: AgentSpool, client: Client
     ) -> None:
         self._settings = settings
         self._places = places
@@ -103,100 +112,108 @@ class DeliveryTracker:
             for sent in self._client.sent(open_only=True)
         }
         changed = [job for job in jobs if pending.get(str(job.package_id)) != job.shown_states]
-        for job in changed[-_ASKED:]:  # the newest first, if there is a backlog
+        for job in changed[-_MAX_PACKAGES_PER_CHECK:]:  # the newest first, if there is a backlog
             try:
-                self._update(job, now)
+                self._update_job(job, now)
             except OSError as error:  # a program may have a note open; continue with the others
                 log.warning("a note cannot be written now", extra={"why": error.strerror})
-        return len(changed[-_ASKED:])
+        return len(changed[-_MAX_PACKAGES_PER_CHECK:])
 
-    def _select_jobs(self, now: datetime) -> list[Job]:
+    def _select_jobs(self, now: datetime) -> list[SendJob]:
         """Return the jobs to check, and stop tracking the others."""
         jobs = []
-        with self._spool.together():
-            for job in self._spool.due(Job, ("done",), now.timestamp()):
+        with self._spool.transaction():
+            for job in self._spool.list_due(SendJob, ("done",), now.timestamp()):
                 is_automatic = job.name == StatusCode.ARRIVED and job.report_of and not job.sources
                 is_recent = now - datetime.fromisoformat(job.made_at) < _MAXIMUM_AGE
-                is_tracked = is_recent or not FINAL.issuperset(job.shown_states)
+                is_tracked = is_recent or not FINAL_STATES.issuperset(job.shown_states)
                 if job.package_id is not None and is_tracked and not is_automatic:
                     jobs.append(job)
                 else:
                     self._spool.put(job, due=math.inf)
         return jobs
 
-    def _update(self, job: Job, now: datetime) -> None:
+    def _update_job(self, job: SendJob, now: datetime) -> None:
         try:
             sent = self._client.verdict(UUID(job.package_id), job.sha256)
         except ProblemError as error:
             if error.code != "package.unknown":
                 raise
-            self._save(job, due=math.inf)  # the office now uses another system id
+            self._save_job(job, due=math.inf)  # the office now uses another system id
             return
         states = sent.recipient_states
         if states != job.shown_states:
-            job = self._show(job, sent)
-        if not FINAL.issuperset(states):
-            self._save(job, due=0.0)
-        elif _FAILED.isdisjoint(states):
-            self._save(job, due=math.inf)
+            job = self._write_notes(job, sent)
+        if not FINAL_STATES.issuperset(states):
+            self._save_job(job, due=0.0)
+        elif _FAILED_STATES.isdisjoint(states):
+            self._save_job(job, due=math.inf)
         else:
-            self._save(job, due=now.timestamp() + _RECHECK_S)
+            self._save_job(job, due=now.timestamp() + _RECHECK_S)
 
-    def _show(self, job: Job, sent: Submission) -> Job:
+    def _write_notes(self, job: SendJob, sent: Submission) -> SendJob:
         """Write the notes about the current states, and return the job that records them."""
         lang = self._settings.lang
-        failed = [each for each in sent.recipients if each.state in _FAILED]
-        blocked = [each for each in sent.recipients if each.state in _BLOCKED]
+        failed = [each for each in sent.recipients if each.state in _FAILED_STATES]
+        blocked = [each for each in sent.recipients if each.state in _BLOCKED_STATES]
         names = self._find_names([each.address for each in (*failed, *blocked, *sent.recipients)])
         note = None
         if failed or blocked:
             error = AxisError(
                 "agent.not-delivered" if failed else "agent.delivery-blocked",
                 sign=sent.sign or job.name,
-                recipients=staff_notes.list_recipients(failed or blocked, names, lang),
+                recipients=staff_notes.format_recipients(failed or blocked, names, lang),
             )
-            note = told_of(error, lang)
+            note = build_staff_note(error, lang)
         if not failed:
             job = self._withdraw_notice(job)
         elif note is not None and (note != job.told or job.notice is None):
             job = self._write_notice(job, note)
         folder = self._places.sent / job.target if job.target else None
         if folder is not None and folder.is_dir():  # otherwise staff have moved it
-            keep(folder / RESULT, staff_notes.accepted(job, sent, names, lang, problem=note))
+            write_file_atomically(
+                folder / RESULT_FILE_NAME,
+                staff_notes.render_accepted_note(job, sent, names, lang, problem=note),
+            )
         return replace(job, told=note, shown_states=sent.recipient_states)
 
     def _find_names(self, codes: Sequence[str]) -> Mapping[str, str]:
-        known = {code: self._spool.find_office_name(code) for code in codes[:_NAMED]}
+        known = {code: self._spool.find_office_name(code) for code in codes[:_MAX_NAMED_RECIPIENTS]}
         missing = [code for code, name in known.items() if name is None]
         fetched = fetch_office_names(self._client, self._spool, missing)
         return {code: name or fetched.get(code, "") for code, name in known.items()}
 
-    def _write_notice(self, job: Job, told: StaffNote) -> Job:
+    def _write_notice(self, job: SendJob, told: StaffNote) -> SendJob:
         if job.notice is None:
             # Record the name first, so that after a crash the folder is not created twice.
-            job = replace(job, notice=free_name(self._places.rejected, self._name_notice(job)))
-            self._save(job, due=0.0)
+            job = replace(
+                job, notice=find_unused_name(self._places.rejected, self._build_notice_name(job))
+            )
+            self._save_job(job, due=0.0)
         folder = self._places.rejected / str(job.notice)
         folder.mkdir(exist_ok=True)
-        keep(folder / _REASON, staff_notes.refused(told, self._settings.lang, head="undelivered"))
+        write_file_atomically(
+            folder / _REASON_FILE_NAME,
+            staff_notes.render_refusal_note(told, self._settings.lang, head="undelivered"),
+        )
         return job
 
-    def _name_notice(self, job: Job) -> str:
+    def _build_notice_name(self, job: SendJob) -> str:
         name = job.target or job.name
         if job.report_of is not None:
-            delivery = self._spool.find(Delivery, job.report_of)
+            delivery = self._spool.find(SpooledDelivery, job.report_of)
             name = f"{delivery.target if delivery else ''} trang-thai {job.name}"
-        name = safe_name(name, otherwise="van-ban", most=self._places.most_letters)
+        name = make_safe_file_name(name, otherwise="van-ban", most=self._places.max_name_length)
         return f"{name} - khong giao duoc"
 
-    def _withdraw_notice(self, job: Job) -> Job:
+    def _withdraw_notice(self, job: SendJob) -> SendJob:
         if job.notice is not None:
             _remove_notice(self._places.rejected / job.notice)
         return replace(job, notice=None)
 
-    def _save(self, job: Job, *, due: float) -> None:
-        with self._spool.together():  # the VXP API saves other fields of the same job
-            current = self._spool.find(Job, job.id) or job
+    def _save_job(self, job: SendJob, *, due: float) -> None:
+        with self._spool.transaction():  # the VXP API saves other fields of the same job
+            current = self._spool.find(SendJob, job.id) or job
             tracked = {"told": job.told, "shown_states": job.shown_states, "notice": job.notice}
             self._spool.put(replace(current, **tracked), due=due)
 
@@ -204,5 +221,5 @@ class DeliveryTracker:
 def _remove_notice(folder: Path) -> None:
     """Remove a failure note and its folder, unless staff have added files to the folder."""
     with suppress(OSError):
-        remove(folder / _REASON)
+        remove_path(folder / _REASON_FILE_NAME)
         folder.rmdir()

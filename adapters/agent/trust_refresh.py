@@ -21,37 +21,37 @@ from typing import Final
 
 from cryptography import x509
 
-from adapters.agent.folders import Places, keep, remove
-from adapters.agent.settings import AgentSettings, read_text
+from adapters.agent.folders import AgentFolders, remove_path, write_file_atomically
+from adapters.agent.settings import AgentSettings, read_configured_file
 from adapters.client import Client, Delivery
-from adapters.client.errors import NotOursError
-from adapters.client.exchange import Flow, Request
+from adapters.client.errors import ForeignOfficeError
+from adapters.client.exchange import ClientRequest, RequestFlow
 from adapters.client.ledger import LogKey
 from adapters.client.trust import Trust
 from axis.envelope.values import Envelope
 from axis.errors import AxisError
 from axis.trust.certificates import load_certificate
 from axis.trust.material import read_crl
-from axis.trust.ocsp import read_answers
+from axis.trust.ocsp import parse_ocsp_response
 from axis.trust.statement import SignedStatement, TrustStatement, verify_statement
 from axis.trust.values import VerifiedSignature
 
 log = logging.getLogger(__name__)
 
 _PREFIX: Final = "axis-"
-_PATIENCE_S: Final = 2.0
+_RETRY_TIMEOUT_S: Final = 2.0
 _KEEP_RESPONSES_S: Final = 86_400  #: older responses are removed, and fetched again if needed
 #: Errors that newer trust material may resolve.
-_CURABLE: Final = frozenset(
+_REFRESHABLE_ERROR_CODES: Final = frozenset(
     {"certificate.no-anchors", "certificate.no-path", "certificate.revocation-unknown"}
 )
-_WRITING: Final = threading.Lock()  #: one thread at a time updates the folder
+_WRITE_LOCK: Final = threading.Lock()  #: one thread at a time updates the folder
 
 
 class RefreshingTrust(Trust):
     """Trust settings that refresh from the axis before refusing a signer or an address."""
 
-    def __init__(self, settings: AgentSettings, places: Places) -> None:
+    def __init__(self, settings: AgentSettings, places: AgentFolders) -> None:
         """Read the trust folder and the codes that the axis has stated.
 
         Raises:
@@ -63,7 +63,7 @@ class RefreshingTrust(Trust):
 
     def demand_addressed(self, envelope: Envelope, delivery: Delivery) -> None:
         """Check that a package is addressed to this office, refreshing its codes if needed."""
-        with suppress(NotOursError):
+        with suppress(ForeignOfficeError):
             super().demand_addressed(envelope, delivery)
             return
         # Without the statement, the ledger may still prove that the delivery was redirected to us.
@@ -72,18 +72,18 @@ class RefreshingTrust(Trust):
         self._offices = self._collect_codes()
         super().demand_addressed(envelope, delivery)
 
-    def _judge(
+    def _validate_signer(
         self, envelope: Envelope, signature: VerifiedSignature, at: datetime
     ) -> VerifiedSignature:
         try:
-            return super()._judge(envelope, signature, at)
+            return super()._validate_signer(envelope, signature, at)
         except AxisError as error:
-            if error.code not in _CURABLE:
+            if error.code not in _REFRESHABLE_ERROR_CODES:
                 raise
         refresh_trust(self._settings, self._places, signature.certificate_sha256)
         if not self._is_watched:
             self._read_folder()
-        return super()._judge(envelope, signature, at)
+        return super()._validate_signer(envelope, signature, at)
 
     def _collect_codes(self) -> frozenset[str]:
         settings = self._settings
@@ -100,21 +100,21 @@ class RefreshingTrust(Trust):
         )
 
 
-def refresh_own_trust(settings: AgentSettings, places: Places) -> None:
+def refresh_own_trust(settings: AgentSettings, places: AgentFolders) -> None:
     """Refresh the trust folder with the responses for the office's own certificate, and prune it.
 
     Raises:
         AxisError: as for :func:`refresh_trust`, or the office's certificate cannot be read.
     """
     refresh_trust(settings, places, load_certificate(places.home / settings.certificate).sha256)
-    with _WRITING, suppress(OSError):
+    with _WRITE_LOCK, suppress(OSError):
         for path in _find_folder(settings, places, "crls").glob(f"{_PREFIX}*.ors"):
             if time.time() - path.stat().st_mtime > _KEEP_RESPONSES_S:
-                remove(path)
+                remove_path(path)
 
 
 def refresh_trust(
-    settings: AgentSettings, places: Places, certificate_sha256: bytes | None
+    settings: AgentSettings, places: AgentFolders, certificate_sha256: bytes | None
 ) -> None:
     """Fetch and save the axis's trust statement and the OCSP responses for a certificate.
 
@@ -125,10 +125,13 @@ def refresh_trust(
     """
     home = places.home
     try:
-        key = LogKey(read_text(home, settings.log_key))
-        token = read_text(home, settings.token_file)
+        key = LogKey(read_configured_file(home, settings.log_key))
+        token = read_configured_file(home, settings.token_file)
         ca = home / settings.ca if settings.ca else None
-        with _WRITING, Client(settings.url, token=token, patience_s=_PATIENCE_S, ca=ca) as client:
+        with (
+            _WRITE_LOCK,
+            Client(settings.url, token=token, patience_s=_RETRY_TIMEOUT_S, ca=ca) as client,
+        ):
             statement = client.run(_fetch_statement(key, settings.office, certificate_sha256))
             if statement is None:
                 return
@@ -145,19 +148,21 @@ def refresh_trust(
 
 def _fetch_statement(
     key: LogKey, office: str, certificate_sha256: bytes | None
-) -> Flow[TrustStatement | None]:
+) -> RequestFlow[TrustStatement | None]:
     nonce = secrets.token_hex(16)
     query = {"nonce": nonce, "office": office}
     if certificate_sha256:
         query["certificate"] = certificate_sha256.hex()
-    response = yield Request(method="GET", path="/v1/trust", query=query, expected=frozenset({404}))
+    response = yield ClientRequest(
+        method="GET", path="/v1/trust", query=query, expected=frozenset({404})
+    )
     if response.status == 404:
         return None
     return verify_statement(response.read(SignedStatement), key.undated, nonce=nonce, office=office)
 
 
-def _fetch_crl(digest: str) -> Flow[bytes]:
-    response = yield Request(method="GET", path=f"/v1/trust/crls/{digest}")
+def _fetch_crl(digest: str) -> RequestFlow[bytes]:
+    response = yield ClientRequest(method="GET", path=f"/v1/trust/crls/{digest}")
     got = hashlib.sha256(response.content).hexdigest()
     if got != digest:
         raise AxisError("client.digest-mismatch", expected=digest, got=got)
@@ -165,12 +170,16 @@ def _fetch_crl(digest: str) -> Flow[bytes]:
     return response.content
 
 
-def _save_authorities(statement: TrustStatement, settings: AgentSettings, places: Places) -> None:
+def _save_authorities(
+    statement: TrustStatement, settings: AgentSettings, places: AgentFolders
+) -> None:
     """Save the office codes and CA certificates from a trust statement.
 
     New files are written before old ones are removed.
     """
-    _write_changed(places.state / "codes", "\n".join([statement.office, *statement.codes]).encode())
+    _write_if_changed(
+        places.state / "codes", "\n".join([statement.office, *statement.codes]).encode()
+    )
     if not statement.anchors:
         return  # this axis node has no trust folder, so nothing is withdrawn
     for kind, certificates in (
@@ -181,9 +190,9 @@ def _save_authorities(statement: TrustStatement, settings: AgentSettings, places
         wanted = {f"{prefix}{hashlib.sha256(der).hexdigest()}.cer": der for der in certificates}
         for name, der in wanted.items():
             x509.load_der_x509_certificate(der)  # an unreadable file would stop all receiving
-            if _write_changed(folder / name, der):
+            if _write_if_changed(folder / name, der):
                 log.info("an authority was received from the axis", extra={"file": name})
-        _remove_others(folder, f"{prefix}*.cer", wanted)
+        _remove_obsolete_files(folder, f"{prefix}*.cer", wanted)
 
 
 def _save_revocation_data(statement: TrustStatement, folder: Path, client: Client) -> None:
@@ -192,22 +201,22 @@ def _save_revocation_data(statement: TrustStatement, folder: Path, client: Clien
     A failed download does not stop the others.
     """
     for digest, der in statement.responses.items():
-        read_answers(der, source="the trust statement")
-        _write_changed(folder / f"{_PREFIX}{bytes.fromhex(digest).hex()}.ors", der)
+        parse_ocsp_response(der, source="the trust statement")
+        _write_if_changed(folder / f"{_PREFIX}{bytes.fromhex(digest).hex()}.ors", der)
     wanted = {f"{_PREFIX}{bytes.fromhex(digest).hex()}.crl": digest for digest in statement.crls}
     is_complete = True
     for name, digest in wanted.items():
         try:
             if not (folder / name).exists():
-                _write_changed(folder / name, client.run(_fetch_crl(digest)))
+                _write_if_changed(folder / name, client.run(_fetch_crl(digest)))
         except AxisError as error:
             log.warning("a revocation list was not fetched", extra={"code": error.code})
             is_complete = False
     if is_complete:
-        _remove_others(folder, f"{_PREFIX}*.crl", wanted)
+        _remove_obsolete_files(folder, f"{_PREFIX}*.crl", wanted)
 
 
-def _read_codes(settings: AgentSettings, places: Places) -> list[str]:
+def _read_codes(settings: AgentSettings, places: AgentFolders) -> list[str]:
     """Return the codes that the axis has stated for the office in the settings."""
     with suppress(OSError, ValueError):
         office, *codes = (places.state / "codes").read_text(encoding="utf-8").split("\n")
@@ -216,22 +225,22 @@ def _read_codes(settings: AgentSettings, places: Places) -> list[str]:
     return []
 
 
-def _find_folder(settings: AgentSettings, places: Places, kind: str) -> Path:
+def _find_folder(settings: AgentSettings, places: AgentFolders, kind: str) -> Path:
     """Return the trust subfolder for a kind of file, or the trust folder if it is flat."""
     folder = places.home / settings.trust
     return folder / kind if (folder / "anchors").is_dir() else folder
 
 
-def _write_changed(path: Path, data: bytes) -> bool:
+def _write_if_changed(path: Path, data: bytes) -> bool:
     """Write a file only if its content differs, and return whether it was written."""
     if path.exists() and path.read_bytes() == data:
         return False
     path.parent.mkdir(parents=True, exist_ok=True)
-    keep(path, data)
+    write_file_atomically(path, data)
     return True
 
 
-def _remove_others(folder: Path, pattern: str, wanted: Collection[str]) -> None:
+def _remove_obsolete_files(folder: Path, pattern: str, wanted: Collection[str]) -> None:
     for path in folder.glob(pattern):
         if path.name not in wanted:
-            remove(path)
+            remove_path(path)

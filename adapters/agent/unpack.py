@@ -12,25 +12,25 @@ from typing import IO
 
 from lxml import etree
 
-from adapters.agent.file_names import MOST_LETTERS, safe_name
-from adapters.agent.folders import Content
-from axis.envelope.base64 import decode_pieces
+from adapters.agent.file_names import MAX_NAME_LENGTH, make_safe_file_name
+from adapters.agent.folders import FileContent
+from axis.envelope.base64 import decode_base64_chunks
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.executables import HEAD_BYTES
-from axis.envelope.tree import EDXML, parse_tree
-from axis.envelope.unzip import DEFAULT, ZipLimits, is_wrapped, unwrap
-from axis.envelope.values import DocumentEnvelope, Message
+from axis.envelope.executables import FILE_HEAD_BYTES
+from axis.envelope.tree import EDXML_NAMESPACE, parse_tree
+from axis.envelope.unzip import DEFAULT_ZIP_LIMITS, ZipLimits, is_zip_wrapped, unwrap_zip
+from axis.envelope.values import CustomMessage, DocumentEnvelope
 
 
-def unpack(
+def extract_attachments(
     body: bytes,
-    envelope: DocumentEnvelope | Message,
+    envelope: DocumentEnvelope | CustomMessage,
     parts: Mapping[str, Path],
     *,
     taken: Collection[str] = (),
-    limits: ZipLimits = DEFAULT,
-    most: int = MOST_LETTERS,
-) -> dict[str, Content]:
+    limits: ZipLimits = DEFAULT_ZIP_LIMITS,
+    most: int = MAX_NAME_LENGTH,
+) -> dict[str, FileContent]:
     """Return the attachments by safe file name, in the order of the manifest.
 
     Args:
@@ -41,35 +41,42 @@ def unpack(
         limits: the resource limits for unzipping the attachments.
         most: maximum length of a name, excluding its extension.
     """
-    inside, unwrapping = dict(_inside(body)), _Unwrapping(limits)
-    found: dict[str, Content] = {}
+    inside, unwrapping = dict(_iter_inline_attachments(body)), _AttachmentUnzipper(limits)
+    found: dict[str, FileContent] = {}
     names = {attachment.content_id: attachment.attachment_name for attachment in envelope.manifest}
     names |= {content_id: None for content_id in inside if content_id not in names}
     for number, (content_id, name) in enumerate(names.items(), 1):
-        safe = safe_name(name, otherwise=f"tep-{number}", taken=[*taken, *found], most=most)
+        safe = make_safe_file_name(
+            name, otherwise=f"tep-{number}", taken=[*taken, *found], most=most
+        )
         content = parts.get(content_id) or inside.get(content_id)
         if content is not None:
-            with _open(content) as file:
-                is_packed = is_wrapped(file.read(HEAD_BYTES), name)
+            with _open_content(content) as file:
+                is_packed = is_zip_wrapped(file.read(FILE_HEAD_BYTES), name)
             found[safe] = partial(unwrapping.write, content) if is_packed else content
     return found
 
 
-def _open(content: bytes | Path) -> IO[bytes]:
+def _open_content(content: bytes | Path) -> IO[bytes]:
     return content.open("rb") if isinstance(content, Path) else io.BytesIO(content)
 
 
-def _inside(body: bytes) -> Iterator[tuple[str, bytes]]:
-    for attachment in parse_tree(body).iter(f"{{{EDXML}}}Attachment"):
-        content_id = (_text(attachment, "ContentId") or "").strip().removeprefix("cid:")
-        yield content_id, b"".join(decode_pieces(_text(attachment, "ContentTransferEncoded") or ""))
+def _iter_inline_attachments(body: bytes) -> Iterator[tuple[str, bytes]]:
+    for attachment in parse_tree(body).iter(f"{{{EDXML_NAMESPACE}}}Attachment"):
+        content_id = (_find_child_text(attachment, "ContentId") or "").strip().removeprefix("cid:")
+        yield (
+            content_id,
+            b"".join(
+                decode_base64_chunks(_find_child_text(attachment, "ContentTransferEncoded") or "")
+            ),
+        )
 
 
-def _text(element: etree._Element, name: str) -> str | None:
-    return element.findtext(f"{{{EDXML}}}{name}")
+def _find_child_text(element: etree._Element, name: str) -> str | None:
+    return element.findtext(f"{{{EDXML_NAMESPACE}}}{name}")
 
 
-class _Unwrapping:
+class _AttachmentUnzipper:
     """A writer that removes the ZIP wrapper that some senders put around each attachment.
 
     The limits of :mod:`axis.envelope.unzip` apply to all attachments of a package together. An
@@ -83,9 +90,9 @@ class _Unwrapping:
     def write(self, content: bytes | Path, file: IO[bytes]) -> None:
         """Unzip one attachment to a file in chunks."""
         limits = replace(self._limits, total_bytes=self._left)
-        with _open(content) as wrapper:
+        with _open_content(content) as wrapper:
             try:
-                _, pieces = unwrap(wrapper, limits)
+                _, pieces = unwrap_zip(wrapper, limits)
                 for piece in pieces:
                     file.write(piece)
                 self._left -= file.tell()

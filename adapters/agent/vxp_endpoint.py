@@ -9,14 +9,16 @@ from pathlib import Path
 from typing import Final
 
 from adapters.agent.folders import sync_folder
-from adapters.agent.settings import AgentSettings, VxpSettings
+from adapters.agent.settings import AgentSettings, AgentVxpSettings
 from axis.errors import AxisError
 from axis.formats.decoding import read_secret
 
 SECRET_BYTES: Final = 32
 
 
-def listening_at(settings: VxpSettings, *, listen: str | None = None) -> tuple[str, int] | None:
+def resolve_listen_address(
+    settings: AgentVxpSettings, *, listen: str | None = None
+) -> tuple[str, int] | None:
     """Return host and port to listen on, or None if the VXP API is disabled.
 
     Args:
@@ -47,12 +49,12 @@ def listening_at(settings: VxpSettings, *, listen: str | None = None) -> tuple[s
     return host, int(port)
 
 
-def system_of(settings: AgentSettings) -> str:
+def get_vxp_system_id(settings: AgentSettings) -> str:
     """Return the ``systemid`` of the eOffice."""
     return settings.vxp.system or settings.office
 
 
-def secret_of(settings: AgentSettings, home: Path) -> bytes:
+def load_or_create_secret(settings: AgentSettings, home: Path) -> bytes:
     """Return the local eOffice's API secret, creating it if it does not exist.
 
     Raises:
@@ -61,7 +63,7 @@ def secret_of(settings: AgentSettings, home: Path) -> bytes:
     path = home / settings.vxp.secret_file
     try:
         if not path.exists():
-            _make(path)
+            _create_secret_file(path)
         found = read_secret(path).strip()
     except OSError as error:
         reason = error.strerror or "unreadable"
@@ -73,11 +75,11 @@ def secret_of(settings: AgentSettings, home: Path) -> bytes:
 
 def renew_secret(settings: AgentSettings, home: Path) -> bytes:
     """Replace the local eOffice's API secret, with immediate effect on a running agent."""
-    _make(home / settings.vxp.secret_file)
-    return secret_of(settings, home)
+    _create_secret_file(home / settings.vxp.secret_file)
+    return load_or_create_secret(settings, home)
 
 
-def _make(path: Path) -> None:
+def _create_secret_file(path: Path) -> None:
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     part = path.with_name(f".{path.name}.part")
     part.unlink(missing_ok=True)

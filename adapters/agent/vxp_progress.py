@@ -12,20 +12,20 @@ from uuid import UUID
 from msgspec.structs import replace
 
 from adapters.agent.context import AgentContext
-from adapters.agent.spool import Job
+from adapters.agent.spool import SendJob
 from adapters.client import Client
-from adapters.client.values import Recipient
-from axis.delivery.states import FINAL
-from axis.errors import AxisError, Fault
+from adapters.client.values import RecipientStatus
+from axis.delivery.states import FINAL_STATES
+from axis.errors import AxisError, FaultCategory
 
 #: Maximum number of packages queried for one list, and the pause (s) after an outage.
-ASKED_AT_ONCE: Final = 20
-AWAY_S: Final = 30.0
+MAX_QUERIES_PER_LIST: Final = 20
+OUTAGE_PAUSE_S: Final = 30.0
 #: Factor by which packages with only final states are queried less often.
-OVER_TIMES: Final = 60
+FINAL_STATE_POLL_FACTOR: Final = 60
 
 
-class Progress:
+class RecipientStateCache:
     """A cache of recipient states that is filled from the axis and stored in the spool."""
 
     def __init__(self, agent: AgentContext, *, ask_s: float) -> None:
@@ -33,41 +33,44 @@ class Progress:
         self._ask_s = ask_s
         self._away_until = float("-inf")
 
-    def of(self, jobs: list[Job]) -> list[Job]:
+    def refresh_jobs(self, jobs: list[SendJob]) -> list[SendJob]:
         """Return the send jobs with their recipient states refreshed where possible."""
         now = time.time()
-        old = [job for job in jobs if self._is_old(job, now)][:ASKED_AT_ONCE]
+        old = [job for job in jobs if self._is_stale(job, now)][:MAX_QUERIES_PER_LIST]
         if not old or time.monotonic() < self._away_until:
             return jobs
-        fresh: dict[str, Job] = {}
+        fresh: dict[str, SendJob] = {}
         try:
-            with self._agent.spool() as spool, self._agent.client(spool, patience_s=2.0) as client:
+            with (
+                self._agent.open_spool() as spool,
+                self._agent.create_client(spool, patience_s=2.0) as client,
+            ):
                 for job in old:
-                    recipients = _asked(client, job)
-                    with spool.together():  # the sending thread may have changed the job
-                        found = spool.find(Job, job.id) or job
+                    recipients = _fetch_recipient_states(client, job)
+                    with spool.transaction():  # the sending thread may have changed the job
+                        found = spool.find(SendJob, job.id) or job
                         fresh[job.id] = replace(found, recipients=recipients, asked_at=now)
                         spool.put(fresh[job.id])
         except AxisError as error:
-            if error.fault is Fault.OUTAGE:
-                self._away_until = time.monotonic() + AWAY_S
+            if error.fault is FaultCategory.OUTAGE:
+                self._away_until = time.monotonic() + OUTAGE_PAUSE_S
         return [fresh.get(job.id, job) for job in jobs]
 
-    def _is_old(self, job: Job, now: float) -> bool:
+    def _is_stale(self, job: SendJob, now: float) -> bool:
         if job.package_id is None or job.state != "done":
             return False
         ended = bool(job.recipients) and all(
-            recipient["state"] in FINAL for recipient in job.recipients
+            recipient["state"] in FINAL_STATES for recipient in job.recipients
         )
-        return now - job.asked_at > self._ask_s * (OVER_TIMES if ended else 1)
+        return now - job.asked_at > self._ask_s * (FINAL_STATE_POLL_FACTOR if ended else 1)
 
 
-def _asked(client: Client, job: Job) -> tuple[dict[str, Any], ...]:
+def _fetch_recipient_states(client: Client, job: SendJob) -> tuple[dict[str, Any], ...]:
     submission = client.verdict(UUID(job.package_id), job.sha256)
-    return tuple(_kept(recipient) for recipient in submission.recipients)
+    return tuple(_recipient_to_dict(recipient) for recipient in submission.recipients)
 
 
-def _kept(recipient: Recipient) -> dict[str, Any]:
+def _recipient_to_dict(recipient: RecipientStatus) -> dict[str, Any]:
     return {
         "delivery_id": str(recipient.delivery_id),
         "address": recipient.address,

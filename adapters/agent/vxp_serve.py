@@ -10,21 +10,21 @@ from functools import partial
 from typing import Final
 
 from adapters.agent.context import AgentContext
-from adapters.agent.vxp_endpoint import secret_of
-from adapters.agent.vxp_spooled import Spooled
-from adapters.gateway.limits import Limits
-from adapters.gateway.serve import answering
+from adapters.agent.vxp_endpoint import load_or_create_secret
+from adapters.agent.vxp_spooled import SpoolVxpBackend
+from adapters.gateway.limits import GatewayRateLimiter
+from adapters.gateway.serve import serve_asgi_apps
 from adapters.vxp.app import VxpApp
-from adapters.vxp.operations import OPERATIONS
+from adapters.vxp.operations import VXP_OPERATION_NAMES
 from axis.settings import GatewaySettings, Settings
 
 #: Clients put all parameters into headers, even long lists of recipients.
-HEAD_BYTES: Final = 256 * 1024
-CONNECTIONS: Final = 64
+MAX_HEADER_BYTES: Final = 256 * 1024
+MAX_CONNECTIONS: Final = 64
 
 
 @contextmanager
-def serving(agent: AgentContext) -> Iterator[str]:
+def serve_vxp_api(agent: AgentContext) -> Iterator[str]:
     """Serve the VXP API for the duration of a ``with`` block, and yield its URL.
 
     Raises:
@@ -33,9 +33,9 @@ def serving(agent: AgentContext) -> Iterator[str]:
     """
     assert agent.listening is not None  # noqa: S101  else there is nothing to serve
     host, port = agent.listening
-    secret_of(agent.settings, agent.places.home)
+    load_or_create_secret(agent.settings, agent.places.home)
     gateway = GatewaySettings(
-        host=host, port=port, head_bytes=HEAD_BYTES, connections=CONNECTIONS, submitting=8
+        host=host, port=port, head_bytes=MAX_HEADER_BYTES, connections=MAX_CONNECTIONS, submitting=8
     )
     ready = threading.Event()
     found: list[str] = []
@@ -43,12 +43,12 @@ def serving(agent: AgentContext) -> Iterator[str]:
     failed: list[BaseException] = []
 
     async def serve() -> None:
-        backend = Spooled(agent, Limits(gateway))
+        backend = SpoolVxpBackend(agent, GatewayRateLimiter(gateway))
         app = VxpApp(backend)
-        routes = {"/vxp": app, **{f"/{name}": app for name in OPERATIONS}}
+        routes = {"/vxp": app, **{f"/{name}": app for name in VXP_OPERATION_NAMES}}
         settings = Settings(home=str(agent.places.home), gateway=gateway)
         try:
-            async with answering(settings, routes) as url:
+            async with serve_asgi_apps(settings, routes) as url:
                 stop, loop = asyncio.Event(), asyncio.get_running_loop()
                 stops.append(partial(loop.call_soon_threadsafe, stop.set))
                 found.append(url)

@@ -8,70 +8,70 @@ from uuid import UUID
 
 import msgspec
 
-from adapters.agent.spool import Delivery, Job, StaffNote
-from adapters.client import Delivery as Announced
-from adapters.peer.refusals import is_about_bytes
-from adapters.vxp.backend import RecipientState, SentPackage, WaitingDelivery
-from adapters.vxp.codes import ClientError, number_of, written
-from adapters.vxp.kinds import type_of
-from axis.delivery.states import State
-from axis.errors import Fault, Refusal
-from axis.structs import ready
+from adapters.agent.spool import SendJob, SpooledDelivery, StaffNote
+from adapters.client import Delivery
+from adapters.peer.refusals import is_permanent_refusal_code
+from adapters.vxp.backend import RecipientState, VxpPendingDelivery, VxpSentPackage
+from adapters.vxp.codes import VxpErrorInfo, format_error_desc, get_vxp_error_number
+from adapters.vxp.kinds import get_type_or_default
+from axis.delivery.states import DeliveryState
+from axis.errors import FaultCategory, Refusal
+from axis.structs import prepare_struct_type
 
 #: Maps the local state of a delivery that was offered to the eOffice to its public state.
-_STATES: Final = {
-    "offered": State.ROUTED,
-    "agreed": State.CONFIRMED,
-    "confirmed": State.CONFIRMED,
-    "stored": State.CONFIRMED,
-    "done": State.CONFIRMED,
-    "declined": State.REFUSED,
-    "refused": State.REFUSED,
+_PUBLIC_STATES: Final = {
+    "offered": DeliveryState.ROUTED,
+    "agreed": DeliveryState.CONFIRMED,
+    "confirmed": DeliveryState.CONFIRMED,
+    "stored": DeliveryState.CONFIRMED,
+    "done": DeliveryState.CONFIRMED,
+    "declined": DeliveryState.REFUSED,
+    "refused": DeliveryState.REFUSED,
 }
-SEEN: Final = frozenset(_STATES)
+VISIBLE_STATES: Final = frozenset(_PUBLIC_STATES)
 #: States in which the body of a delivery is still available.
-GIVEN: Final = frozenset({"offered", "agreed", "confirmed", "stored"})
+FETCHABLE_STATES: Final = frozenset({"offered", "agreed", "confirmed", "stored"})
 
-_WAITS: Final = {
+_PENDING_TEXTS: Final = {
     "taken": "Đang chờ ký và gửi lên trục",
     "ready": "Đã ký, đang chờ gửi lên trục",
 }
 
 
-def state_of(delivery: Delivery) -> State:
+def get_visible_state(delivery: SpooledDelivery) -> DeliveryState:
     """Return the state of a delivery as the eOffice sees it."""
     if delivery.state == "offered" and delivery.given_at is not None:
-        return State.FETCHED
-    return _STATES[delivery.state]
+        return DeliveryState.FETCHED
+    return _PUBLIC_STATES[delivery.state]
 
 
-def waiting_delivery(delivery: Delivery, note: str | None = None) -> WaitingDelivery:
+def to_pending_delivery(delivery: SpooledDelivery, note: str | None = None) -> VxpPendingDelivery:
     """Convert a spooled delivery to the VXP API's pending delivery type."""
-    facts = msgspec.convert(delivery.facts, ready(Announced), strict=False)
+    facts = msgspec.convert(delivery.facts, prepare_struct_type(Delivery), strict=False)
     given_at = datetime.fromisoformat(delivery.given_at) if delivery.given_at else None
     assert facts.routed_at is not None  # noqa: S101  the axis always sends it
-    return WaitingDelivery(
+    return VxpPendingDelivery(
         delivery_id=facts.delivery_id,
-        kind=type_of(facts.kind),
+        kind=get_type_or_default(facts.kind),
         sender=facts.sender or "",
         address=facts.address,
-        state=state_of(delivery),
+        state=get_visible_state(delivery),
         routed_at=facts.routed_at,
         fetched_at=given_at,
         note=note,
     )
 
 
-def sent_package(job: Job) -> SentPackage:
+def to_sent_package(job: SendJob) -> VxpSentPackage:
     """Convert a send job to the VXP API's sent package type."""
     at = datetime.fromisoformat(job.made_at)
-    refused = error_of(job)
+    refused = get_job_error(job)
     pending_reason = None
     if refused is None and job.package_id is None:
-        pending_reason = _WAITS.get(job.state, "")
+        pending_reason = _PENDING_TEXTS.get(job.state, "")
         if job.told is not None:
             pending_reason += f": {job.told.text} [{job.told.code}]"
-    return SentPackage(
+    return VxpSentPackage(
         package_id=UUID(job.id),
         kind=job.about.get("kind"),
         sender=job.about.get("sender", ""),
@@ -85,7 +85,7 @@ def sent_package(job: Job) -> SentPackage:
             RecipientState(
                 delivery_id=UUID(recipient["delivery_id"]),
                 address=recipient["address"],
-                state=State(recipient["state"]),
+                state=DeliveryState(recipient["state"]),
                 reason=recipient.get("reason"),
                 why=recipient.get("why"),
                 status_code=recipient["status_code"],
@@ -100,18 +100,18 @@ def sent_package(job: Job) -> SentPackage:
     )
 
 
-def error_of(job: Job) -> ClientError | None:
+def get_job_error(job: SendJob) -> VxpErrorInfo | None:
     """Return the VXP error of a permanently refused job, or None."""
     has_ended = job.state == "refused" or (job.state == "done" and job.package_id is None)
-    return _client_error(job.told) if has_ended and job.told is not None else None
+    return _note_to_vxp_error(job.told) if has_ended and job.told is not None else None
 
 
-def may_pass_now(job: Job) -> bool:
+def can_resubmit_job(job: SendJob) -> bool:
     """Return whether a job was refused for a reason that may have been resolved since."""
     has_ended = job.state == "done" and job.package_id is None
-    return has_ended and job.told is not None and not is_about_bytes(job.told.code)
+    return has_ended and job.told is not None and not is_permanent_refusal_code(job.told.code)
 
 
-def _client_error(told: StaffNote) -> ClientError:
-    number = number_of(Refusal(code=told.code, fault=Fault.INPUT))
-    return ClientError(number, written([told.text, *told.more], told.hint, told.code))
+def _note_to_vxp_error(told: StaffNote) -> VxpErrorInfo:
+    number = get_vxp_error_number(Refusal(code=told.code, fault=FaultCategory.INPUT))
+    return VxpErrorInfo(number, format_error_desc([told.text, *told.more], told.hint, told.code))

@@ -8,39 +8,41 @@ import msgspec
 
 from adapters.amqp import schemas
 from adapters.amqp.names import (
-    EVENT,
-    EVENTS,
+    EVENT_ROUTING_KEY,
+    EVENTS_QUEUE,
     IN_EXCHANGE,
     OUT_EXCHANGE,
-    SUBMIT,
-    deliveries_queue,
-    request_key,
+    SUBMIT_ROUTING_KEY,
+    get_deliveries_queue,
+    get_request_routing_key,
 )
 from adapters.amqp.schemas import REQUEST_TYPES
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 
-_REF: Final = "#/components/schemas/{name}"
-_EVENTS: Final = (schemas.Accepted, schemas.Refused, schemas.RequestRefused)
-_ANSWERS: Final[dict[str, tuple[type, ...]]] = {
+_SCHEMA_REF_TEMPLATE: Final = "#/components/schemas/{name}"
+_EVENT_TYPES: Final = (schemas.Accepted, schemas.Refused, schemas.RequestRefused)
+_RESPONSE_TYPES: Final[dict[str, tuple[type, ...]]] = {
     "fetch": (),
     "confirm": (schemas.Done,),
     "refuse": (schemas.Done,),
     "receipt": (schemas.Proof,),
 }
-_SIGNED_BY_BROKER: Final = (
+_USER_ID_DESCRIPTION: Final = (
     "The user of the connection. RabbitMQ refuses a message that names another; the door refuses "
     "one that names none."
 )
 
 
-def document() -> dict[str, Any]:
+def build_asyncapi_document() -> dict[str, Any]:
     """Return the AsyncAPI document."""
-    messages, components = _messages()
-    whole: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(_whole(messages, components)))
+    messages, components = _build_messages()
+    whole: dict[str, Any] = msgspec.json.decode(
+        msgspec.json.encode(_assemble_document(messages, components))
+    )
     return whole
 
 
-def _whole(messages: dict[str, Any], components: dict[str, Any]) -> dict[str, Any]:
+def _assemble_document(messages: dict[str, Any], components: dict[str, Any]) -> dict[str, Any]:
     return {
         "asyncapi": "3.0.0",
         "info": {
@@ -53,7 +55,7 @@ def _whole(messages: dict[str, Any], components: dict[str, Any]) -> dict[str, An
             ),
             "license": {"name": "Apache-2.0"},
         },
-        "defaultContentType": schemas.JSON,
+        "defaultContentType": schemas.JSON_CONTENT_TYPE,
         "servers": {
             "axis": {
                 "host": "axis.example:5671",
@@ -69,8 +71,8 @@ def _whole(messages: dict[str, Any], components: dict[str, Any]) -> dict[str, An
                 ],
             }
         },
-        "channels": _channels(messages),
-        "operations": _operations(messages),
+        "channels": _build_channels(messages),
+        "operations": _build_operations(messages),
         "components": {
             "messages": messages,
             "schemas": components,
@@ -85,21 +87,21 @@ def _whole(messages: dict[str, Any], components: dict[str, Any]) -> dict[str, An
     }
 
 
-def _messages() -> tuple[dict[str, Any], dict[str, Any]]:
+def _build_messages() -> tuple[dict[str, Any], dict[str, Any]]:
     kinds: list[Any] = [
         schemas.Reference,
         *REQUEST_TYPES.values(),
         schemas.Delivery,
-        *_EVENTS,
+        *_EVENT_TYPES,
         schemas.Done,
         schemas.Proof,
     ]
-    _, components = msgspec.json.schema_components(kinds, ref_template=_REF)
+    _, components = msgspec.json.schema_components(kinds, ref_template=_SCHEMA_REF_TEMPLATE)
     from_system = {schemas.Reference, *REQUEST_TYPES.values()}
     messages: dict[str, Any] = {
         "Package": {
             "summary": "A package as its exact bytes; the answer is an event.",
-            "contentType": schemas.PACKAGE,
+            "contentType": schemas.PACKAGE_CONTENT_TYPE,
             "headers": {
                 "type": "object",
                 "properties": {
@@ -111,11 +113,11 @@ def _messages() -> tuple[dict[str, Any], dict[str, Any]]:
                 },
             },
             "payload": {"type": "string", "format": "binary"},
-            **_common_fields(),
+            **_build_common_fields(),
         },
         "Piece": {
             "summary": "Bytes of a delivery; ask again until size_bytes are there.",
-            "contentType": schemas.PACKAGE,
+            "contentType": schemas.PACKAGE_CONTENT_TYPE,
             "headers": {
                 "type": "object",
                 "required": ["delivery_id", "package_id", "sha256", "size_bytes", "offset"],
@@ -136,10 +138,10 @@ def _messages() -> tuple[dict[str, Any], dict[str, Any]]:
         tag = kind.__struct_config__.tag
         messages[kind.__name__] = {
             "summary": (kind.__doc__ or "").strip(),
-            "contentType": schemas.JSON,
-            "payload": {"$ref": _REF.format(name=kind.__name__)},
+            "contentType": schemas.JSON_CONTENT_TYPE,
+            "payload": {"$ref": _SCHEMA_REF_TEMPLATE.format(name=kind.__name__)},
             **(
-                _common_fields()
+                _build_common_fields()
                 if kind in from_system
                 else {
                     "correlationId": {"location": "$message.header#/correlation_id"},
@@ -150,7 +152,7 @@ def _messages() -> tuple[dict[str, Any], dict[str, Any]]:
     return messages, components
 
 
-def _common_fields() -> dict[str, Any]:
+def _build_common_fields() -> dict[str, Any]:
     """Return the AsyncAPI fields shared by all messages that a system publishes."""
     return {
         "correlationId": {
@@ -158,27 +160,34 @@ def _common_fields() -> dict[str, Any]:
             "location": "$message.header#/correlation_id",
         },
         "x-amqp-properties": {
-            "user_id": {"required": True, "description": _SIGNED_BY_BROKER},
+            "user_id": {"required": True, "description": _USER_ID_DESCRIPTION},
             "delivery_mode": {"required": True, "const": 2},
             "content_encoding": {"description": "Empty: nothing is decompressed"},
         },
     }
 
 
-def _channels(messages: dict[str, Any]) -> dict[str, Any]:
+def _build_channels(messages: dict[str, Any]) -> dict[str, Any]:
     channels: dict[str, Any] = {
-        "submit": _published(SUBMIT, ("Package", "Reference"), "Packages to be relayed."),
-        "events": _consumed(
-            EVENTS, EVENT, tuple(kind.__name__ for kind in _EVENTS), "What became of them."
+        "submit": _describe_publish_channel(
+            SUBMIT_ROUTING_KEY, ("Package", "Reference"), "Packages to be relayed."
+        ),
+        "events": _describe_consume_channel(
+            EVENTS_QUEUE,
+            EVENT_ROUTING_KEY,
+            tuple(kind.__name__ for kind in _EVENT_TYPES),
+            "What became of them.",
         ),
     }
-    for lane in Lane:
-        queue = deliveries_queue(lane)
+    for lane in PriorityLane:
+        queue = get_deliveries_queue(lane)
         text = f"What waits for the system, {lane.value} lane."
-        channels[f"deliveries-{lane.value}"] = _consumed(queue, queue, ("Delivery",), text)
+        channels[f"deliveries-{lane.value}"] = _describe_consume_channel(
+            queue, queue, ("Delivery",), text
+        )
     for name, kind in REQUEST_TYPES.items():
-        channels[f"request-{name}"] = _published(
-            request_key(name), (kind.__name__,), (kind.__doc__ or "").strip()
+        channels[f"request-{name}"] = _describe_publish_channel(
+            get_request_routing_key(name), (kind.__name__,), (kind.__doc__ or "").strip()
         )
     answers = ["Piece", "Done", "Proof", "RequestRefused"]
     channels["answers"] = {
@@ -191,7 +200,7 @@ def _channels(messages: dict[str, Any]) -> dict[str, Any]:
     return channels
 
 
-def _published(key: str, messages: tuple[str, ...], text: str) -> dict[str, Any]:
+def _describe_publish_channel(key: str, messages: tuple[str, ...], text: str) -> dict[str, Any]:
     return {
         "address": key,
         "description": text,
@@ -205,7 +214,9 @@ def _published(key: str, messages: tuple[str, ...], text: str) -> dict[str, Any]
     }
 
 
-def _consumed(queue: str, key: str, messages: tuple[str, ...], text: str) -> dict[str, Any]:
+def _describe_consume_channel(
+    queue: str, key: str, messages: tuple[str, ...], text: str
+) -> dict[str, Any]:
     return {
         "address": queue,
         "description": f"{text} Bound to {OUT_EXCHANGE} under {key}.",
@@ -214,7 +225,7 @@ def _consumed(queue: str, key: str, messages: tuple[str, ...], text: str) -> dic
     }
 
 
-def _operations(messages: dict[str, Any]) -> dict[str, Any]:
+def _build_operations(messages: dict[str, Any]) -> dict[str, Any]:
     """Build the AsyncAPI send and receive operations from the system's point of view."""
     operations: dict[str, Any] = {
         "submit": {
@@ -232,13 +243,13 @@ def _operations(messages: dict[str, Any]) -> dict[str, Any]:
             "summary": "Learn what became of packages: receipts and refusals.",
         },
     }
-    for lane in Lane:
+    for lane in PriorityLane:
         operations[f"take-{lane.value}"] = {
             "action": "receive",
             "channel": {"$ref": f"#/channels/deliveries-{lane.value}"},
             "summary": "Learn of a delivery; acknowledge it when it is confirmed or refused.",
         }
-    for name, kinds in _ANSWERS.items():
+    for name, kinds in _RESPONSE_TYPES.items():
         answers = ["Piece"] if name == "fetch" else [kind.__name__ for kind in kinds]
         operations[f"request-{name}"] = {
             "action": "send",

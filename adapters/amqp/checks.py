@@ -13,15 +13,21 @@ from typing import TypeVar
 import msgspec
 
 from adapters.amqp.inbox import ReceivedMessage
-from adapters.amqp.names import SUBMIT, request_key
-from adapters.amqp.schemas import JSON, PACKAGE_TYPES, REQUEST_TYPES, Reference, Request
+from adapters.amqp.names import SUBMIT_ROUTING_KEY, get_request_routing_key
+from adapters.amqp.schemas import (
+    JSON_CONTENT_TYPE,
+    PACKAGE_CONTENT_TYPES,
+    REQUEST_TYPES,
+    AmqpRequest,
+    Reference,
+)
 from axis.errors import AxisError
-from axis.structs import describe_json_error, ready
+from axis.structs import describe_json_error, prepare_struct_type
 
 T = TypeVar("T")
 
 
-def demand_user(message: ReceivedMessage, account: str) -> None:
+def require_publisher(message: ReceivedMessage, account: str) -> None:
     """Check that a message's broker-verified ``user_id`` is the expected account.
 
     Raises:
@@ -40,13 +46,13 @@ def read_submission(message: ReceivedMessage, *, inline_bytes: int) -> bytes | R
     Raises:
         AxisError: it is not a valid submission.
     """
-    if message.routing_key != SUBMIT:
+    if message.routing_key != SUBMIT_ROUTING_KEY:
         raise AxisError("amqp.operation-unknown", got=message.routing_key)
-    kind = _content_type(message, PACKAGE_TYPES | {JSON})
+    kind = _require_content_type(message, PACKAGE_CONTENT_TYPES | {JSON_CONTENT_TYPE})
     if not message.body:
         raise AxisError("amqp.empty")
-    if kind == JSON:
-        return _decode(message.body, Reference)
+    if kind == JSON_CONTENT_TYPE:
+        return _decode_json(message.body, Reference)
     if len(message.body) > inline_bytes:
         raise AxisError("amqp.inline-too-large", got=len(message.body), limit=inline_bytes)
     expected = message.headers.get("sha256")
@@ -57,20 +63,20 @@ def read_submission(message: ReceivedMessage, *, inline_bytes: int) -> bytes | R
     return message.body
 
 
-def read_request(message: ReceivedMessage) -> Request:
+def read_request(message: ReceivedMessage) -> AmqpRequest:
     """Parse an AMQP message into the request type that its routing key names.
 
     Raises:
         AxisError: it is not a valid request.
     """
     for name, kind in REQUEST_TYPES.items():
-        if message.routing_key == request_key(name):
-            _content_type(message, frozenset({JSON}))
-            return _decode(message.body, kind)
+        if message.routing_key == get_request_routing_key(name):
+            _require_content_type(message, frozenset({JSON_CONTENT_TYPE}))
+            return _decode_json(message.body, kind)
     raise AxisError("amqp.operation-unknown", got=message.routing_key)
 
 
-def _content_type(message: ReceivedMessage, expected: frozenset[str]) -> str:
+def _require_content_type(message: ReceivedMessage, expected: frozenset[str]) -> str:
     kind = (message.content_type or "").partition(";")[0].strip().lower()
     if kind not in expected:
         raise AxisError("amqp.content-type", got=kind or "–", expected=", ".join(sorted(expected)))
@@ -81,8 +87,8 @@ def _content_type(message: ReceivedMessage, expected: frozenset[str]) -> str:
     return kind
 
 
-def _decode(body: bytes, kind: type[T]) -> T:
+def _decode_json(body: bytes, kind: type[T]) -> T:
     try:
-        return msgspec.json.decode(body, type=ready(kind))
+        return msgspec.json.decode(body, type=prepare_struct_type(kind))
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
         raise AxisError("amqp.unreadable", reason=describe_json_error(error)) from error

@@ -7,20 +7,20 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.support.output import json_option, say, show_object, show_rows
-from axis.commands.support.session import Session
+from axis.commands.support.output import json_option, print_json_object, print_message, print_rows
+from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from adapters.amqp.provision import Step
+    from adapters.amqp.provision import ProvisioningStep
     from axis.settings import Settings
 
 
 @click.command
 @click.pass_obj
-def hub(session: Session) -> None:
+def hub(session: CommandSession) -> None:
     """Run the AMQP door: take packages, tell of deliveries, answer.
 
     \b
@@ -28,11 +28,11 @@ def hub(session: Session) -> None:
       axis hub
       AXIS_HUB_PREFETCH=64 axis hub
     """
-    from adapters.amqp.hub import work
-    from axis.workers.serve.startup import begin
+    from adapters.amqp.hub import run_hub
+    from axis.workers.serve.startup import initialize_process
 
-    begin(session.settings, "hub")
-    work(session.settings)
+    initialize_process(session.settings, "hub")
+    run_hub(session.settings)
 
 
 @click.command
@@ -53,7 +53,7 @@ def hub(session: Session) -> None:
 @json_option
 @click.pass_obj
 def provision(
-    session: Session,
+    session: CommandSession,
     system_id: str,
     yes: bool,
     rotate: bool,
@@ -75,35 +75,37 @@ def provision(
     """
     import asyncio
 
-    from adapters.amqp.management import Management
+    from adapters.amqp.management import RabbitManagementClient
     from adapters.amqp.provision import (
-        Account,
+        BrokerAccountSpec,
         apply_steps,
+        generate_password,
         has_user,
-        new_password,
         plan_account,
         plan_removal,
     )
     from adapters.amqp.topology import declare_queues
-    from axis.broker.management import management_url
-    from axis.broker.topology import account_of
+    from axis.broker.management import build_management_url
+    from axis.broker.topology import get_amqp_account_name
     from axis.services.installation.key_files import write_key_file
 
     if external and (rotate or password_file):
         raise click.UsageError("--external has no password")
     settings = session.settings
-    name = account_of(system_id, settings.hub.prefix)
+    name = get_amqp_account_name(system_id, settings.hub.prefix)
     if not remove:
-        _demand_amqp(session, system_id)
+        _require_amqp_system(session, system_id)
     password = None
-    with Management(settings.hub.management or management_url(settings.amqp.url)) as management:
+    with RabbitManagementClient(
+        settings.hub.management or build_management_url(settings.amqp.url)
+    ) as management:
         if remove:
             steps = plan_removal(management, name)
         else:
             if not external and (rotate or not has_user(management, name)):
-                password = new_password()
-            account = Account(
-                name=name, axis_user=_axis_user(settings), password=password, external=external
+                password = generate_password()
+            account = BrokerAccountSpec(
+                name=name, axis_user=_get_axis_user(settings), password=password, external=external
             )
             steps = plan_account(management, account)
         if yes:
@@ -114,11 +116,11 @@ def provision(
             if not remove:
                 asyncio.run(declare_queues(settings.amqp.url, name))
     shown = password if yes and password_file is None else None
-    _show(steps, name, settings, password=shown, done=yes, as_json=as_json)
+    _print_plan(steps, name, settings, password=shown, done=yes, as_json=as_json)
 
 
-def _show(
-    steps: Sequence[Step],
+def _print_plan(
+    steps: Sequence[ProvisioningStep],
     name: str,
     settings: Settings,
     *,
@@ -129,33 +131,35 @@ def _show(
     rows = [{"what": s.what, "action": s.action, "was": s.was, "will": s.will} for s in steps]
     changes = sum(step.action != "keep" for step in steps)
     if as_json:
-        show_object(
+        print_json_object(
             {"account": name, "done": done, "changes": changes, "steps": rows, "password": password}
         )
         return
-    show_rows(rows, as_json=False, columns=("action", "what", "was", "will"))
+    print_rows(rows, as_json=False, columns=("action", "what", "was", "will"))
     if not done:
-        say("{changes} changes; do it with --yes", changes=changes)
+        print_message("{changes} changes; do it with --yes", changes=changes)
         return
-    say("{changes} changes made; user and virtual host: {name}", changes=changes, name=name)
+    print_message(
+        "{changes} changes made; user and virtual host: {name}", changes=changes, name=name
+    )
     if password is not None:
-        say("the password is shown now and never again:")
+        print_message("the password is shown now and never again:")
         click.echo(password)
 
 
-def _demand_amqp(session: Session, system_id: str) -> None:
+def _require_amqp_system(session: CommandSession, system_id: str) -> None:
     """Check that a system is registered in the directory as receiving by AMQP."""
-    from axis.directory.values import ReceivesBy
-    from axis.services.deliveries.notices import way_of_system
+    from axis.directory.values import ReceiveMethod
+    from axis.services.deliveries.notices import get_delivery_method
 
-    receives_by = way_of_system(session.engine, system_id)
+    receives_by = get_delivery_method(session.engine, system_id)
     if receives_by is None:
         raise AxisError("system.unknown", system_id=system_id)
-    if receives_by is not ReceivesBy.AMQP:
+    if receives_by is not ReceiveMethod.AMQP:
         raise AxisError("amqp.not-by-amqp", system_id=system_id, got=receives_by.value)
 
 
-def _axis_user(settings: Settings) -> str:
+def _get_axis_user(settings: Settings) -> str:
     from urllib.parse import unquote, urlsplit
 
     return unquote(urlsplit(settings.amqp.url).username or "guest")

@@ -8,25 +8,30 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
-from adapters.amqp.outbox import Watcher, unwatched
+from adapters.amqp.outbox import MessageObserver, ignore_message
 from adapters.gateway.batching import BatchExecutor
-from adapters.gateway.calls import Calls
-from axis.broker.topology import account_of
+from adapters.gateway.calls import SystemActivityRecorder
+from axis.broker.topology import get_amqp_account_name
 from axis.delivery.values import Delivery, DeliveryWithBody
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.services.deliveries.mailbox_batch import BodyRequest, StepRequest, find_bodies, take_steps
-from axis.services.installation.resources import open_bodies, open_checked_database, open_sealer
+from axis.ledger.entry import EntrySealer
+from axis.services.deliveries.mailbox_batch import (
+    DeliveryBodyRequest,
+    DeliveryStepRequest,
+    apply_step_requests,
+    find_delivery_bodies,
+)
+from axis.services.installation.resources import open_body_store, open_checked_database, open_sealer
 from axis.services.ledger.receipts import ReceiptSource
 from axis.settings import Settings
 
 if TYPE_CHECKING:
     import sqlalchemy as sa
 
-    from axis.store.bodies import Bodies
+    from axis.store.bodies import BodyStore
 
 #: Threads for database and disk access, and the database connections that they share.
-THREADS: Final = 12
+THREAD_POOL_SIZE: Final = 12
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,38 +40,42 @@ class HubContext:
 
     settings: Settings
     engine: sa.Engine
-    bodies: Bodies
-    sealer: Sealer
-    calls: Calls
+    bodies: BodyStore
+    sealer: EntrySealer
+    calls: SystemActivityRecorder
     receipts: ReceiptSource
     clock: Callable[[], datetime] = lambda: datetime.now(UTC)
-    watch: Watcher = unwatched  #: observes every response and event
+    watch: MessageObserver = ignore_message  #: observes every response and event
 
-    def account(self, system_id: str) -> str:
+    def get_account_name(self, system_id: str) -> str:
         """Return the name of a system's user and virtual host."""
-        return account_of(system_id, self.settings.hub.prefix)
+        return get_amqp_account_name(system_id, self.settings.hub.prefix)
 
 
-class Executors:
+class HubBatchExecutors:
     """The batch executors that combine body lookups and delivery steps of all systems.
 
     Each batch runs in one transaction.
     """
 
     def __init__(self, context: HubContext) -> None:
-        async def find(requests: Sequence[BodyRequest]) -> Sequence[DeliveryWithBody | AxisError]:
-            return await asyncio.to_thread(find_bodies, context.engine, requests)
+        async def find(
+            requests: Sequence[DeliveryBodyRequest],
+        ) -> Sequence[DeliveryWithBody | AxisError]:
+            return await asyncio.to_thread(find_delivery_bodies, context.engine, requests)
 
-        async def take(requests: Sequence[StepRequest]) -> Sequence[Delivery | AxisError]:
+        async def take(requests: Sequence[DeliveryStepRequest]) -> Sequence[Delivery | AxisError]:
             return await asyncio.to_thread(
-                take_steps, context.engine, context.sealer, requests, now=context.clock()
+                apply_step_requests, context.engine, context.sealer, requests, now=context.clock()
             )
 
-        self.body_requests: BatchExecutor[BodyRequest, DeliveryWithBody] = BatchExecutor(find)
-        self.step_requests: BatchExecutor[StepRequest, Delivery] = BatchExecutor(take)
+        self.body_requests: BatchExecutor[DeliveryBodyRequest, DeliveryWithBody] = BatchExecutor(
+            find
+        )
+        self.step_requests: BatchExecutor[DeliveryStepRequest, Delivery] = BatchExecutor(take)
 
 
-def open_context(settings: Settings, *, watch: Watcher = unwatched) -> HubContext:
+def open_hub_context(settings: Settings, *, watch: MessageObserver = ignore_message) -> HubContext:
     """Open the database, body store and ledger key that the hub needs.
 
     Raises:
@@ -74,13 +83,13 @@ def open_context(settings: Settings, *, watch: Watcher = unwatched) -> HubContex
         AxisError: ``store.unsafe``: a commit could be lost.
         AxisError: ``ledger.key-unreadable``: the salt key cannot be read.
     """
-    engine = open_checked_database(settings, pool_size=THREADS)
+    engine = open_checked_database(settings, pool_size=THREAD_POOL_SIZE)
     return HubContext(
         settings=settings,
         engine=engine,
-        calls=Calls(engine),
+        calls=SystemActivityRecorder(engine),
         receipts=ReceiptSource(engine, settings),
-        bodies=open_bodies(settings),
+        bodies=open_body_store(settings),
         sealer=open_sealer(settings),
         watch=watch,
     )

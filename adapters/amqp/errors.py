@@ -5,7 +5,7 @@ from __future__ import annotations
 from axis.errors import AxisError
 
 
-class GivenUpError(AxisError):
+class RedeliveryLimitError(AxisError):
     """A message exceeded the redelivery limit and was refused without being accepted."""
 
     code = "amqp.given-up"

@@ -17,34 +17,40 @@ import aiormq
 from aiormq.channel import Channel
 
 from adapters.amqp.context import HubContext
-from adapters.amqp.names import deliveries_queue
-from adapters.amqp.outbox import Outbox
+from adapters.amqp.names import get_deliveries_queue
+from adapters.amqp.outbox import SystemPublisher
 from adapters.amqp.schemas import Delivery, Part
-from adapters.amqp.submissions import DOOR
+from adapters.amqp.submissions import API_NAME
 from axis.broker.errors import NoticeUnreadableError
 from axis.broker.notices import DeliveryNotice, parse_delivery_notice
-from axis.broker.outage import pause
-from axis.broker.topology import declare_system_queues, system_queue
-from axis.delivery.lanes import Lane
+from axis.broker.outage import sleep_unless_stopped
+from axis.broker.topology import declare_system_queues, get_system_queue
+from axis.delivery.lanes import PriorityLane
 from axis.delivery.values import ListedDelivery
-from axis.services.deliveries.notices import still_waiting
+from axis.services.deliveries.notices import filter_pending_deliveries
 
 if TYPE_CHECKING:
-    from axis.store.detached_attachments import PackagePart
+    from axis.store.detached_attachments import PackageAttachmentRecord
 
 log = logging.getLogger(__name__)
 
-BATCH: Final = 100
-_QUICK_S: Final = 0.05
-_IDLE_MOST_S: Final = 1.0
-_PRESENCE_EVERY: Final = timedelta(minutes=5)
+BATCH_SIZE: Final = 100
+_MIN_POLL_INTERVAL_S: Final = 0.05
+_MAX_POLL_INTERVAL_S: Final = 1.0
+_PRESENCE_INTERVAL: Final = timedelta(minutes=5)
 
 
-class Forwarder:
+class NoticeForwarder:
     """A task that forwards delivery notices from the axis's queues to one system's queues."""
 
     def __init__(
-        self, system_id: str, context: HubContext, *, inner: Channel, outer: Channel, outbox: Outbox
+        self,
+        system_id: str,
+        context: HubContext,
+        *,
+        inner: Channel,
+        outer: Channel,
+        outbox: SystemPublisher,
     ) -> None:
         """Initialize the forwarder with its channels.
 
@@ -68,47 +74,51 @@ class Forwarder:
             BusUnavailableError: the connection is lost; unacknowledged notices are forwarded again.
         """
         await declare_system_queues(self._inner, [self._system_id])
-        pause_s = _QUICK_S
+        pause_s = _MIN_POLL_INTERVAL_S
         noted_at = None
         while not stop.is_set():
             now = self._context.clock()
-            if noted_at is None or now - noted_at >= _PRESENCE_EVERY:
+            if noted_at is None or now - noted_at >= _PRESENCE_INTERVAL:
                 noted_at = now
-                await self._note_consumer(now)
+                await self._record_consumer(now)
             forwarded = 0
-            for lane in (Lane.EXPRESS, Lane.NORMAL):
+            for lane in (PriorityLane.EXPRESS, PriorityLane.NORMAL):
                 forwarded += await self._forward(lane)
-            pause_s = _QUICK_S if forwarded else min(pause_s * 1.5, _IDLE_MOST_S)
-            await pause(stop, 0 if forwarded else pause_s)
+            pause_s = (
+                _MIN_POLL_INTERVAL_S if forwarded else min(pause_s * 1.5, _MAX_POLL_INTERVAL_S)
+            )
+            await sleep_unless_stopped(stop, 0 if forwarded else pause_s)
 
-    async def _note_consumer(self, now: datetime) -> None:
+    async def _record_consumer(self, now: datetime) -> None:
         """Record a system as active if it has a consumer on its queue, even without traffic."""
-        target = await self._outer.queue_declare(deliveries_queue(Lane.NORMAL), passive=True)
+        target = await self._outer.queue_declare(
+            get_deliveries_queue(PriorityLane.NORMAL), passive=True
+        )
         if target.consumer_count:
-            self._context.calls.note(self._system_id, DOOR, now)
+            self._context.calls.record_request(self._system_id, API_NAME, now)
 
-    async def _forward(self, lane: Lane) -> int:
+    async def _forward(self, lane: PriorityLane) -> int:
         """Forward the next notices of a lane if the system has a consumer, and count them."""
-        source = system_queue(self._system_id, lane)
+        source = get_system_queue(self._system_id, lane)
         queued = await self._inner.queue_declare(source, passive=True)
         if not queued.message_count:
             return 0
-        target = await self._outer.queue_declare(deliveries_queue(lane), passive=True)
+        target = await self._outer.queue_declare(get_deliveries_queue(lane), passive=True)
         if not target.consumer_count:
             return 0
         capacity = self._context.settings.hub.window - (target.message_count or 0)
-        notices = await self._get(source, min(capacity, BATCH))
+        notices = await self._get_notices(source, min(capacity, BATCH_SIZE))
         if not notices:
             return 0
         # 1. Drop notices of deliveries that have ended meanwhile.
         delivery_ids = [notice.delivery_id for _, notice in notices]
         waiting = await asyncio.to_thread(
-            still_waiting, self._context.engine, self._system_id, delivery_ids
+            filter_pending_deliveries, self._context.engine, self._system_id, delivery_ids
         )
         # 2. Publish to the system's queue. After a crash here, the notices are published again.
         await asyncio.gather(
             *(
-                self._outbox.delivery(_message(*waiting[delivery_id]))
+                self._outbox.publish_delivery(_build_delivery_message(*waiting[delivery_id]))
                 for delivery_id in delivery_ids
                 if delivery_id in waiting
             )
@@ -118,7 +128,7 @@ class Forwarder:
             await self._inner.basic_ack(tag)
         return len(notices)
 
-    async def _get(self, queue: str, limit: int) -> list[tuple[int, DeliveryNotice]]:
+    async def _get_notices(self, queue: str, limit: int) -> list[tuple[int, DeliveryNotice]]:
         found: list[tuple[int, DeliveryNotice]] = []
         while len(found) < limit:
             message = await self._inner.basic_get(queue)
@@ -135,7 +145,9 @@ class Forwarder:
         return found
 
 
-def _message(listed: ListedDelivery, parts: Iterable[PackagePart]) -> Delivery:
+def _build_delivery_message(
+    listed: ListedDelivery, parts: Iterable[PackageAttachmentRecord]
+) -> Delivery:
     delivery = listed.delivery
     return Delivery(
         delivery_id=delivery.id,
@@ -146,7 +158,7 @@ def _message(listed: ListedDelivery, parts: Iterable[PackagePart]) -> Delivery:
         office_id=delivery.office_id,
         sha256=listed.digest.hex(),
         size_bytes=listed.size_bytes,
-        priority_lane="express" if delivery.lane is Lane.EXPRESS else "normal",
+        priority_lane="express" if delivery.lane is PriorityLane.EXPRESS else "normal",
         routed_at=delivery.routed_at,
         document_id=listed.document_id,
         sign=listed.sign,

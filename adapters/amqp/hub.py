@@ -9,20 +9,20 @@ from dataclasses import dataclass, field
 
 from aiormq.abc import AbstractConnection
 
-from adapters.amqp.context import THREADS, Executors, HubContext, open_context
-from adapters.amqp.outbox import Outbox, Watcher, unwatched
-from adapters.amqp.pending import declare_pending
+from adapters.amqp.context import THREAD_POOL_SIZE, HubBatchExecutors, HubContext, open_hub_context
+from adapters.amqp.outbox import MessageObserver, SystemPublisher, ignore_message
+from adapters.amqp.pending import declare_pending_queue
 from adapters.amqp.session import SystemSession
-from adapters.amqp.submissions import Intake
-from adapters.amqp.verdicts import Verdicts
-from axis.broker.connection import connected, open_channel
+from adapters.amqp.submissions import IntakeResources
+from adapters.amqp.verdicts import VerdictReporter
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError
-from axis.broker.outage import outlast, pause
-from axis.broker.publisher import Publisher
+from axis.broker.outage import run_with_reconnect, sleep_unless_stopped
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_topology
-from axis.directory.values import ReceivesBy
-from axis.services.deliveries.notices import DatabaseUnavailableError, systems_by
-from axis.services.packages.backpressure import Backpressure
+from axis.directory.values import ReceiveMethod
+from axis.services.deliveries.notices import DatabaseUnavailableError, list_systems_by_method
+from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.ledger_health import LedgerHealth
 from axis.settings import Settings
 from axis.workers.process import run_until_signal
@@ -31,23 +31,23 @@ log = logging.getLogger(__name__)
 
 
 @dataclass(slots=True)
-class _Served:
+class _RunningSession:
     session: SystemSession
     stop: asyncio.Event
     task: asyncio.Task[None]
 
 
 @dataclass(slots=True)
-class Hub:
+class AmqpHub:
     """The AMQP gateway process that runs one session for each connected system.
 
     Several hubs on different hosts can compete for the same queues.
     """
 
     context: HubContext
-    _served: dict[str, _Served] = field(default_factory=dict)
+    _served: dict[str, _RunningSession] = field(default_factory=dict)
 
-    def outbox(self, system_id: str) -> Outbox | None:
+    def get_outbox(self, system_id: str) -> SystemPublisher | None:
         """Return the outbox of a system, or None if it is not being served now."""
         served = self._served.get(system_id)
         return served.session.outbox if served else None
@@ -58,37 +58,40 @@ class Hub:
         Raises:
             AxisError: with fault AXIS or INPUT, for errors that waiting does not resolve.
         """
-        await outlast(self._session, stop)
+        await run_with_reconnect(self._serve_connection, stop)
 
-    async def _session(self, stop: asyncio.Event) -> None:
+    async def _serve_connection(self, stop: asyncio.Event) -> None:
         settings = self.context.settings
         async with (
-            connected(settings.amqp.url, name="axis hub, consumes") as consuming,
-            connected(settings.amqp.url, name="axis hub, publishes") as publishing,
+            open_connection(settings.amqp.url, name="axis hub, consumes") as consuming,
+            open_connection(settings.amqp.url, name="axis hub, publishes") as publishing,
         ):
             channel = await open_channel(publishing, confirms=True)
             await declare_topology(channel)
-            await declare_pending(channel)
-            publisher = Publisher(
+            await declare_pending_queue(channel)
+            publisher = NoticePublisher(
                 channel,
                 window=settings.amqp.publish_window,
                 timeout_s=settings.amqp.publish_timeout_s,
             )
             queries = await open_channel(publishing, confirms=False)
-            intake = Intake(
+            intake = IntakeResources(
                 publisher=publisher,
-                backpressure=Backpressure(
+                backpressure=IntakeBackpressure(
                     queries,
                     self.context.bodies.root,
                     settings.intake,
                     ledger=LedgerHealth(self.context.engine, settings),
                 ),
             )
-            verdicts = Verdicts(
-                self.context, await open_channel(consuming, confirms=False), publisher, self.outbox
+            verdicts = VerdictReporter(
+                self.context,
+                await open_channel(consuming, confirms=False),
+                publisher,
+                self.get_outbox,
             )
             await verdicts.restore()
-            executors = Executors(self.context)
+            executors = HubBatchExecutors(self.context)
             ended = asyncio.Event()
             reporting = asyncio.create_task(verdicts.serve(ended))
             noting_calls = asyncio.create_task(self.context.calls.run(asyncio.to_thread))
@@ -99,7 +102,7 @@ class Hub:
                         reporting.result()
                     if any(own.is_closed for own in (consuming, publishing, channel, queries)):
                         raise BusUnavailableError(reason="the axis's own connection is gone")
-                    await pause(stop, settings.hub.refresh_s)
+                    await sleep_unless_stopped(stop, settings.hub.refresh_s)
             finally:
                 await self._stop_all()
                 ended.set()
@@ -108,16 +111,18 @@ class Hub:
                 await asyncio.gather(reporting, noting_calls, return_exceptions=True)
 
     async def _update_sessions(
-        self, inner: AbstractConnection, intake: Intake, executors: Executors
+        self, inner: AbstractConnection, intake: IntakeResources, executors: HubBatchExecutors
     ) -> None:
         """Start and stop sessions to match the systems that currently receive by AMQP."""
         try:
-            wanted = await asyncio.to_thread(systems_by, self.context.engine, ReceivesBy.AMQP)
+            wanted = await asyncio.to_thread(
+                list_systems_by_method, self.context.engine, ReceiveMethod.AMQP
+            )
         except DatabaseUnavailableError as error:
             log.warning("the list of systems is old", extra={"code": error.code})
             return
         for system_id in self._served.keys() - wanted:
-            await self._stop(system_id)
+            await self._stop_session(system_id)
         for system_id, served in list(self._served.items()):
             if served.task.done():
                 served.task.result()
@@ -125,9 +130,11 @@ class Hub:
         for system_id in sorted(wanted - self._served.keys()):
             session = SystemSession(system_id, self.context, intake, executors, inner)
             stop = asyncio.Event()
-            self._served[system_id] = _Served(session, stop, asyncio.create_task(session.run(stop)))
+            self._served[system_id] = _RunningSession(
+                session, stop, asyncio.create_task(session.run(stop))
+            )
 
-    async def _stop(self, system_id: str) -> None:
+    async def _stop_session(self, system_id: str) -> None:
         served = self._served.pop(system_id)
         served.stop.set()
         await asyncio.gather(served.task, return_exceptions=True)
@@ -144,15 +151,15 @@ class Hub:
         self._served.clear()
 
 
-def work(settings: Settings, *, watch: Watcher = unwatched) -> None:
+def run_hub(settings: Settings, *, watch: MessageObserver = ignore_message) -> None:
     """Run the hub in this process until SIGTERM or SIGINT.
 
     ``watch`` is called for every response and event.
     """
-    hub = Hub(open_context(settings, watch=watch))
+    hub = AmqpHub(open_hub_context(settings, watch=watch))
 
     async def serve(stop: asyncio.Event) -> None:
-        threads = ThreadPoolExecutor(THREADS, thread_name_prefix="hub")
+        threads = ThreadPoolExecutor(THREAD_POOL_SIZE, thread_name_prefix="hub")
         asyncio.get_running_loop().set_default_executor(threads)
         await hub.run(stop)
 

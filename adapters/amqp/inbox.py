@@ -39,7 +39,7 @@ class ReceivedMessage:
         return self.correlation_id or self.message_id
 
 
-class Inbox:
+class HubQueueConsumer:
     """A consumer of one queue that handles at most ``prefetch`` messages concurrently."""
 
     def __init__(self, channel: Channel, queue: str, *, prefetch: int) -> None:
@@ -94,7 +94,7 @@ class Inbox:
         answer = await self._channel.queue_declare(self._queue, passive=True)
         return not answer.message_count
 
-    async def give_back(self, arrived: ReceivedMessage) -> None:
+    async def requeue(self, arrived: ReceivedMessage) -> None:
         """Requeue a message that cannot be handled now, so that RabbitMQ redelivers it."""
         await self._channel.basic_nack(arrived.delivery_tag, requeue=True)
 

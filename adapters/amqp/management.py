@@ -7,14 +7,14 @@ from urllib.parse import unquote, urlsplit
 
 import httpx
 
-from axis.broker.management import PORT, trust_for
+from axis.broker.management import MANAGEMENT_PORT, get_tls_verify_option
 from axis.errors import AxisError
 
 _TIMEOUT_S: Final = 30.0
-_MISSING: Final = 404
+_HTTP_NOT_FOUND: Final = 404
 
 
-class Management:
+class RabbitManagementClient:
     """A client for RabbitMQ's management API, authenticated as one administrator."""
 
     def __init__(self, url: str) -> None:
@@ -23,11 +23,12 @@ class Management:
         self.user: Final = unquote(parts.username or "guest")
         host = parts.hostname or ""
         self._client = httpx.Client(
-            base_url=f"{parts.scheme}://{host}:{parts.port or PORT}{parts.path.rstrip('/')}/api",
+            base_url=f"{parts.scheme}://{host}:{parts.port or MANAGEMENT_PORT}"
+            f"{parts.path.rstrip('/')}/api",
             auth=(self.user, unquote(parts.password or "guest")),
             timeout=_TIMEOUT_S,
             trust_env=False,
-            verify=trust_for(parts.scheme),
+            verify=get_tls_verify_option(parts.scheme),
         )
 
     def __enter__(self) -> Self:
@@ -42,7 +43,7 @@ class Management:
         Raises:
             AxisError: ``amqp.management``: the API does not answer, or refuses the request.
         """
-        response = self._ask("GET", path, None)
+        response = self._request("GET", path, None)
         return None if response is None else response.json()
 
     def put(self, path: str, body: object) -> None:
@@ -51,7 +52,7 @@ class Management:
         Raises:
             AxisError: ``amqp.management``: the API does not answer, or refuses the request.
         """
-        self._ask("PUT", path, body)
+        self._request("PUT", path, body)
 
     def delete(self, path: str) -> None:
         """Delete the resource at a path if it exists.
@@ -59,15 +60,15 @@ class Management:
         Raises:
             AxisError: ``amqp.management``: the API does not answer, or refuses the request.
         """
-        self._ask("DELETE", path, None)
+        self._request("DELETE", path, None)
 
-    def _ask(self, method: str, path: str, body: object) -> httpx.Response | None:
+    def _request(self, method: str, path: str, body: object) -> httpx.Response | None:
         command = f"{method} {path}"
         try:
             response = self._client.request(method, path, json=body)
         except httpx.HTTPError as error:
             raise AxisError("amqp.management", command=command, reason=str(error)) from error
-        if response.status_code == _MISSING:
+        if response.status_code == _HTTP_NOT_FOUND:
             return None
         if response.is_error:
             reason = f"{response.status_code} {response.text[:200]}"

@@ -10,35 +10,35 @@ from __future__ import annotations
 from typing import Final
 from urllib.parse import quote, urlsplit, urlunsplit
 
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 
 IN_EXCHANGE: Final = "axis.in"  #: where a system publishes
 OUT_EXCHANGE: Final = "axis.out"  #: where the axis publishes for the system
 PARKING_EXCHANGE: Final = "axis.parking"
 
-SUBMISSIONS: Final = "axis.submissions"
-REQUESTS: Final = "axis.requests"
-EVENTS: Final = "axis.events"
-PARKED: Final = "axis.parked"
+SUBMISSIONS_QUEUE: Final = "axis.submissions"
+REQUESTS_QUEUE: Final = "axis.requests"
+EVENTS_QUEUE: Final = "axis.events"
+PARKED_QUEUE: Final = "axis.parked"
 
-SUBMIT: Final = "submit"  #: routing key of a package
-EVENT: Final = "event"  #: routing key of events from the axis
+SUBMIT_ROUTING_KEY: Final = "submit"  #: routing key of a package
+EVENT_ROUTING_KEY: Final = "event"  #: routing key of events from the axis
 
 #: RabbitMQ's direct reply-to queue; no other value of ``reply_to`` is accepted.
-DIRECT_REPLY: Final = "amq.rabbitmq.reply-to."
+DIRECT_REPLY_PREFIX: Final = "amq.rabbitmq.reply-to."
 
 
-def request_key(name: str) -> str:
+def get_request_routing_key(name: str) -> str:
     """Return the routing key of a request."""
     return f"request.{name}"
 
 
-def deliveries_queue(lane: Lane) -> str:
+def get_deliveries_queue(lane: PriorityLane) -> str:
     """Return the queue name, which is also the routing key, for a lane's delivery notices."""
     return f"axis.deliveries.{lane.value}"
 
 
-def url_of(amqp_url: str, vhost: str) -> str:
+def build_vhost_url(amqp_url: str, vhost: str) -> str:
     """Return the URL of another virtual host on the same broker, with the same credentials."""
     parts = urlsplit(amqp_url)
     return urlunsplit(parts._replace(path=f"/{quote(vhost, safe='')}"))

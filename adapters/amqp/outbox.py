@@ -11,35 +11,49 @@ from aiormq.channel import Channel
 from pamqp import commands
 
 from adapters.amqp.inbox import ReceivedMessage
-from adapters.amqp.names import DIRECT_REPLY, EVENT, OUT_EXCHANGE, deliveries_queue
-from adapters.amqp.schemas import JSON, PACKAGE, Delivery, Event, Text, Why
-from adapters.amqp.schemas import Place as Where
-from axis.broker.connection import GONE
+from adapters.amqp.names import (
+    DIRECT_REPLY_PREFIX,
+    EVENT_ROUTING_KEY,
+    OUT_EXCHANGE,
+    get_deliveries_queue,
+)
+from adapters.amqp.schemas import (
+    JSON_CONTENT_TYPE,
+    PACKAGE_CONTENT_TYPE,
+    AmqpEvent,
+    Delivery,
+    Place,
+    Text,
+    Why,
+)
+from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.errors import PublishUnconfirmedError
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError, Refusal
 
-PERSISTENT: Final = 2
+PERSISTENT_DELIVERY_MODE: Final = 2
 
 _encoder: Final = msgspec.json.Encoder()
 
 #: Observes outgoing messages. It receives the request (None for events), the type and the body.
-Watcher = Callable[[ReceivedMessage | None, str, bytes], None]
+MessageObserver = Callable[[ReceivedMessage | None, str, bytes], None]
 
 
-def unwatched(_request: ReceivedMessage | None, _kind: str, _body: bytes) -> None:
+def ignore_message(_request: ReceivedMessage | None, _kind: str, _body: bytes) -> None:
     """Ignore an outgoing message (the default observer)."""
 
 
-class Outbox:
+class SystemPublisher:
     """A publisher of messages to one system, on a channel with publisher confirms."""
 
-    def __init__(self, channel: Channel, *, timeout_s: float, watch: Watcher = unwatched) -> None:
+    def __init__(
+        self, channel: Channel, *, timeout_s: float, watch: MessageObserver = ignore_message
+    ) -> None:
         self._channel = channel
         self._timeout_s = timeout_s
         self._watch = watch
 
-    async def event(self, event: Event, *, about: str | None) -> None:
+    async def publish_event(self, event: AmqpEvent, *, about: str | None) -> None:
         """Publish an event to the system's queue and wait for RabbitMQ's confirmation.
 
         Raises:
@@ -47,27 +61,32 @@ class Outbox:
         """
         kind, body = str(event.__struct_config__.tag), _encoder.encode(event)
         self._watch(None, kind, body)
-        await self._publish(body, EVENT, message_type=kind, correlation_id=about)
+        await self._publish(body, EVENT_ROUTING_KEY, message_type=kind, correlation_id=about)
 
-    async def delivery(self, delivery: Delivery) -> None:
+    async def publish_delivery(self, delivery: Delivery) -> None:
         """Publish a delivery notice to the system and wait for RabbitMQ's confirmation.
 
         Raises:
             PublishUnconfirmedError: the queue is full, or RabbitMQ is unavailable.
         """
-        queue, name = deliveries_queue(Lane(delivery.priority_lane)), str(delivery.delivery_id)
+        queue, name = (
+            get_deliveries_queue(PriorityLane(delivery.priority_lane)),
+            str(delivery.delivery_id),
+        )
         body = _encoder.encode(delivery)
         await self._publish(body, queue, message_type="delivery", message_id=name)
 
-    async def answer(self, request: ReceivedMessage, event: Event) -> None:
+    async def send_response(self, request: ReceivedMessage, event: AmqpEvent) -> None:
         """Send a response to the requester, which repeats the request if the response is lost."""
-        await self._reply(request, _encoder.encode(event), JSON, event.__struct_config__.tag, {})
+        await self._reply(
+            request, _encoder.encode(event), JSON_CONTENT_TYPE, event.__struct_config__.tag, {}
+        )
 
-    async def piece(
+    async def send_chunk(
         self, request: ReceivedMessage, body: bytes, headers: Mapping[str, Any]
     ) -> None:
         """Respond to a fetch request with a chunk of the requested content."""
-        await self._reply(request, body, PACKAGE, "piece", headers)
+        await self._reply(request, body, PACKAGE_CONTENT_TYPE, "piece", headers)
 
     async def _reply(
         self,
@@ -78,7 +97,7 @@ class Outbox:
         headers: Mapping[str, Any],
     ) -> None:
         self._watch(request, str(kind), body)
-        with suppress(*GONE, TimeoutError):
+        with suppress(*CONNECTION_ERRORS, TimeoutError):
             await self._channel.basic_publish(
                 body,
                 routing_key=request.reply_to or "",
@@ -99,37 +118,39 @@ class Outbox:
                 exchange=OUT_EXCHANGE,
                 routing_key=routing_key,
                 properties=commands.Basic.Properties(
-                    content_type=JSON, delivery_mode=PERSISTENT, **properties
+                    content_type=JSON_CONTENT_TYPE,
+                    delivery_mode=PERSISTENT_DELIVERY_MODE,
+                    **properties,
                 ),
                 mandatory=True,
                 timeout=self._timeout_s,
                 wait=False,
             )
-        except (*GONE, TimeoutError) as error:
+        except (*CONNECTION_ERRORS, TimeoutError) as error:
             reason = str(error) or type(error).__name__
             raise PublishUnconfirmedError(routing_key=routing_key, reason=reason) from error
 
 
-def has_reply(request: ReceivedMessage) -> bool:
+def has_reply_address(request: ReceivedMessage) -> bool:
     """Return whether a request names an accepted reply address.
 
     Only RabbitMQ's direct reply-to is accepted: if a system could name a queue, it could make the
     axis write to that queue.
     """
-    return bool(request.reply_to and request.reply_to.startswith(DIRECT_REPLY))
+    return bool(request.reply_to and request.reply_to.startswith(DIRECT_REPLY_PREFIX))
 
 
-def demand_reply(request: ReceivedMessage) -> None:
+def require_reply_address(request: ReceivedMessage) -> None:
     """Check that a request has a valid reply address.
 
     Raises:
         AxisError: ``amqp.reply-missing``: it names no accepted reply address.
     """
-    if not has_reply(request):
+    if not has_reply_address(request):
         raise AxisError("amqp.reply-missing", got=request.reply_to or "–")
 
 
-def why_of(refusal: Refusal) -> Why:
+def to_amqp_error(refusal: Refusal) -> Why:
     """Convert a refusal to the error structure of the AMQP API."""
     place = refusal.place
     return Why(
@@ -137,5 +158,5 @@ def why_of(refusal: Refusal) -> Why:
         fault=refusal.fault.value,
         text=Text(en=refusal.text("en"), vi=refusal.text("vi")),
         hint=Text(en=refusal.hint("en"), vi=refusal.hint("vi")),
-        place=Where(xpath=place.xpath, line=place.line, column=place.column) if place else None,
+        place=Place(xpath=place.xpath, line=place.line, column=place.column) if place else None,
     )

@@ -14,9 +14,9 @@ import msgspec
 from aiormq.abc import AbstractChannel
 
 from axis.broker.notices import IntakeNotice
-from axis.broker.publisher import Publisher
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import PARKING_EXCHANGE
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 
 PENDING_QUEUE: Final = "axis.hub.pending"
 
@@ -24,7 +24,7 @@ PENDING_QUEUE: Final = "axis.hub.pending"
 _DELIVERY_LIMIT: Final = 1_000_000
 
 
-class Pending(msgspec.Struct, frozen=True, kw_only=True):
+class PendingSubmission(msgspec.Struct, frozen=True, kw_only=True):
     """A queue entry for a submitted package whose sender is waiting for the verdict."""
 
     package_id: UUID
@@ -35,10 +35,10 @@ class Pending(msgspec.Struct, frozen=True, kw_only=True):
 
 
 _encoder: Final = msgspec.json.Encoder()
-_decoder: Final = msgspec.json.Decoder(ready(Pending))
+_decoder: Final = msgspec.json.Decoder(prepare_struct_type(PendingSubmission))
 
 
-async def declare_pending(channel: AbstractChannel) -> None:
+async def declare_pending_queue(channel: AbstractChannel) -> None:
     """Declare the queue of pending submissions, idempotently."""
     await channel.queue_declare(
         PENDING_QUEUE,
@@ -53,7 +53,7 @@ async def declare_pending(channel: AbstractChannel) -> None:
     )
 
 
-def parse_pending(body: bytes) -> Pending:
+def parse_pending_submission(body: bytes) -> PendingSubmission:
     """Parse an entry of the pending submissions queue.
 
     Raises:
@@ -62,12 +62,12 @@ def parse_pending(body: bytes) -> Pending:
     return _decoder.decode(body)
 
 
-def encode_pending(pending: Pending) -> bytes:
+def encode_pending_submission(pending: PendingSubmission) -> bytes:
     """Encode a pending submission as JSON."""
     return _encoder.encode(pending)
 
 
-async def add_pending(publisher: Publisher, pending: Pending) -> None:
+async def add_pending_submission(publisher: NoticePublisher, pending: PendingSubmission) -> None:
     """Publish a pending submission to its queue and wait for RabbitMQ's confirmation.
 
     Raises:

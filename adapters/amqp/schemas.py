@@ -12,33 +12,35 @@ from uuid import UUID
 
 from msgspec import Meta, Struct
 
-Digest = Annotated[str, Meta(pattern="^[0-9a-f]{64}$", description="SHA-256, lower-case hex")]
+HexDigest = Annotated[str, Meta(pattern="^[0-9a-f]{64}$", description="SHA-256, lower-case hex")]
 
 #: Content types of a submission.
-PACKAGE_TYPES: Final = frozenset({"application/xml", "text/xml", "application/octet-stream"})
-JSON: Final = "application/json"
-PACKAGE: Final = "application/xml"
+PACKAGE_CONTENT_TYPES: Final = frozenset(
+    {"application/xml", "text/xml", "application/octet-stream"}
+)
+JSON_CONTENT_TYPE: Final = "application/json"
+PACKAGE_CONTENT_TYPE: Final = "application/xml"
 
 
-class _FromSystem(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class _InboundMessage(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The base class of messages from a system, which rejects unknown or misspelt fields."""
 
 
-class _FromAxis(Struct, frozen=True, kw_only=True):
+class _OutboundMessage(Struct, frozen=True, kw_only=True):
     """The base class of messages from the axis, in which readers must ignore unknown fields."""
 
 
 # --- messages from a system, published to axis.in ---
 
 
-class Reference(_FromSystem, frozen=True):
+class Reference(_InboundMessage, frozen=True):
     """A submission whose bytes the system brought before, as a part through the HTTP door."""
 
-    sha256: Digest
+    sha256: HexDigest
     size_bytes: Annotated[int, Meta(ge=1)]
 
 
-class Fetch(_FromSystem, frozen=True):
+class Fetch(_InboundMessage, frozen=True):
     """Asks for the bytes of a delivery; a large one is asked for piece by piece."""
 
     delivery_id: UUID
@@ -49,29 +51,29 @@ class Fetch(_FromSystem, frozen=True):
     ] = None
 
 
-class Confirm(_FromSystem, frozen=True):
+class Confirm(_InboundMessage, frozen=True):
     """Says that the system keeps what it fetched."""
 
     delivery_id: UUID
 
 
-class Refuse(_FromSystem, frozen=True):
+class Refuse(_InboundMessage, frozen=True):
     """Says that the system cannot take a delivery; what a clerk refuses is status 02 instead."""
 
     delivery_id: UUID
     reason: Annotated[str, Meta(min_length=1, max_length=1000)]
 
 
-class Receipt(_FromSystem, frozen=True):
+class Receipt(_InboundMessage, frozen=True):
     """Asks for the receipt of a package that the system sent."""
 
     package_id: UUID
 
 
-Request = Fetch | Confirm | Refuse | Receipt
+AmqpRequest = Fetch | Confirm | Refuse | Receipt
 
 #: Type of the body by NAME in the routing key ``request.NAME``.
-REQUEST_TYPES: Final[Mapping[str, type[Request]]] = {
+REQUEST_TYPES: Final[Mapping[str, type[AmqpRequest]]] = {
     "fetch": Fetch,
     "confirm": Confirm,
     "refuse": Refuse,
@@ -82,7 +84,7 @@ REQUEST_TYPES: Final[Mapping[str, type[Request]]] = {
 # --- messages from the axis to a system ---
 
 
-class Place(_FromAxis, frozen=True):
+class Place(_OutboundMessage, frozen=True):
     """Where in the package the trouble stands."""
 
     xpath: str | None = None
@@ -90,14 +92,14 @@ class Place(_FromAxis, frozen=True):
     column: int | None = None
 
 
-class Text(_FromAxis, frozen=True):
+class Text(_OutboundMessage, frozen=True):
     """A sentence in both languages."""
 
     en: str
     vi: str
 
 
-class Why(_FromAxis, frozen=True):
+class Why(_OutboundMessage, frozen=True):
     """A refusal: the code is for programs, the texts are for people."""
 
     code: str
@@ -110,17 +112,17 @@ class Why(_FromAxis, frozen=True):
     place: Place | None = None
 
 
-class Part(_FromAxis, frozen=True):
+class Part(_OutboundMessage, frozen=True):
     """An attachment that came apart from the package; request.fetch gives its bytes by ``part``."""
 
     content_id: str
-    sha256: Digest
+    sha256: HexDigest
     size_bytes: int
     name: Annotated[str | None, Meta(description="As signed; for people, never a path")] = None
     content_type: str | None = None
 
 
-class Delivery(_FromAxis, frozen=True, tag="delivery", tag_field="type"):
+class Delivery(_OutboundMessage, frozen=True, tag="delivery", tag_field="type"):
     """A package waits for an office of the system; ``request.fetch`` gives its bytes."""
 
     delivery_id: UUID
@@ -129,7 +131,7 @@ class Delivery(_FromAxis, frozen=True, tag="delivery", tag_field="type"):
     sender: Annotated[str, Meta(description="OrganId as written")]
     address: Annotated[str, Meta(description="OrganId as the sender wrote it")]
     office_id: Annotated[str, Meta(description="The office that is served")]
-    sha256: Digest
+    sha256: HexDigest
     size_bytes: int
     priority_lane: Literal["express", "normal"]
     routed_at: datetime
@@ -139,11 +141,11 @@ class Delivery(_FromAxis, frozen=True, tag="delivery", tag_field="type"):
     parts: tuple[Part, ...] = ()
 
 
-class Accepted(_FromAxis, frozen=True, tag="accepted", tag_field="type"):
+class Accepted(_OutboundMessage, frozen=True, tag="accepted", tag_field="type"):
     """The axis has taken a package; from here it answers for it."""
 
     package_id: UUID
-    sha256: Digest
+    sha256: HexDigest
     size_bytes: int
     decided_at: datetime
     document_id: str | None = None
@@ -158,35 +160,35 @@ class Accepted(_FromAxis, frozen=True, tag="accepted", tag_field="type"):
     ] = None
 
 
-class Refused(_FromAxis, frozen=True, tag="refused", tag_field="type"):
+class Refused(_OutboundMessage, frozen=True, tag="refused", tag_field="type"):
     """A submission was not taken. ``package_id`` is null where the door itself said no."""
 
     why: Why
     package_id: UUID | None = None
-    sha256: Digest | None = None
+    sha256: HexDigest | None = None
     size_bytes: int | None = None
     decided_at: datetime | None = None
 
 
-class RequestRefused(_FromAxis, frozen=True, tag="request-refused", tag_field="type"):
+class RequestRefused(_OutboundMessage, frozen=True, tag="request-refused", tag_field="type"):
     """A request could not be met; ``correlation_id`` says which."""
 
     request: str
     why: Why
 
 
-class Done(_FromAxis, frozen=True, tag="done", tag_field="type"):
+class Done(_OutboundMessage, frozen=True, tag="done", tag_field="type"):
     """A confirmation or refusal of a delivery is on record; the same again is no news."""
 
     delivery_id: UUID
     state: str
 
 
-class Proof(_FromAxis, frozen=True, tag="receipt", tag_field="type"):
+class Proof(_OutboundMessage, frozen=True, tag="receipt", tag_field="type"):
     """The receipt of a package, or null where the notary has not signed for it yet."""
 
     package_id: UUID
     receipt: str | None
 
 
-Event = Accepted | Refused | RequestRefused | Done | Proof
+AmqpEvent = Accepted | Refused | RequestRefused | Done | Proof

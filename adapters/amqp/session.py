@@ -8,25 +8,25 @@ from collections.abc import Awaitable, Callable, Coroutine
 
 from aiormq.abc import AbstractConnection
 
-from adapters.amqp.context import Executors, HubContext
-from adapters.amqp.forwarder import Forwarder
-from adapters.amqp.inbox import Inbox, ReceivedMessage
-from adapters.amqp.names import REQUESTS, SUBMISSIONS, url_of
-from adapters.amqp.outbox import Outbox
-from adapters.amqp.requests import Requests
-from adapters.amqp.submissions import DOOR, Intake, Submissions
-from adapters.amqp.topology import declare_account
-from axis.broker.connection import connected, open_channel
+from adapters.amqp.context import HubBatchExecutors, HubContext
+from adapters.amqp.forwarder import NoticeForwarder
+from adapters.amqp.inbox import HubQueueConsumer, ReceivedMessage
+from adapters.amqp.names import REQUESTS_QUEUE, SUBMISSIONS_QUEUE, build_vhost_url
+from adapters.amqp.outbox import SystemPublisher
+from adapters.amqp.requests import AmqpRequestHandler
+from adapters.amqp.submissions import API_NAME, AmqpSubmissionHandler, IntakeResources
+from adapters.amqp.topology import declare_account_topology
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError
-from axis.broker.outage import jittered, pause
+from axis.broker.outage import add_jitter, sleep_unless_stopped
 from axis.errors import AxisError
 
 log = logging.getLogger(__name__)
 
 _Handler = Callable[[ReceivedMessage], Awaitable[None]]
 
-_PAUSE_FIRST_S = 0.5
-_PAUSE_MOST_S = 30.0
+_INITIAL_BACKOFF_S = 0.5
+_MAX_BACKOFF_S = 30.0
 
 
 class SystemSession:
@@ -36,12 +36,12 @@ class SystemSession:
         self,
         system_id: str,
         context: HubContext,
-        intake: Intake,
-        executors: Executors,
+        intake: IntakeResources,
+        executors: HubBatchExecutors,
         inner: AbstractConnection,
     ) -> None:
         self.system_id = system_id
-        self.outbox: Outbox | None = None  #: None while the system is not served
+        self.outbox: SystemPublisher | None = None  #: None while the system is not served
         self._context = context
         self._intake = intake
         self._executors = executors
@@ -49,12 +49,12 @@ class SystemSession:
 
     async def run(self, stop: asyncio.Event) -> None:
         """Serve until ``stop`` is set or the axis's own connection is lost."""
-        pause_s = _PAUSE_FIRST_S
+        pause_s = _INITIAL_BACKOFF_S
         logged = None  #: the last reason, which is logged once
         while not stop.is_set() and not self._inner.is_closed:
             try:
-                await self._session(stop)
-                pause_s, logged = _PAUSE_FIRST_S, None
+                await self._serve_connection(stop)
+                pause_s, logged = _INITIAL_BACKOFF_S, None
             except AxisError as error:
                 if error.refusal != logged:
                     log.warning(
@@ -68,29 +68,36 @@ class SystemSession:
                 log.exception(
                     "serving a system failed; it begins again", extra={"system": self.system_id}
                 )
-            await pause(stop, jittered(pause_s))
-            pause_s = min(pause_s * 2, _PAUSE_MOST_S)
+            await sleep_unless_stopped(stop, add_jitter(pause_s))
+            pause_s = min(pause_s * 2, _MAX_BACKOFF_S)
 
-    async def _session(self, stop: asyncio.Event) -> None:
+    async def _serve_connection(self, stop: asyncio.Event) -> None:
         context, prefetch = self._context, self._context.settings.hub.prefetch
-        vhost = context.account(self.system_id)
+        vhost = context.get_account_name(self.system_id)
         is_connected = False
         try:
-            async with connected(
-                url_of(context.settings.amqp.url, vhost), name=f"axis hub for {self.system_id}"
+            async with open_connection(
+                build_vhost_url(context.settings.amqp.url, vhost),
+                name=f"axis hub for {self.system_id}",
             ) as connection:
                 is_connected = True
                 channel = await open_channel(connection, confirms=True)
-                await declare_account(channel)
+                await declare_account_topology(channel)
                 timeout_s = context.settings.amqp.publish_timeout_s
-                outbox = Outbox(channel, timeout_s=timeout_s, watch=context.watch)
+                outbox = SystemPublisher(channel, timeout_s=timeout_s, watch=context.watch)
                 submitted, requested = [
-                    Inbox(await open_channel(connection, confirms=False), queue, prefetch=prefetch)
-                    for queue in (SUBMISSIONS, REQUESTS)
+                    HubQueueConsumer(
+                        await open_channel(connection, confirms=False), queue, prefetch=prefetch
+                    )
+                    for queue in (SUBMISSIONS_QUEUE, REQUESTS_QUEUE)
                 ]
-                submissions = Submissions(self.system_id, context, self._intake, submitted, outbox)
-                requests = Requests(self.system_id, context, self._executors, requested, outbox)
-                forwarder = Forwarder(
+                submissions = AmqpSubmissionHandler(
+                    self.system_id, context, self._intake, submitted, outbox
+                )
+                requests = AmqpRequestHandler(
+                    self.system_id, context, self._executors, requested, outbox
+                )
+                forwarder = NoticeForwarder(
                     self.system_id,
                     context,
                     inner=await open_channel(self._inner, confirms=False),
@@ -100,8 +107,8 @@ class SystemSession:
                 self.outbox = outbox
                 await run_until_one_ends(
                     stop,
-                    submitted.serve(self._noting_call(submissions.handle), stop),
-                    requested.serve(self._noting_call(requests.handle), stop),
+                    submitted.serve(self._with_activity_tracking(submissions.handle), stop),
+                    requested.serve(self._with_activity_tracking(requests.handle), stop),
                     forwarder.serve(stop),
                 )
         except BusUnavailableError as error:
@@ -113,11 +120,11 @@ class SystemSession:
         finally:
             self.outbox = None
 
-    def _noting_call(self, handle: _Handler) -> _Handler:
+    def _with_activity_tracking(self, handle: _Handler) -> _Handler:
         """Wrap a handler to record when the system last sent something."""
 
         async def note_and_handle(message: ReceivedMessage) -> None:
-            self._context.calls.note(self.system_id, DOOR, self._context.clock())
+            self._context.calls.record_request(self.system_id, API_NAME, self._context.clock())
             await handle(message)
 
         return note_and_handle

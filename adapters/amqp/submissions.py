@@ -8,46 +8,51 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from typing import Final
 
-from adapters.amqp.checks import demand_user, read_submission
+from adapters.amqp.checks import read_submission, require_publisher
 from adapters.amqp.context import HubContext
-from adapters.amqp.errors import GivenUpError
-from adapters.amqp.inbox import Inbox, ReceivedMessage
-from adapters.amqp.outbox import Outbox, why_of
-from adapters.amqp.pending import Pending, add_pending
+from adapters.amqp.errors import RedeliveryLimitError
+from adapters.amqp.inbox import HubQueueConsumer, ReceivedMessage
+from adapters.amqp.outbox import SystemPublisher, to_amqp_error
+from adapters.amqp.pending import PendingSubmission, add_pending_submission
 from adapters.amqp.schemas import Reference, Refused
-from axis.broker.publisher import Publisher
-from axis.errors import AxisError, Fault
-from axis.services.packages.backpressure import Backpressure
-from axis.services.packages.intake import Ticket, submit
+from axis.broker.publisher import NoticePublisher
+from axis.errors import AxisError, FaultCategory
+from axis.services.packages.backpressure import IntakeBackpressure
+from axis.services.packages.intake import SubmissionTicket, submit_package
 from axis.services.packages.submissions import is_uploaded
 
 log = logging.getLogger(__name__)
 
-DOOR: Final = "amqp"
+API_NAME: Final = "amqp"
 
 #: Number of redeliveries after which a message is refused instead of retried.
-TRIES: Final = 20
+MAX_REDELIVERIES: Final = 20
 
-_PAUSE_FIRST_S: Final = 0.5
-_PAUSE_MOST_S: Final = 15.0
+_INITIAL_BACKOFF_S: Final = 0.5
+_MAX_BACKOFF_S: Final = 15.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Intake:
+class IntakeResources:
     """The publisher and backpressure check needed to pass packages to the relay."""
 
-    publisher: Publisher
-    backpressure: Backpressure
+    publisher: NoticePublisher
+    backpressure: IntakeBackpressure
 
 
-class Submissions:
+class AmqpSubmissionHandler:
     """The handler for the packages that one system submits by AMQP."""
 
     def __init__(
-        self, system_id: str, context: HubContext, intake: Intake, inbox: Inbox, outbox: Outbox
+        self,
+        system_id: str,
+        context: HubContext,
+        intake: IntakeResources,
+        inbox: HubQueueConsumer,
+        outbox: SystemPublisher,
     ) -> None:
         self._system_id = system_id
-        self._account = context.account(system_id)
+        self._account = context.get_account_name(system_id)
         self._context = context
         self._intake = intake
         self._inbox = inbox
@@ -62,9 +67,9 @@ class Submissions:
         since = self._context.clock()
         # 1. Check publisher and form. An invalid message is refused, never requeued.
         try:
-            if message.tries >= TRIES:
-                raise GivenUpError(tries=message.tries)
-            demand_user(message, self._account)
+            if message.tries >= MAX_REDELIVERIES:
+                raise RedeliveryLimitError(tries=message.tries)
+            require_publisher(message, self._account)
             submission = read_submission(
                 message, inline_bytes=self._context.settings.hub.inline_bytes
             )
@@ -76,49 +81,51 @@ class Submissions:
             await self._refuse(message, error)
             return
         # 3. Record the pending submission. The verdict can now be reported without the message.
-        pending = Pending(
+        pending = PendingSubmission(
             package_id=ticket.package_id,
             system_id=self._system_id,
             about=message.name,
             since=since,
             notice=ticket.notice,
         )
-        await add_pending(self._intake.publisher, pending)
+        await add_pending_submission(self._intake.publisher, pending)
         await self._inbox.acknowledge(message)
 
     async def _refuse(self, message: ReceivedMessage, error: AxisError) -> None:
-        if error.fault is Fault.AXIS:
+        if error.fault is FaultCategory.AXIS:
             log.error("a submission failed", extra={"code": error.code, "system": self._system_id})
-        await self._outbox.event(Refused(why=why_of(error.refusal)), about=message.name)
+        await self._outbox.publish_event(
+            Refused(why=to_amqp_error(error.refusal)), about=message.name
+        )
         await self._inbox.acknowledge(message)
 
-    async def _submit(self, submission: bytes | Reference) -> Ticket:
+    async def _submit(self, submission: bytes | Reference) -> SubmissionTicket:
         """Submit a package, retrying temporary errors for a limited time.
 
         RabbitMQ requeues a message that is not acknowledged within 30 minutes, and the sender needs
         a response.
         """
         loop = asyncio.get_running_loop()
-        until, pause = loop.time() + self._context.settings.hub.held_s, _PAUSE_FIRST_S
+        until, pause = loop.time() + self._context.settings.hub.held_s, _INITIAL_BACKOFF_S
         while True:
             try:
                 return await self._submit_once(submission)
             except AxisError as error:
-                if error.fault is not Fault.OUTAGE or loop.time() + pause > until:
+                if error.fault is not FaultCategory.OUTAGE or loop.time() + pause > until:
                     raise
                 log.warning("a submission waits", extra={"code": error.code})
             await asyncio.sleep(pause)
-            pause = min(pause * 2, _PAUSE_MOST_S)
+            pause = min(pause * 2, _MAX_BACKOFF_S)
 
-    async def _submit_once(self, submission: bytes | Reference) -> Ticket:
+    async def _submit_once(self, submission: bytes | Reference) -> SubmissionTicket:
         if isinstance(submission, Reference):
-            pieces = self._stored(await asyncio.to_thread(self._find, submission))
+            pieces = self._stream_body(await asyncio.to_thread(self._resolve_reference, submission))
         else:
-            pieces = _whole(submission)
-        return await submit(
+            pieces = _yield_single_chunk(submission)
+        return await submit_package(
             pieces,
             system_id=self._system_id,
-            door=DOOR,
+            door=API_NAME,
             now=self._context.clock(),
             bodies=self._context.bodies,
             publisher=self._intake.publisher,
@@ -126,7 +133,7 @@ class Submissions:
             backpressure=self._intake.backpressure,
         )
 
-    def _find(self, reference: Reference) -> bytes:
+    def _resolve_reference(self, reference: Reference) -> bytes:
         """Return the digest of a referenced upload, which must belong to this system.
 
         Raises:
@@ -138,11 +145,11 @@ class Submissions:
             raise AxisError("amqp.reference-unknown", sha256=reference.sha256, size_bytes=size)
         return digest
 
-    async def _stored(self, digest: bytes) -> AsyncIterator[bytes]:
+    async def _stream_body(self, digest: bytes) -> AsyncIterator[bytes]:
         pieces = self._context.bodies.stream(digest)
         while piece := await asyncio.to_thread(next, pieces, b""):
             yield piece
 
 
-async def _whole(package: bytes) -> AsyncIterator[bytes]:
+async def _yield_single_chunk(package: bytes) -> AsyncIterator[bytes]:
     yield package

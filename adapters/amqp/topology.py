@@ -7,31 +7,31 @@ from typing import Final
 from aiormq.abc import AbstractChannel
 
 from adapters.amqp.names import (
-    EVENT,
-    EVENTS,
+    EVENT_ROUTING_KEY,
+    EVENTS_QUEUE,
     IN_EXCHANGE,
     OUT_EXCHANGE,
-    PARKED,
+    PARKED_QUEUE,
     PARKING_EXCHANGE,
-    REQUESTS,
-    SUBMISSIONS,
-    SUBMIT,
-    deliveries_queue,
-    request_key,
-    url_of,
+    REQUESTS_QUEUE,
+    SUBMISSIONS_QUEUE,
+    SUBMIT_ROUTING_KEY,
+    build_vhost_url,
+    get_deliveries_queue,
+    get_request_routing_key,
 )
-from axis.broker.connection import connected, open_channel
-from axis.delivery.lanes import Lane
+from axis.broker.connection import open_channel, open_connection
+from axis.delivery.lanes import PriorityLane
 
 #: Redeliveries before RabbitMQ dead-letters a message; the API refuses it long before.
 DELIVERY_LIMIT: Final = 50
-SUBMISSIONS_LENGTH: Final = 10_000
-SUBMISSIONS_BYTES: Final = 256 * 1024 * 1024
-EVENTS_LENGTH: Final = 200_000
-DELIVERIES_LENGTH: Final = 10_000
+MAX_QUEUED_SUBMISSIONS: Final = 10_000
+MAX_SUBMISSIONS_BYTES: Final = 256 * 1024 * 1024
+MAX_QUEUED_EVENTS: Final = 200_000
+MAX_QUEUED_DELIVERIES: Final = 10_000
 
 
-async def declare_account(channel: AbstractChannel) -> None:
+async def declare_account_topology(channel: AbstractChannel) -> None:
     """Declare a system's exchanges and queues, idempotently.
 
     All queues are bounded and reject publishes when full. A system that sends more than the axis
@@ -42,20 +42,25 @@ async def declare_account(channel: AbstractChannel) -> None:
     await channel.exchange_declare(OUT_EXCHANGE, exchange_type="direct", durable=True)
     await channel.exchange_declare(PARKING_EXCHANGE, exchange_type="fanout", durable=True)
     await channel.queue_declare(
-        PARKED, durable=True, arguments={"x-queue-type": "quorum", **_bounds(EVENTS_LENGTH)}
+        PARKED_QUEUE,
+        durable=True,
+        arguments={"x-queue-type": "quorum", **_build_length_arguments(MAX_QUEUED_EVENTS)},
     )
-    await channel.queue_bind(PARKED, PARKING_EXCHANGE)
-    await _queue(
-        channel, SUBMISSIONS, SUBMISSIONS_LENGTH, {"x-max-length-bytes": SUBMISSIONS_BYTES}
+    await channel.queue_bind(PARKED_QUEUE, PARKING_EXCHANGE)
+    await _declare_queue(
+        channel,
+        SUBMISSIONS_QUEUE,
+        MAX_QUEUED_SUBMISSIONS,
+        {"x-max-length-bytes": MAX_SUBMISSIONS_BYTES},
     )
-    await channel.queue_bind(SUBMISSIONS, IN_EXCHANGE, routing_key=SUBMIT)
-    await _queue(channel, REQUESTS, SUBMISSIONS_LENGTH)
-    await channel.queue_bind(REQUESTS, IN_EXCHANGE, routing_key=request_key("*"))
-    await _queue(channel, EVENTS, EVENTS_LENGTH)
-    await channel.queue_bind(EVENTS, OUT_EXCHANGE, routing_key=EVENT)
-    for lane in Lane:
-        queue = deliveries_queue(lane)
-        await _queue(channel, queue, DELIVERIES_LENGTH)
+    await channel.queue_bind(SUBMISSIONS_QUEUE, IN_EXCHANGE, routing_key=SUBMIT_ROUTING_KEY)
+    await _declare_queue(channel, REQUESTS_QUEUE, MAX_QUEUED_SUBMISSIONS)
+    await channel.queue_bind(REQUESTS_QUEUE, IN_EXCHANGE, routing_key=get_request_routing_key("*"))
+    await _declare_queue(channel, EVENTS_QUEUE, MAX_QUEUED_EVENTS)
+    await channel.queue_bind(EVENTS_QUEUE, OUT_EXCHANGE, routing_key=EVENT_ROUTING_KEY)
+    for lane in PriorityLane:
+        queue = get_deliveries_queue(lane)
+        await _declare_queue(channel, queue, MAX_QUEUED_DELIVERIES)
         await channel.queue_bind(queue, OUT_EXCHANGE, routing_key=queue)
 
 
@@ -65,11 +70,13 @@ async def declare_queues(amqp_url: str, vhost: str) -> None:
     Raises:
         BusUnavailableError: RabbitMQ cannot be reached.
     """
-    async with connected(url_of(amqp_url, vhost), name="axis system provision") as connection:
-        await declare_account(await open_channel(connection, confirms=False))
+    async with open_connection(
+        build_vhost_url(amqp_url, vhost), name="axis system provision"
+    ) as connection:
+        await declare_account_topology(await open_channel(connection, confirms=False))
 
 
-async def _queue(
+async def _declare_queue(
     channel: AbstractChannel, name: str, length: int, more: dict[str, int] | None = None
 ) -> None:
     await channel.queue_declare(
@@ -80,11 +87,11 @@ async def _queue(
             "x-delivery-limit": DELIVERY_LIMIT,
             "x-dead-letter-exchange": PARKING_EXCHANGE,
             "x-dead-letter-strategy": "at-least-once",
-            **_bounds(length),
+            **_build_length_arguments(length),
             **(more or {}),
         },
     )
 
 
-def _bounds(length: int) -> dict[str, str | int]:
+def _build_length_arguments(length: int) -> dict[str, str | int]:
     return {"x-max-length": length, "x-overflow": "reject-publish"}

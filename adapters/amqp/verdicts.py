@@ -14,36 +14,46 @@ import msgspec
 from aiormq.channel import Channel
 
 from adapters.amqp.context import HubContext
-from adapters.amqp.inbox import Inbox, ReceivedMessage
-from adapters.amqp.outbox import Outbox, why_of
-from adapters.amqp.pending import PENDING_QUEUE, Pending, add_pending, encode_pending, parse_pending
-from adapters.amqp.schemas import Accepted, Event, Refused
+from adapters.amqp.inbox import HubQueueConsumer, ReceivedMessage
+from adapters.amqp.outbox import SystemPublisher, to_amqp_error
+from adapters.amqp.pending import (
+    PENDING_QUEUE,
+    PendingSubmission,
+    add_pending_submission,
+    encode_pending_submission,
+    parse_pending_submission,
+)
+from adapters.amqp.schemas import Accepted, AmqpEvent, Refused
 from adapters.amqp.session import run_until_one_ends
 from axis.broker.errors import PublishUnconfirmedError
-from axis.broker.publisher import Publisher
+from axis.broker.publisher import NoticePublisher
 from axis.delivery.values import Package
 from axis.services.deliveries.notices import DatabaseUnavailableError
-from axis.services.packages.submissions import owed_answers, read_receipts, read_verdicts
-from axis.services.packages.waiting import may_change
+from axis.services.packages.submissions import (
+    list_outstanding_replies,
+    read_acceptance_receipts,
+    read_verdicts,
+)
+from axis.services.packages.waiting import is_stale_refusal
 
 log = logging.getLogger(__name__)
 
 PREFETCH: Final = 2000
-LOOK_S: Final = 0.05
+POLL_INTERVAL_S: Final = 0.05
 
 #: How long (s) an entry is held before it is moved to the end of the queue.
-HELD_MOST_S: Final = 300.0
+MAX_HOLD_S: Final = 300.0
 
 #: Submissions pending for longer are also saved in the database, in case RabbitMQ loses its data.
-RECORDED_AFTER: Final = timedelta(seconds=5)
+PERSIST_AFTER: Final = timedelta(seconds=5)
 
 #: How long an earlier refusal of the same bytes is ignored while waiting for the new verdict.
-_NEW_ANSWER: Final = timedelta(minutes=1)
+_STALE_REFUSAL_WINDOW: Final = timedelta(minutes=1)
 
 
 @dataclass(slots=True)
-class _DueAnswer:
-    pending: Pending
+class _AwaitedVerdict:
+    pending: PendingSubmission
     message: ReceivedMessage
     since: float
     verdict: Package | None = None
@@ -52,7 +62,7 @@ class _DueAnswer:
     is_recorded: bool = False
 
 
-class Verdicts:
+class VerdictReporter:
     """A task that polls the verdicts of all pending submissions and reports them.
 
     One database query covers all systems.
@@ -62,14 +72,14 @@ class Verdicts:
         self,
         context: HubContext,
         channel: Channel,
-        publisher: Publisher,
-        outbox_of: Callable[[str], Outbox | None],
+        publisher: NoticePublisher,
+        outbox_of: Callable[[str], SystemPublisher | None],
     ) -> None:
         self._context = context
-        self._inbox = Inbox(channel, PENDING_QUEUE, prefetch=PREFETCH)
+        self._inbox = HubQueueConsumer(channel, PENDING_QUEUE, prefetch=PREFETCH)
         self._publisher = publisher
         self._outbox_of = outbox_of
-        self._due: dict[int, _DueAnswer] = {}
+        self._due: dict[int, _AwaitedVerdict] = {}
         self._has_work = asyncio.Event()
         self._reported: list[UUID] = []  #: reported verdicts, to be removed from the database
 
@@ -81,8 +91,8 @@ class Verdicts:
         """
         if not await self._inbox.is_empty():
             return
-        for answer in await asyncio.to_thread(owed_answers, self._context.engine):
-            await add_pending(self._publisher, parse_pending(answer.encode()))
+        for answer in await asyncio.to_thread(list_outstanding_replies, self._context.engine):
+            await add_pending_submission(self._publisher, parse_pending_submission(answer.encode()))
 
     async def serve(self, stop: asyncio.Event) -> None:
         """Report verdicts until ``stop`` is set.
@@ -90,20 +100,24 @@ class Verdicts:
         Raises:
             BusUnavailableError: the connection is lost; unacknowledged entries are redelivered.
         """
-        await run_until_one_ends(stop, self._inbox.serve(self._take, stop), self._report(stop))
+        await run_until_one_ends(
+            stop, self._inbox.serve(self._track_submission, stop), self._run_report_loop(stop)
+        )
 
-    async def _take(self, message: ReceivedMessage) -> None:
+    async def _track_submission(self, message: ReceivedMessage) -> None:
         try:
-            pending = parse_pending(message.body)
+            pending = parse_pending_submission(message.body)
         except msgspec.MsgspecError:
             log.error("not an answer that is owed", extra={"queue": PENDING_QUEUE})
             await self._inbox.acknowledge(message)
             return
         now = asyncio.get_running_loop().time()
-        self._due[message.delivery_tag] = _DueAnswer(pending=pending, message=message, since=now)
+        self._due[message.delivery_tag] = _AwaitedVerdict(
+            pending=pending, message=message, since=now
+        )
         self._has_work.set()
 
-    async def _report(self, stop: asyncio.Event) -> None:
+    async def _run_report_loop(self, stop: asyncio.Event) -> None:
         while not stop.is_set():
             if not self._due and not self._reported:
                 self._has_work.clear()
@@ -114,38 +128,38 @@ class Verdicts:
                 log.warning("verdicts wait", extra={"code": error.code})
                 await asyncio.sleep(1.0)
             await asyncio.gather(*(self._report_one(answer) for answer in list(self._due.values())))
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def _report_one(self, answer: _DueAnswer) -> None:
+    async def _report_one(self, answer: _AwaitedVerdict) -> None:
         """Report a submission's verdict if available, or requeue it after a long wait."""
         now = asyncio.get_running_loop().time()
-        event = self._event(answer, now)
+        event = self._build_event(answer, now)
         outbox = self._outbox_of(answer.pending.system_id)
         if event is not None and outbox is not None:
             try:
-                await outbox.event(event, about=answer.pending.about)
+                await outbox.publish_event(event, about=answer.pending.about)
             except PublishUnconfirmedError as error:
                 log.warning("a system takes no events", extra={"facts": dict(error.facts)})
             else:
-                if self._context.clock() - answer.pending.since > RECORDED_AFTER:
+                if self._context.clock() - answer.pending.since > PERSIST_AFTER:
                     self._reported.append(answer.pending.package_id)
                 await self._remove(answer)
                 return
-        if now - answer.since > HELD_MOST_S:
-            await add_pending(self._publisher, answer.pending)
+        if now - answer.since > MAX_HOLD_S:
+            await add_pending_submission(self._publisher, answer.pending)
             await self._remove(answer)
 
-    async def _remove(self, answer: _DueAnswer) -> None:
+    async def _remove(self, answer: _AwaitedVerdict) -> None:
         self._due.pop(answer.message.delivery_tag, None)
         await self._inbox.acknowledge(answer.message)
 
-    def _event(self, answer: _DueAnswer, now: float) -> Event | None:
+    def _build_event(self, answer: _AwaitedVerdict, now: float) -> AmqpEvent | None:
         verdict = answer.verdict
         if verdict is None:
             return None
         if verdict.refusal is not None:
             return Refused(
-                why=why_of(verdict.refusal),
+                why=to_amqp_error(verdict.refusal),
                 package_id=verdict.id,
                 sha256=verdict.digest.hex(),
                 size_bytes=verdict.size_bytes,
@@ -167,22 +181,25 @@ class Verdicts:
             earlier_package_id=verdict.earlier_package_id,
         )
 
-    def _is_old(self, answer: _DueAnswer, package: Package) -> bool:
+    def _is_stale_refusal(self, answer: _AwaitedVerdict, package: Package) -> bool:
         """Return whether a refusal dates from before the attachments were uploaded.
 
         The relay's clock may differ from ours; after a minute the recorded verdict is accepted as
         it is.
         """
         since = answer.pending.since
-        return may_change(package, since) and self._context.clock() - since < _NEW_ANSWER
+        return (
+            is_stale_refusal(package, since)
+            and self._context.clock() - since < _STALE_REFUSAL_WINDOW
+        )
 
-    def _is_late(self, answer: _DueAnswer) -> bool:
+    def _is_late(self, answer: _AwaitedVerdict) -> bool:
         pending = answer.pending
         return (
             answer.verdict is None
             and not answer.is_recorded
             and pending.notice is not None
-            and self._context.clock() - pending.since > RECORDED_AFTER
+            and self._context.clock() - pending.since > PERSIST_AFTER
         )
 
     def _read_verdicts(self) -> None:
@@ -191,7 +208,7 @@ class Verdicts:
         pending_ids = {answer.pending.package_id for answer in due if answer.verdict is None}
         late = [answer for answer in due if self._is_late(answer)]
         owed = [
-            (answer.pending.notice, encode_pending(answer.pending).decode())
+            (answer.pending.notice, encode_pending_submission(answer.pending).decode())
             for answer in late
             if answer.pending.notice
         ]
@@ -203,7 +220,11 @@ class Verdicts:
             answer.is_recorded = True
         for answer in due:
             package = packages.get(answer.pending.package_id)
-            if answer.verdict is None and package is not None and not self._is_old(answer, package):
+            if (
+                answer.verdict is None
+                and package is not None
+                and not self._is_stale_refusal(answer, package)
+            ):
                 answer.verdict = package
         unsigned = {
             answer.verdict.id
@@ -211,6 +232,6 @@ class Verdicts:
             if answer.verdict is not None and answer.verdict.accepted and answer.receipt is None
         }
         if unsigned:
-            receipts = read_receipts(context.receipts, unsigned)
+            receipts = read_acceptance_receipts(context.receipts, unsigned)
             for answer in due:
                 answer.receipt = answer.receipt or receipts.get(answer.pending.package_id)

@@ -16,25 +16,46 @@ import httpx
 from tenacity import AsyncRetrying
 
 from adapters.client import flows, ledger
-from adapters.client.digests import measure
+from adapters.client.digests import hash_content
 from adapters.client.exchange import (
-    MOST_BYTES,
-    PIECE,
-    Answer,
-    BusyError,
-    Done,
-    Flow,
-    Request,
-    Source,
-    demand,
-    given_up,
-    step,
+    CHUNK_BYTES,
+    MAX_RESPONSE_BYTES,
+    ClientRequest,
+    ClientResponse,
+    FlowResult,
+    RequestFlow,
+    ServerBusyError,
+    UploadSource,
+    advance_flow,
+    build_final_error,
+    check_response_status,
 )
-from adapters.client.files import id_of, part_file, path_of, pieces_of, reporter_of
+from adapters.client.files import (
+    get_api_path_and_body,
+    get_delivery_id,
+    get_reporting_office,
+    iter_file_chunks,
+    open_for_atomic_write,
+)
 from adapters.client.flows import OfficePage
-from adapters.client.setup import PROOF_WAIT_S, Setup, Words, retries, setup_of, until_signed
-from adapters.client.statuses import recall_package, status_package
-from adapters.client.values import Bounds, Delivery, Mailbox, Receipt, Received, Stepped, Submission
+from adapters.client.setup import (
+    PROOF_WAIT_S,
+    ClientConfig,
+    ClientOptions,
+    build_client_config,
+    build_receipt_retry_options,
+    build_retry_options,
+)
+from adapters.client.statuses import build_recall_package, build_status_package
+from adapters.client.values import (
+    ConfirmationResult,
+    Delivery,
+    MailboxPage,
+    Receipt,
+    Received,
+    Submission,
+    SystemIdentity,
+)
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
@@ -47,18 +68,18 @@ T = TypeVar("T")
 class AsyncClient:
     """An asynchronous HTTP client for one eOffice system, used as a context manager."""
 
-    def __init__(self, url: str, **words: Unpack[Words]) -> None:
+    def __init__(self, url: str, **words: Unpack[ClientOptions]) -> None:
         """Initialize the client without sending a request.
 
         Args:
             url: the base URL of the axis, such as ``https://truc.example.vn``.
-            **words: see :class:`adapters.client.setup.Words`.
+            **words: see :class:`adapters.client.setup.ClientOptions`.
 
         Raises:
             AxisError: ``client.plain-http``: the token would be sent unencrypted.
             VerifierKeyError: the log's key is invalid.
         """
-        self.setup: Setup = setup_of(url, words)
+        self.setup: ClientConfig = build_client_config(url, words)
         self._http = httpx.AsyncClient(**self.setup.options())
 
     async def __aenter__(self) -> Self:
@@ -101,8 +122,8 @@ class AsyncClient:
         """
         for part in parts:
             await self.bring(part)
-        measured = await in_thread(measure, package)
-        return await self.run(flows.submit(measured, key=key, wait_s=wait_s))
+        measured = await in_thread(hash_content, package)
+        return await self.run(flows.submit_package(measured, key=key, wait_s=wait_s))
 
     async def bring(self, part: Path) -> str:
         """Upload a detached attachment and return its SHA-256.
@@ -110,7 +131,9 @@ class AsyncClient:
         Raises:
             ProblemError, UnreachableError: the upload is incomplete; call again to resume it.
         """
-        return await self.run(flows.bring(await in_thread(measure, part), self.setup.memory))
+        return await self.run(
+            flows.upload_attachment(await in_thread(hash_content, part), self.setup.memory)
+        )
 
     async def verdict(self, sent: Submission | UUID, sha256: str | None = None) -> Submission:
         """Return the state of a sent package and of its delivery to each recipient.
@@ -119,8 +142,8 @@ class AsyncClient:
             ProblemError: the axis has no such package.
         """
         if isinstance(sent, Submission):
-            return await self.run(flows.verdict(sent.package_id, sent.sha256))
-        return await self.run(flows.verdict(sent, sha256))
+            return await self.run(flows.fetch_verdict(sent.package_id, sent.sha256))
+        return await self.run(flows.fetch_verdict(sent, sha256))
 
     async def sent(self, *, open_only: bool = False) -> AsyncIterator[Submission]:
         """Yield the sent packages, newest first.
@@ -129,7 +152,7 @@ class AsyncClient:
         """
         cursor: str | None = None
         while True:
-            page = await self.run(flows.sent(cursor, limit=100, open_only=open_only))
+            page = await self.run(flows.list_sent_packages(cursor, limit=100, open_only=open_only))
             for item in page.items:
                 yield item
             cursor = page.cursor
@@ -162,10 +185,10 @@ class AsyncClient:
         about = received.envelope
         if isinstance(about, StatusEnvelope):
             raise TypeError("a status is about a document, not about a status")
-        package = status_package(
+        package = build_status_package(
             about,
             code,
-            reporter=reporter_of(received),
+            reporter=get_reporting_office(received),
             signer=signer or self.setup.demand_signer(),
             now=now or datetime.now(UTC),
             description=description,
@@ -190,14 +213,14 @@ class AsyncClient:
         """
         key = signer or self.setup.demand_signer()
         with tempfile.TemporaryFile() as file:
-            body = await self.run(flows.sent_body(sent.package_id, file))
-        return await self.submit(recall_package(body, reason, key))
+            body = await self.run(flows.fetch_sent_body(sent.package_id, file))
+        return await self.submit(build_recall_package(body, reason, key))
 
     # --- receiving ---
 
-    async def waiting(self, *, limit: int = 100) -> Mailbox:
+    async def waiting(self, *, limit: int = 100) -> MailboxPage:
         """Return the pending deliveries, urgent ones first and then by age."""
-        return await self.run(flows.mailbox(None, wait_s=0, limit=limit))
+        return await self.run(flows.poll_mailbox(None, wait_s=0, limit=limit))
 
     async def mailbox(
         self, *, wait_s: float = 60.0, forever: bool = True
@@ -211,7 +234,7 @@ class AsyncClient:
         """
         cursor: str | None = None
         while True:
-            page = await self.run(flows.mailbox(cursor, wait_s=wait_s, limit=100))
+            page = await self.run(flows.poll_mailbox(cursor, wait_s=wait_s, limit=100))
             for item in page.items:
                 yield item
             cursor = page.cursor
@@ -231,9 +254,11 @@ class AsyncClient:
             AxisError: verification failed; with the fault OUTAGE it cannot be decided now.
         """
         setup = self.setup
-        async for attempt in AsyncRetrying(**until_signed(min(PROOF_WAIT_S, setup.patience_s))):
+        async for attempt in AsyncRetrying(
+            **build_receipt_retry_options(min(PROOF_WAIT_S, setup.patience_s))
+        ):
             with attempt, tempfile.TemporaryFile() as file:
-                flow = flows.fetch(delivery, file, setup.trust, setup.log_key, setup.memory)
+                flow = flows.fetch_package(delivery, file, setup.trust, setup.log_key, setup.memory)
                 received = await self.run(flow)
         if folder is None:
             return received
@@ -241,28 +266,34 @@ class AsyncClient:
         for signed in received.signature.apart:
             path = folder / signed.digest.hex()
             if not path.exists():
-                with part_file(path) as part:
-                    await self.run(flows.fetch_part(delivery.delivery_id, signed, part))
+                with open_for_atomic_write(path) as part:
+                    await self.run(
+                        flows.fetch_detached_attachment(delivery.delivery_id, signed, part)
+                    )
             found[signed.content_id] = path
         return replace(received, parts=found)
 
     async def confirm(self, delivery: Delivery | UUID) -> None:
         """Confirm that a delivery has been stored, idempotently."""
-        await self.run(flows.confirm(id_of(delivery)))
+        await self.run(flows.confirm_delivery(get_delivery_id(delivery)))
 
-    async def confirm_all(self, deliveries: Collection[Delivery | UUID]) -> Sequence[Stepped]:
+    async def confirm_all(
+        self, deliveries: Collection[Delivery | UUID]
+    ) -> Sequence[ConfirmationResult]:
         """Confirm up to 500 deliveries in one request and return a result for each.
 
         ``refusal`` is None for each delivery that was confirmed.
         """
-        return await self.run(flows.confirm_all([id_of(delivery) for delivery in deliveries]))
+        return await self.run(
+            flows.confirm_deliveries([get_delivery_id(delivery) for delivery in deliveries])
+        )
 
     async def refuse(self, delivery: Delivery | UUID, why: str) -> None:
         """Report that this system cannot store a delivery.
 
         If staff reject the document, send status 02 instead.
         """
-        await self.run(flows.refuse(id_of(delivery), why))
+        await self.run(flows.refuse_delivery(get_delivery_id(delivery), why))
 
     # --- the ledger ---
 
@@ -271,7 +302,7 @@ class AsyncClient:
 
         The ``status`` of a PDF file is ``pending`` until the axis has checked its signatures.
         """
-        return await self.run(flows.list_attachments(path_of(of)[0]))
+        return await self.run(flows.list_attachments(get_api_path_and_body(of)[0]))
 
     async def receipts(
         self,
@@ -291,15 +322,17 @@ class AsyncClient:
 
         Raises:
             AxisError: ``client.no-log-key``: no ``log_key`` was given.
-            NotYetSignedError: an entry has no proof yet; call again in a moment.
+            ReceiptPendingError: an entry has no proof yet; call again in a moment.
             AxisError: a receipt is invalid, or the log was altered.
         """
-        path, known = path_of(of)
+        path, known = get_api_path_and_body(of)
         setup = self.setup
-        async for attempt in AsyncRetrying(**until_signed(wait_s)):
+        async for attempt in AsyncRetrying(**build_receipt_retry_options(wait_s)):
             with attempt:
                 return await self.run(
-                    ledger.receipts(path, setup.log_key, setup.memory, body=body or known)
+                    ledger.fetch_verified_receipts(
+                        path, setup.log_key, setup.memory, body=body or known
+                    )
                 )
         raise AssertionError("unreachable")
 
@@ -310,26 +343,28 @@ class AsyncClient:
             AxisError: ``client.no-log-key``: no ``log_key`` was given.
             AxisError: the log was altered; the error's notes hold both checkpoints.
         """
-        return await self.run(ledger.follow(self.setup.log_key, self.setup.memory))
+        return await self.run(
+            ledger.update_trusted_checkpoint(self.setup.log_key, self.setup.memory)
+        )
 
     # --- the directory ---
 
-    async def me(self) -> Bounds:
+    async def me(self) -> SystemIdentity:
         """Fetch the authenticated system's id, scopes and credential expiry time."""
-        return await self.run(flows.me())
+        return await self.run(flows.fetch_own_identity())
 
     async def search(
         self, words: str, *, limit: int = 20, closed: bool = False
     ) -> Sequence[dict[str, Any]]:
         """Search for offices by words, with or without diacritics, or by any code."""
-        return await self.run(flows.search(words, limit=limit, closed=closed))
+        return await self.run(flows.search_offices(words, limit=limit, closed=closed))
 
     async def office(self, code: str, *, at: str | None = None) -> dict[str, Any]:
         """Return the office that had a code on a given day, and its current receiver.
 
         The day is written as ``2025-06-30``.
         """
-        return await self.run(flows.office(code, at=at))
+        return await self.run(flows.fetch_office(code, at=at))
 
     async def offices(self, since: int = 0) -> AsyncIterator[OfficePage]:
         """Yield pages of all offices, or of the offices changed since a directory version.
@@ -338,7 +373,7 @@ class AsyncClient:
         """
         after: str | None = None
         while True:
-            page = await self.run(flows.offices(since, after, limit=1000))
+            page = await self.run(flows.fetch_office_page(since, after, limit=1000))
             yield page
             after = page.next
             if after is None:
@@ -346,35 +381,35 @@ class AsyncClient:
 
     # --- transport ---
 
-    async def run(self, flow: Flow[T]) -> T:
+    async def run(self, flow: RequestFlow[T]) -> T:
         """Execute a request-generating flow and return its result."""
-        next_step = await in_thread(step, flow)
-        while not isinstance(next_step, Done):
+        next_step = await in_thread(advance_flow, flow)
+        while not isinstance(next_step, FlowResult):
             try:
-                response = await self._carry(next_step)
+                response = await self._send_with_retries(next_step)
             except AxisError as error:
-                next_step = await in_thread(step, flow, error)
+                next_step = await in_thread(advance_flow, flow, error)
             else:
-                next_step = await in_thread(step, flow, response)
+                next_step = await in_thread(advance_flow, flow, response)
         return next_step.value
 
-    async def _carry(self, request: Request) -> Answer:
+    async def _send_with_retries(self, request: ClientRequest) -> ClientResponse:
         try:
-            async for attempt in AsyncRetrying(**retries(self.setup, request)):
+            async for attempt in AsyncRetrying(**build_retry_options(self.setup, request)):
                 with attempt:
-                    return demand(request, await self._attempt(request))
-        except (BusyError, httpx.TransportError) as error:
-            raise given_up(self.setup.url, error) from error
+                    return check_response_status(request, await self._send_once(request))
+        except (ServerBusyError, httpx.TransportError) as error:
+            raise build_final_error(self.setup.url, error) from error
         raise AssertionError("unreachable")
 
-    async def _attempt(self, request: Request) -> Answer:
+    async def _send_once(self, request: ClientRequest) -> ClientResponse:
         content, source = request.content(), request.source
         built = self._http.build_request(
             request.method,
             request.path,
             params=dict(request.query),
             headers=request.all_headers(),
-            content=content if source is None or content is not None else _pieces(source),
+            content=content if source is None or content is not None else _stream_chunks(source),
             timeout=self.setup.timeout(request.wait_s),
         )
         response = await self._http.send(built, stream=True)
@@ -383,14 +418,14 @@ class AsyncClient:
             sink = request.sink if response.status_code in (200, 206) else None
             if sink is not None:
                 sink.begin(response)
-            async for piece in response.aiter_raw(PIECE):
+            async for piece in response.aiter_raw(CHUNK_BYTES):
                 if sink is not None:
                     await in_thread(sink.write, piece)
-                elif len(gathered) < MOST_BYTES:
+                elif len(gathered) < MAX_RESPONSE_BYTES:
                     gathered += piece
         finally:
             await response.aclose()
-        return Answer(
+        return ClientResponse(
             status=response.status_code,
             headers=response.headers,
             content=bytes(gathered),
@@ -398,7 +433,7 @@ class AsyncClient:
         )
 
 
-async def _pieces(source: Source) -> AsyncIterator[bytes]:
-    pieces = pieces_of(source)
+async def _stream_chunks(source: UploadSource) -> AsyncIterator[bytes]:
+    pieces = iter_file_chunks(source)
     while piece := await in_thread(next, pieces, b""):
         yield piece

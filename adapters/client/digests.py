@@ -6,11 +6,11 @@ import hashlib
 from dataclasses import dataclass
 from pathlib import Path
 
-from adapters.client.exchange import PIECE
+from adapters.client.exchange import CHUNK_BYTES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Measured:
+class HashedContent:
     """A file or byte string to send, with its size and SHA-256 digest."""
 
     what: Path | bytes
@@ -18,13 +18,13 @@ class Measured:
     sha256: bytes
 
 
-def measure(what: Path | bytes) -> Measured:
+def hash_content(what: Path | bytes) -> HashedContent:
     """Compute the size and SHA-256 of a file or byte string, reading files in chunks."""
     if isinstance(what, bytes):
-        return Measured(what=what, size_bytes=len(what), sha256=hashlib.sha256(what).digest())
+        return HashedContent(what=what, size_bytes=len(what), sha256=hashlib.sha256(what).digest())
     size, hasher = 0, hashlib.sha256()
     with what.open("rb") as file:
-        while piece := file.read(PIECE):
+        while piece := file.read(CHUNK_BYTES):
             hasher.update(piece)
             size += len(piece)
-    return Measured(what=what, size_bytes=size, sha256=hasher.digest())
+    return HashedContent(what=what, size_bytes=size, sha256=hasher.digest())

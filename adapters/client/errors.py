@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from adapters.client.problem import Problem
-from axis.errors import AxisError, Fault, Lang
+from adapters.client.problem import ProblemDetails
+from axis.errors import AxisError, FaultCategory, Lang
 
 
 class ProblemError(AxisError):
@@ -11,7 +11,7 @@ class ProblemError(AxisError):
 
     code = "client.refused"
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: ProblemDetails) -> None:
         # The facts of the axis's own code are not transmitted, so its texts cannot be rebuilt.
         super().__init__(
             status=problem.status, title=problem.title, hint=problem.hint, problem="client.refused"
@@ -19,7 +19,11 @@ class ProblemError(AxisError):
         self.problem = problem
         if problem.code:
             self.code = problem.code
-        self.fault = Fault(problem.fault) if problem.fault in set(Fault) else Fault.INPUT
+        self.fault = (
+            FaultCategory(problem.fault)
+            if problem.fault in set(FaultCategory)
+            else FaultCategory.INPUT
+        )
 
     def __str__(self) -> str:
         return f"{self.code}: {self.problem.title}"
@@ -37,19 +41,19 @@ class NotAddressedError(AxisError):
     code = "client.not-addressed"
 
 
-class NotOursError(AxisError):
+class ForeignOfficeError(AxisError):
     """The delivery is addressed to an office that this client is not configured for."""
 
     code = "client.not-ours"
 
 
-class NotYetSignedError(AxisError):
+class ReceiptPendingError(AxisError):
     """A ledger entry exists, but its receipt has not been signed yet."""
 
     code = "client.receipt-pending"
 
 
-def words(error: AxisError, lang: Lang) -> tuple[str, str]:
+def get_message_and_hint(error: AxisError, lang: Lang) -> tuple[str, str]:
     """Return an error's message and hint, using the server's texts for a server error."""
     if isinstance(error, ProblemError):
         return error.problem.title, error.problem.hint

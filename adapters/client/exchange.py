@@ -19,21 +19,21 @@ import msgspec
 from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.problem import parse_problem
 from axis.errors import AxisError
-from axis.structs import describe_json_error, ready
+from axis.structs import describe_json_error, prepare_struct_type
 
 T = TypeVar("T")
 
 #: Maximum size of a response body that is not streamed to a file.
-MOST_BYTES: Final = 64 * 1024 * 1024
-PIECE: Final = 256 * 1024
+MAX_RESPONSE_BYTES: Final = 64 * 1024 * 1024
+CHUNK_BYTES: Final = 256 * 1024
 #: The longest pause between two attempts, whatever Retry-After says.
-WAIT_MOST: Final = timedelta(minutes=5)
+MAX_RETRY_WAIT: Final = timedelta(minutes=5)
 #: Statuses that ask for the same request again later.
-BUSY: Final = frozenset({429, 502, 503, 504})
+RETRYABLE_STATUSES: Final = frozenset({429, 502, 503, 504})
 
 
 @dataclass(slots=True)
-class Sink:
+class DownloadSink:
     """A file that receives a response body and supports resuming the download."""
 
     file: IO[bytes]
@@ -61,7 +61,7 @@ class Sink:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Source:
+class UploadSource:
     """A request body, given as a byte range of a file or of an in-memory value."""
 
     what: Path | bytes
@@ -70,16 +70,16 @@ class Source:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Request:
+class ClientRequest:
     """An HTTP request that a client flow yields to the transport."""
 
     method: str
     path: str
     query: Mapping[str, str | int] = field(default_factory=dict)
     headers: Mapping[str, str] = field(default_factory=dict)
-    source: Source | None = None
+    source: UploadSource | None = None
     json: object | None = None
-    sink: Sink | None = None
+    sink: DownloadSink | None = None
     wait_s: float = 0  #: how long the axis may hold the request open, as requested
     again: bool = True  #: may be repeated after a connection error; else the flow decides
     expected: frozenset[int] = frozenset()  #: statuses other than 2xx that the flow handles
@@ -110,7 +110,7 @@ class Request:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class ClientResponse:
     """An HTTP response that the transport passes to a client flow."""
 
     status: int
@@ -125,57 +125,59 @@ class Answer:
             AxisError: ``client.answer-unreadable``: the JSON does not match the API.
         """
         try:
-            return msgspec.json.decode(self.content, type=ready(kind))
+            return msgspec.json.decode(self.content, type=prepare_struct_type(kind))
         except (msgspec.MsgspecError, UnicodeDecodeError) as error:
             raise AxisError(
                 "client.answer-unreadable", call=self.call, reason=describe_json_error(error)
             ) from error
 
 
-Flow: TypeAlias = Generator[Request, Answer, T]
+RequestFlow: TypeAlias = Generator[ClientRequest, ClientResponse, T]
 
 
 @dataclass(frozen=True, slots=True)
-class Done(Generic[T]):
+class FlowResult(Generic[T]):
     """The result of a completed client flow."""
 
     value: T
 
 
-def step(flow: Flow[T], news: Answer | AxisError | None = None) -> Request | Done[T]:
+def advance_flow(
+    flow: RequestFlow[T], news: ClientResponse | AxisError | None = None
+) -> ClientRequest | FlowResult[T]:
     """Resume a flow with a response or an error, and return its next request or result."""
     try:
         if isinstance(news, AxisError):
             return flow.throw(news)
         return next(flow) if news is None else flow.send(news)
     except StopIteration as end:
-        return Done(end.value)
+        return FlowResult(end.value)
 
 
-class BusyError(Exception):
+class ServerBusyError(Exception):
     """An internal signal that the server asked the client to retry later."""
 
-    def __init__(self, answer: Answer, wait: timedelta | None) -> None:
+    def __init__(self, answer: ClientResponse, wait: timedelta | None) -> None:
         super().__init__(answer.status)
         self.answer = answer
         self.wait = wait
 
 
-def demand(request: Request, answer: Answer) -> Answer:
+def check_response_status(request: ClientRequest, answer: ClientResponse) -> ClientResponse:
     """Return the response if its status is successful or expected, and raise otherwise.
 
     Raises:
-        BusyError: the request must be repeated later.
+        ServerBusyError: the request must be repeated later.
         ProblemError: the axis refused the request.
     """
     if 200 <= answer.status < 300 or answer.status in request.expected:
         return answer
-    if answer.status in BUSY:
-        raise BusyError(answer, retry_after(answer.headers))
+    if answer.status in RETRYABLE_STATUSES:
+        raise ServerBusyError(answer, parse_retry_after(answer.headers))
     raise ProblemError(parse_problem(answer.status, answer.content))
 
 
-def retry_after(headers: Mapping[str, str]) -> timedelta | None:
+def parse_retry_after(headers: Mapping[str, str]) -> timedelta | None:
     """Parse the Retry-After header, given as seconds or an HTTP date (RFC 9110 §10.2.3)."""
     text = (headers.get("retry-after") or "").strip()
     if text.isascii() and text.isdecimal() and len(text) < 10:
@@ -185,18 +187,18 @@ def retry_after(headers: Mapping[str, str]) -> timedelta | None:
             wait = email.utils.parsedate_to_datetime(text) - datetime.now(UTC)
         except (ValueError, TypeError):
             return None
-    return min(max(wait, timedelta(0)), WAIT_MOST)
+    return min(max(wait, timedelta(0)), MAX_RETRY_WAIT)
 
 
-def may_help(request: Request, error: BaseException) -> bool:
+def can_retry_request(request: ClientRequest, error: BaseException) -> bool:
     """Return whether to repeat a request after an error."""
-    if isinstance(error, BusyError):  # the request had no effect
+    if isinstance(error, ServerBusyError):  # the request had no effect
         return True
     return request.again and isinstance(error, httpx.TransportError)
 
 
-def given_up(url: str, error: Exception) -> Exception:
+def build_final_error(url: str, error: Exception) -> Exception:
     """Return the error to raise after the last attempt."""
-    if isinstance(error, BusyError):
+    if isinstance(error, ServerBusyError):
         return ProblemError(parse_problem(error.answer.status, error.answer.content))
     return UnreachableError(url=url, reason=f"{type(error).__name__} {error}".strip()[:200])

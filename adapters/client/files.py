@@ -9,12 +9,12 @@ from pathlib import Path
 from typing import IO
 from uuid import UUID
 
-from adapters.client.exchange import PIECE, Source
+from adapters.client.exchange import CHUNK_BYTES, UploadSource
 from adapters.client.values import Delivery, Received, Submission
 
 
 @contextmanager
-def part_file(path: Path) -> Iterator[IO[bytes]]:
+def open_for_atomic_write(path: Path) -> Iterator[IO[bytes]]:
     """Open a temporary file that replaces ``path`` durably if the block succeeds."""
     path.parent.mkdir(parents=True, exist_ok=True)
     part = path.with_name(f"{path.name}.part")
@@ -25,30 +25,30 @@ def part_file(path: Path) -> Iterator[IO[bytes]]:
     part.replace(path)
 
 
-def pieces_of(source: Source) -> Iterator[bytes]:
+def iter_file_chunks(source: UploadSource) -> Iterator[bytes]:
     """Yield the byte range of a file to upload, in chunks."""
     assert isinstance(source.what, Path)  # noqa: S101  bytes in memory are sent whole
     left = source.length
     with source.what.open("rb") as file:
         file.seek(source.start)
-        while left > 0 and (piece := file.read(min(PIECE, left))):
+        while left > 0 and (piece := file.read(min(CHUNK_BYTES, left))):
             left -= len(piece)
             yield piece
 
 
-def id_of(delivery: Delivery | UUID) -> UUID:
+def get_delivery_id(delivery: Delivery | UUID) -> UUID:
     """Return the id of a delivery."""
     return delivery if isinstance(delivery, UUID) else delivery.delivery_id
 
 
-def reporter_of(received: Received) -> str:
+def get_reporting_office(received: Received) -> str:
     """Return the code of the office that reports statuses about a received document."""
     if received.instead:
         return received.instead.served
     return received.delivery.office or received.delivery.address
 
 
-def path_of(thing: Submission | Delivery | Received) -> tuple[str, bytes | None]:
+def get_api_path_and_body(thing: Submission | Delivery | Received) -> tuple[str, bytes | None]:
     """Return the API path of a package or delivery, and its bytes if they are in memory."""
     match thing:
         case Submission():

@@ -7,20 +7,20 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import Final
 
-from adapters.client.errors import NotYetSignedError, ProblemError
-from adapters.client.exchange import Flow, Request
-from adapters.client.state import Memory
-from adapters.client.values import Growth, Proofs, Receipt
+from adapters.client.errors import ProblemError, ReceiptPendingError
+from adapters.client.exchange import ClientRequest, RequestFlow
+from adapters.client.state import ClientStateStore
+from adapters.client.values import ConsistencyProofResponse, LedgerProofPage, Receipt
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
-from axis.ledger.errors import RollbackSeenError
+from axis.ledger.errors import LedgerRollbackError
 from axis.ledger.note import VerifierKey, parse_note, parse_verifier_key
 from axis.ledger.proof import parse_proof
-from axis.ledger.receipt import verify_about, verify_receipt
-from axis.ledger.view import accept
+from axis.ledger.receipt import verify_receipt, verify_receipt_body
+from axis.ledger.view import accept_checkpoint
 
-PAGE: Final = 200
-_YEAR: Final = re.compile(r"/[0-9]{4}\Z")
+PAGE_SIZE: Final = 200
+_YEAR_SUFFIX: Final = re.compile(r"/[0-9]{4}\Z")
 
 
 class LogKey:
@@ -43,7 +43,7 @@ class LogKey:
     @property
     def name(self) -> str:
         """The log's name without the year."""
-        return _YEAR.sub("", self._key.name)
+        return _YEAR_SUFFIX.sub("", self._key.name)
 
     @property
     def undated(self) -> VerifierKey:
@@ -58,19 +58,19 @@ class LogKey:
             AxisError: it is not a valid checkpoint.
         """
         origin = parse_checkpoint(parse_note(note).text).origin
-        if _YEAR.sub("", origin) != self.name:
+        if _YEAR_SUFFIX.sub("", origin) != self.name:
             raise AxisError("client.log-name", expected=self.name, got=origin)
         return replace(self._key, name=origin)
 
 
-def receipts(
+def fetch_verified_receipts(
     path: str,
     key: LogKey | None,
-    memory: Memory,
+    memory: ClientStateStore,
     *,
     body: bytes | None = None,
     needed: Collection[str] | None = None,
-) -> Flow[list[Receipt]]:
+) -> RequestFlow[list[Receipt]]:
     """Fetch and verify the receipts of a package or delivery, in log order.
 
     Args:
@@ -82,7 +82,7 @@ def receipts(
 
     Raises:
         AxisError: ``client.no-log-key``: there is no key to verify with.
-        NotYetSignedError: an entry has no proof yet; call again in a moment.
+        ReceiptPendingError: an entry has no proof yet; call again in a moment.
         AxisError: a receipt is invalid or about another package, or the log was altered.
     """
     if key is None:
@@ -91,46 +91,48 @@ def receipts(
     seen: set[str] = set()
     read, count = 0, 1
     while read < count:
-        response = yield Request(
-            method="GET", path=f"{path}/receipts", query={"skip": read, "limit": PAGE}
+        response = yield ClientRequest(
+            method="GET", path=f"{path}/receipts", query={"skip": read, "limit": PAGE_SIZE}
         )
-        page = response.read(Proofs)
+        page = response.read(LedgerProofPage)
         count = page.count if page.items else 0
         read += len(page.items)
         for proved in page.items:
             if proved.receipt is None:
                 if needed is None or proved.event in needed:
-                    raise NotYetSignedError(event=proved.event)
+                    raise ReceiptPendingError(event=proved.event)
                 continue
             proof = parse_proof(proved.receipt.encode())
             verified = verify_receipt(proved.receipt.encode(), key.of(proof.checkpoint))
             # The receipt's checkpoint must be consistent with the log that we saw before.
             if proof.checkpoint not in seen:
-                yield from follow(key, memory, proof.checkpoint)
+                yield from update_trusted_checkpoint(key, memory, proof.checkpoint)
                 seen.add(proof.checkpoint)
             found.append(Receipt(proof=proved.receipt, verified=verified))
     if body is not None:
         together = [receipt.verified for receipt in found]
         for verified_receipt in together:
-            verify_about(verified_receipt, body, together)
+            verify_receipt_body(verified_receipt, body, together)
     return found
 
 
-def follow(key: LogKey | None, memory: Memory, note: str | None = None) -> Flow[Checkpoint]:
+def update_trusted_checkpoint(
+    key: LogKey | None, memory: ClientStateStore, note: str | None = None
+) -> RequestFlow[Checkpoint]:
     """Verify that a checkpoint is consistent with the saved one, and save the larger.
 
     By default the newest checkpoint is fetched from the axis.
 
     Raises:
         AxisError: ``client.no-log-key``: nothing can be verified.
-        AxisError, RollbackSeenError: the log shows two histories. Both
+        AxisError, LedgerRollbackError: the log shows two histories. Both
             checkpoints are evidence: one stays in memory, the other is in the error's notes.
         AxisError: it is not a checkpoint of this log.
     """
     if key is None:
         raise AxisError("client.no-log-key")
     if note is None:
-        response = yield Request(method="GET", path="/v1/ledger/checkpoint")
+        response = yield ClientRequest(method="GET", path="/v1/ledger/checkpoint")
         note = response.content.decode("utf-8", "replace")
     log_key = key.of(note)
     offered = verify_checkpoint(note, log_key).checkpoint
@@ -141,35 +143,35 @@ def follow(key: LogKey | None, memory: Memory, note: str | None = None) -> Flow[
     saved = verify_checkpoint(last, log_key).checkpoint
     try:
         if offered.size >= saved.size:
-            path = yield from _consistency(offered.origin, saved.size, offered.size)
-            accept(last, note, path, log_key)
+            path = yield from _fetch_consistency_proof(offered.origin, saved.size, offered.size)
+            accept_checkpoint(last, note, path, log_key)
             memory.keep_checkpoint(offered.origin, note)
         else:
             # An older checkpoint is fine if the log still contains all that we saw: receipts end in
             # the one that witnesses cosigned. A log that was cut short cannot prove this.
-            path = yield from _containment(offered.origin, offered.size, saved.size)
-            accept(note, last, path, log_key)
+            path = yield from _fetch_extension_proof(offered.origin, offered.size, saved.size)
+            accept_checkpoint(note, last, path, log_key)
     except AxisError as error:
         error.add_note(f"kept:\n{last}\noffered:\n{note}")
         raise
     return offered
 
 
-def _containment(origin: str, old: int, kept: int) -> Flow[Sequence[bytes]]:
+def _fetch_extension_proof(origin: str, old: int, kept: int) -> RequestFlow[Sequence[bytes]]:
     try:
-        return (yield from _consistency(origin, old, kept))
+        return (yield from _fetch_consistency_proof(origin, old, kept))
     except ProblemError as error:
         if error.problem.status not in (400, 404):
             raise
-        raise RollbackSeenError(expected=kept, got=old) from error
+        raise LedgerRollbackError(expected=kept, got=old) from error
 
 
-def _consistency(origin: str, old: int, new: int) -> Flow[Sequence[bytes]]:
+def _fetch_consistency_proof(origin: str, old: int, new: int) -> RequestFlow[Sequence[bytes]]:
     if old >= new or old == 0:
         return ()
-    response = yield Request(
+    response = yield ClientRequest(
         method="GET",
         path="/v1/ledger/consistency",
         query={"old": old, "new": new, "log": origin.rpartition("/")[2]},
     )
-    return response.read(Growth).hashes()
+    return response.read(ConsistencyProofResponse).hashes()

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import msgspec
 
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 
 
-class Wrong(msgspec.Struct, frozen=True, kw_only=True):
+class PackageErrorDetail(msgspec.Struct, frozen=True, kw_only=True):
     """One validation error in a refused package."""
 
     code: str = ""
@@ -17,7 +17,7 @@ class Wrong(msgspec.Struct, frozen=True, kw_only=True):
     place: dict[str, str | int | None] | None = None
 
 
-class Problem(msgspec.Struct, frozen=True, kw_only=True):
+class ProblemDetails(msgspec.Struct, frozen=True, kw_only=True):
     """The RFC 9457 problem details that explain why the axis refused a request."""
 
     status: int = 0
@@ -27,12 +27,12 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True):
     hint: str = ""
     instance: str = ""  #: request id to quote to the operator
     place: dict[str, str | int | None] | None = None
-    errors: list[Wrong] = []
+    errors: list[PackageErrorDetail] = []
 
 
-def problem_of(refusal: Wrong) -> Problem:
+def refusal_to_problem(refusal: PackageErrorDetail) -> ProblemDetails:
     """Convert the refusal of a package to RFC 9457 problem details."""
-    return Problem(
+    return ProblemDetails(
         status=422,
         code=refusal.code,
         title=refusal.text,
@@ -43,13 +43,13 @@ def problem_of(refusal: Wrong) -> Problem:
     )
 
 
-def parse_problem(status: int, content: bytes) -> Problem:
+def parse_problem(status: int, content: bytes) -> ProblemDetails:
     """Parse the problem details of an error response.
 
     A response without problem details, for example from a proxy, yields a generic problem.
     """
     try:
-        found = msgspec.json.decode(content, type=ready(Problem))
+        found = msgspec.json.decode(content, type=prepare_struct_type(ProblemDetails))
     except (msgspec.DecodeError, UnicodeDecodeError):
-        found = Problem(title=f"HTTP {status}", fault="outage" if status >= 500 else "input")
+        found = ProblemDetails(title=f"HTTP {status}", fault="outage" if status >= 500 else "input")
     return msgspec.structs.replace(found, status=status)

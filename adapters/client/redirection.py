@@ -13,24 +13,24 @@ from dataclasses import dataclass
 from typing import Final
 from uuid import UUID
 
-from axis.ledger.events import ADDED, HOLDER, RECEIVER, Event
+from axis.ledger.events import RECEIVER_ADDED, RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
 from axis.ledger.receipt import VerifiedReceipt
 
 #: Events whose receipts are needed to prove a redirection. The receipt of our own fetch is not.
-STEPS: Final = frozenset(
+ROUTING_EVENTS: Final = frozenset(
     event.value
     for event in (
-        Event.SUBMISSION_ACCEPTANCE,
-        Event.CONTENT_CONSIGNMENT,
-        Event.CONSIGNMENT_HELD,
-        Event.CONSIGNMENT_RELEASED,
-        Event.CONSIGNMENT_REDIRECTED,
+        LedgerEvent.SUBMISSION_ACCEPTANCE,
+        LedgerEvent.CONTENT_CONSIGNMENT,
+        LedgerEvent.CONSIGNMENT_HELD,
+        LedgerEvent.CONSIGNMENT_RELEASED,
+        LedgerEvent.CONSIGNMENT_REDIRECTED,
     )
 )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Instead:
+class ProvenRedirection:
     """The reason, proved by the ledger, why an office gets a package not addressed to it."""
 
     written: str  #: the office that the sender addressed
@@ -47,14 +47,14 @@ class Instead:
         return self.who is not None
 
 
-def instead_of(
+def find_proven_redirection(
     receipts: Iterable[VerifiedReceipt],
     *,
     delivery_id: UUID,
     address: str,
     named: Collection[str],
     offices: Collection[str],
-) -> Instead | None:
+) -> ProvenRedirection | None:
     """Return the redirection of a delivery, or None if the ledger does not prove every step.
 
     Args:
@@ -69,14 +69,21 @@ def instead_of(
     served, at = address, ""
     if offices and address not in offices:
         redirection = next(
-            (receipt for receipt in known if _serves(receipt, delivery_id, address, offices)), None
+            (
+                receipt
+                for receipt in known
+                if _is_routed_to_office(receipt, delivery_id, address, offices)
+            ),
+            None,
         )
         if redirection is None:
             return None
         served, at = redirection.values["served"], redirection.leaf.time
     # 2. From that address back over every redirection to an address that the sender signed, or
     #    that another package of the sender has made a receiver.
-    unnamed = {receipt.values.get("to"): receipt for receipt in known if _receiver(receipt)}
+    unnamed = {
+        receipt.values.get("to"): receipt for receipt in known if _get_receiver_reason(receipt)
+    }
     steps = {receipt.values.get("served"): receipt for receipt in known if _is_redirection(receipt)}
     written, who, why = address, None, None
     while written not in named and written not in unnamed:
@@ -87,27 +94,29 @@ def instead_of(
         at, who, why = step.leaf.time, step.values.get("who", ""), step.values.get("why")
     receiver = None
     if written not in named:
-        receiver, at = _receiver(unnamed[written]), at or unnamed[written].leaf.time
-    return Instead(written=written, served=served, at=at, who=who, why=why, receiver=receiver)
+        receiver, at = _get_receiver_reason(unnamed[written]), at or unnamed[written].leaf.time
+    return ProvenRedirection(
+        written=written, served=served, at=at, who=who, why=why, receiver=receiver
+    )
 
 
-def _receiver(receipt: VerifiedReceipt) -> str | None:
+def _get_receiver_reason(receipt: VerifiedReceipt) -> str | None:
     """Return the reason why a ledger entry routes to an unaddressed office, or None."""
-    reason = (receipt.leaf.facts or {}).get(RECEIVER)
-    return str(reason) if reason in {ADDED, HOLDER} else None
+    reason = (receipt.leaf.facts or {}).get(RECEIVER_FACT)
+    return str(reason) if reason in {RECEIVER_ADDED, RECEIVER_HOLDER} else None
 
 
-def _serves(
+def _is_routed_to_office(
     receipt: VerifiedReceipt, delivery_id: UUID, address: str, offices: Collection[str]
 ) -> bool:
     return (
         receipt.values.get("delivery") == str(delivery_id)
         and receipt.values.get("to") == address
         and receipt.values.get("served") in offices
-        and receipt.leaf.event != Event.CONSIGNMENT_REDIRECTED.value
+        and receipt.leaf.event != LedgerEvent.CONSIGNMENT_REDIRECTED.value
     )
 
 
 def _is_redirection(receipt: VerifiedReceipt) -> bool:
-    event = receipt.leaf.event == Event.CONSIGNMENT_REDIRECTED.value
+    event = receipt.leaf.event == LedgerEvent.CONSIGNMENT_REDIRECTED.value
     return event and "to" in receipt.values and "served" in receipt.values

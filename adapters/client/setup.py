@@ -23,24 +23,24 @@ from tenacity import (
     wait_random,
 )
 
-from adapters.client.errors import NotYetSignedError
-from adapters.client.exchange import BusyError, Request, may_help
+from adapters.client.errors import ReceiptPendingError
+from adapters.client.exchange import ClientRequest, ServerBusyError, can_retry_request
 from adapters.client.ledger import LogKey
-from adapters.client.state import BriefMemory, FolderMemory, Memory
+from adapters.client.state import ClientStateStore, FolderStateStore, InMemoryStateStore
 from adapters.client.trust import Trust
 from axis import __version__
 from axis.errors import AxisError
 from axis.trust.sign import Signer
 
 #: Timeouts in seconds, for connecting and between two chunks of a response.
-CONNECT_S: Final = 10.0
-SILENT_S: Final = 60.0
-_PACE: Final = wait_exponential(multiplier=0.2, max=15) + wait_random(0, 1)
+CONNECT_TIMEOUT_S: Final = 10.0
+READ_TIMEOUT_S: Final = 60.0
+_BACKOFF: Final = wait_exponential(multiplier=0.2, max=15) + wait_random(0, 1)
 _LOGGER: Final = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Setup:
+class ClientConfig:
     """The configuration shared by the synchronous and asynchronous clients."""
 
     url: str
@@ -50,7 +50,7 @@ class Setup:
     trust: Trust = field(default_factory=Trust)
     log_key: LogKey | None = None
     signer: Signer | None = None
-    memory: Memory = field(default_factory=BriefMemory)
+    memory: ClientStateStore = field(default_factory=InMemoryStateStore)
     patience_s: float = 60.0  #: how long a request is retried before it fails
     lang: Literal["en", "vi"] = "en"
 
@@ -61,7 +61,7 @@ class Setup:
             AxisError: ``client.plain-http``: the token would be sent unencrypted.
         """
         url = httpx.URL(self.url)
-        if url.scheme != "https" and not _is_here(url.host):
+        if url.scheme != "https" and not _is_loopback_host(url.host):
             raise AxisError("client.plain-http", url=self.url)
         headers = {"User-Agent": f"axis-client/{__version__}", "Accept-Language": self.lang}
         if self.token is not None:
@@ -82,7 +82,9 @@ class Setup:
 
     def timeout(self, wait_s: float) -> httpx.Timeout:
         """Return the timeouts of an attempt that the axis may hold open for ``wait_s`` seconds."""
-        return httpx.Timeout(SILENT_S, connect=CONNECT_S, read=SILENT_S + wait_s)
+        return httpx.Timeout(
+            READ_TIMEOUT_S, connect=CONNECT_TIMEOUT_S, read=READ_TIMEOUT_S + wait_s
+        )
 
     def demand_signer(self) -> Signer:
         """Return the signing key.
@@ -95,7 +97,7 @@ class Setup:
         return self.signer
 
 
-class Words(TypedDict, total=False):
+class ClientOptions(TypedDict, total=False):
     """The optional keyword arguments of the synchronous and asynchronous clients."""
 
     token: str  #: bearer token
@@ -104,12 +106,14 @@ class Words(TypedDict, total=False):
     trust: Trust  #: whom to trust as a signer, and our offices' codes
     log_key: str  #: the line that ``axis ledger key`` prints
     signer: Signer  #: our key, for statuses
-    memory: Memory | Path | str  #: a folder that keeps the last checkpoint and uploads under way
+    memory: (
+        ClientStateStore | Path | str
+    )  #: a folder that keeps the last checkpoint and uploads under way
     patience_s: float  #: how long a request is retried
     lang: Literal["en", "vi"]  #: language of messages from the axis
 
 
-def setup_of(url: str, words: Words) -> Setup:
+def build_client_config(url: str, words: ClientOptions) -> ClientConfig:
     """Return the settings for a URL and the client's keyword arguments.
 
     Raises:
@@ -118,7 +122,7 @@ def setup_of(url: str, words: Words) -> Setup:
     """
     memory = words.get("memory")
     certificate, ca, log_key = words.get("certificate"), words.get("ca"), words.get("log_key")
-    return Setup(
+    return ClientConfig(
         url=url,
         token=words.get("token"),
         certificate=(Path(certificate[0]), Path(certificate[1])) if certificate else None,
@@ -126,19 +130,21 @@ def setup_of(url: str, words: Words) -> Setup:
         trust=words.get("trust") or Trust(),
         log_key=LogKey(log_key) if log_key is not None else None,
         signer=words.get("signer"),
-        memory=FolderMemory(memory) if isinstance(memory, Path | str) else memory or BriefMemory(),
+        memory=FolderStateStore(memory)
+        if isinstance(memory, Path | str)
+        else memory or InMemoryStateStore(),
         patience_s=words.get("patience_s", 60.0),
         lang=words.get("lang", "en"),
     )
 
 
-def retries(setup: Setup, request: Request) -> Mapping[str, Any]:
+def build_retry_options(setup: ClientConfig, request: ClientRequest) -> Mapping[str, Any]:
     """Return tenacity arguments that limit a request's total retry time, not its attempts."""
     return {
         "name": request.call,
-        "retry": retry_if_exception(partial(may_help, request)),
-        "stop": partial(_is_over, setup.patience_s),
-        "wait": _pause,
+        "retry": retry_if_exception(partial(can_retry_request, request)),
+        "stop": partial(_should_stop_retrying, setup.patience_s),
+        "wait": _compute_retry_wait,
         "before_sleep": before_sleep_log(_LOGGER, logging.WARNING),
         "reraise": True,
     }
@@ -148,36 +154,36 @@ def retries(setup: Setup, request: Request) -> Mapping[str, Any]:
 PROOF_WAIT_S: Final = 10.0
 
 
-def until_signed(wait_s: float) -> Mapping[str, Any]:
+def build_receipt_retry_options(wait_s: float) -> Mapping[str, Any]:
     """Return tenacity arguments for retrying until the receipts have their proofs."""
     return {
-        "retry": retry_if_exception_type(NotYetSignedError),
+        "retry": retry_if_exception_type(ReceiptPendingError),
         "stop": stop_after_delay(wait_s),
         "wait": wait_fixed(0.3),
         "reraise": True,
     }
 
 
-def _is_over(patience_s: float, state: RetryCallState) -> bool:
+def _should_stop_retrying(patience_s: float, state: RetryCallState) -> bool:
     """Return whether the retry time limit has passed or is shorter than the requested wait."""
-    return stop_after_delay(patience_s)(state) or (_asked(state) or 0) > patience_s
+    return stop_after_delay(patience_s)(state) or (_get_requested_wait(state) or 0) > patience_s
 
 
-def _pause(state: RetryCallState) -> float:
+def _compute_retry_wait(state: RetryCallState) -> float:
     """Return the seconds until the next attempt, from Retry-After or exponential backoff."""
-    requested = _asked(state)
-    return _PACE(state) if requested is None else requested
+    requested = _get_requested_wait(state)
+    return _BACKOFF(state) if requested is None else requested
 
 
-def _asked(state: RetryCallState) -> float | None:
+def _get_requested_wait(state: RetryCallState) -> float | None:
     """Return the wait in seconds that the last response requested, or None."""
     error = state.outcome.exception() if state.outcome is not None else None
-    if isinstance(error, BusyError) and error.wait is not None:
+    if isinstance(error, ServerBusyError) and error.wait is not None:
         return error.wait.total_seconds()
     return None
 
 
-def _is_here(host: str) -> bool:
+def _is_loopback_host(host: str) -> bool:
     try:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:

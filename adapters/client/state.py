@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Protocol
 
 
-class Memory(Protocol):
+class ClientStateStore(Protocol):
     """The interface for storing client state between runs.
 
     After a crash, each value is either the new or the previous one.
@@ -27,7 +27,7 @@ class Memory(Protocol):
         """Save the path of an upload, or delete it if ``path`` is None."""
 
 
-class BriefMemory:
+class InMemoryStateStore:
     """A client state store that keeps values in memory only."""
 
     def __init__(self) -> None:
@@ -53,7 +53,7 @@ class BriefMemory:
             self._kept[f"upload {sha256}"] = path
 
 
-class FolderMemory:
+class FolderStateStore:
     """A client state store that keeps each value in an atomically replaced file."""
 
     def __init__(self, folder: Path | str) -> None:
@@ -75,21 +75,21 @@ class FolderMemory:
     def keep_upload(self, sha256: str, path: str | None) -> None:
         """Save the path of an upload, or delete it if ``path`` is None."""
         if path is None:
-            self._path(sha256, "upload").unlink(missing_ok=True)
+            self._get_path(sha256, "upload").unlink(missing_ok=True)
         else:
             self._write(sha256, "upload", path)
 
-    def _path(self, name: str, kind: str) -> Path:
+    def _get_path(self, name: str, kind: str) -> Path:
         return self._folder / f"{hashlib.sha256(name.encode()).hexdigest()[:32]}.{kind}"
 
     def _read(self, name: str, kind: str) -> str | None:
         try:
-            return self._path(name, kind).read_text(encoding="utf-8")
+            return self._get_path(name, kind).read_text(encoding="utf-8")
         except FileNotFoundError:
             return None
 
     def _write(self, name: str, kind: str, text: str) -> None:
-        path = self._path(name, kind)
+        path = self._get_path(name, kind)
         part = path.with_suffix(f".{kind}.part")
         with part.open("w", encoding="utf-8") as file:
             file.write(text)

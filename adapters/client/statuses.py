@@ -6,27 +6,27 @@ from datetime import datetime
 
 import msgspec
 
-from adapters.client.trust import TAKEN
-from axis.envelope.dates import write_time
-from axis.envelope.package import parse
+from adapters.client.trust import CLIENT_PARSE_LIMITS
+from axis.envelope.dates import format_edxml_time
+from axis.envelope.package import parse_package
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
+    CustomMessage,
     DocumentEnvelope,
-    Message,
+    EnvelopeOrganization,
     OrganId,
-    Organization,
     ResponseFor,
     StaffInfo,
     StatusCode,
     StatusEnvelope,
 )
-from axis.envelope.writer import encode
-from axis.trust.sign import Signer, sign
+from axis.envelope.writer import encode_package
+from axis.trust.sign import Signer, sign_package
 
 
-def status_package(
-    about: DocumentEnvelope | Message,
+def build_status_package(
+    about: DocumentEnvelope | CustomMessage,
     code: StatusCode | str,
     *,
     reporter: str,
@@ -52,7 +52,9 @@ def status_package(
             not allow.
     """
     envelope = StatusEnvelope(
-        sender=Organization(organ_id=OrganId(reporter), organ_name=_name(about, reporter)),
+        sender=EnvelopeOrganization(
+            organ_id=OrganId(reporter), organ_name=_find_reporter_name(about, reporter)
+        ),
         response_for=ResponseFor(
             organ_id=about.sender.organ_id,
             code=about.sign,
@@ -65,13 +67,13 @@ def status_package(
         ),
         status_code=StatusCode(code),
         description=description,
-        timestamp=write_time(now),
+        timestamp=format_edxml_time(now),
         staff_info=staff or StaffInfo(),  # existing receivers require the element
     )
-    return sign(encode(envelope), signer)
+    return sign_package(encode_package(envelope), signer)
 
 
-def recall_package(sent: bytes, reason: str, signer: Signer) -> bytes:
+def build_recall_package(sent: bytes, reason: str, signer: Signer) -> bytes:
     """Build a signed package that requests the recall of a sent document.
 
     Args:
@@ -84,20 +86,20 @@ def recall_package(sent: bytes, reason: str, signer: Signer) -> bytes:
         EnvelopeError: ``envelope.unwritable-text``: the reason has a character that XML does not
             allow.
     """
-    envelope = parse(sent, TAKEN, lean=True).envelope
+    envelope = parse_package(sent, CLIENT_PARSE_LIMITS, lean=True).envelope
     if not isinstance(envelope, DocumentEnvelope):
         raise TypeError("only a document can be recalled")
-    recall = Business(
+    recall = BusinessInfo(
         doc_type=BusinessType.RECALL,
         reason=reason,
         document_id=envelope.document_id,
         staff_info=StaffInfo(),
     )
     changed = msgspec.structs.replace(envelope, business=recall, manifest=(), trace=())
-    return sign(encode(changed), signer)
+    return sign_package(encode_package(changed), signer)
 
 
-def _name(about: DocumentEnvelope | Message, reporter: str) -> str:
+def _find_reporter_name(about: DocumentEnvelope | CustomMessage, reporter: str) -> str:
     """Return the name that the sender gave our office, or else its code."""
     names = {office.organ_id: office.organ_name for office in about.recipients}
     return names.get(OrganId(reporter)) or reporter

@@ -15,24 +15,45 @@ import httpx
 from tenacity import Retrying
 
 from adapters.client import flows, ledger
-from adapters.client.digests import measure
+from adapters.client.digests import hash_content
 from adapters.client.exchange import (
-    MOST_BYTES,
-    PIECE,
-    Answer,
-    BusyError,
-    Done,
-    Flow,
-    Request,
-    demand,
-    given_up,
-    step,
+    CHUNK_BYTES,
+    MAX_RESPONSE_BYTES,
+    ClientRequest,
+    ClientResponse,
+    FlowResult,
+    RequestFlow,
+    ServerBusyError,
+    advance_flow,
+    build_final_error,
+    check_response_status,
 )
-from adapters.client.files import id_of, part_file, path_of, pieces_of, reporter_of
+from adapters.client.files import (
+    get_api_path_and_body,
+    get_delivery_id,
+    get_reporting_office,
+    iter_file_chunks,
+    open_for_atomic_write,
+)
 from adapters.client.flows import OfficePage
-from adapters.client.setup import PROOF_WAIT_S, Setup, Words, retries, setup_of, until_signed
-from adapters.client.statuses import recall_package, status_package
-from adapters.client.values import Bounds, Delivery, Mailbox, Receipt, Received, Stepped, Submission
+from adapters.client.setup import (
+    PROOF_WAIT_S,
+    ClientConfig,
+    ClientOptions,
+    build_client_config,
+    build_receipt_retry_options,
+    build_retry_options,
+)
+from adapters.client.statuses import build_recall_package, build_status_package
+from adapters.client.values import (
+    ConfirmationResult,
+    Delivery,
+    MailboxPage,
+    Receipt,
+    Received,
+    Submission,
+    SystemIdentity,
+)
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
@@ -48,18 +69,18 @@ class Client:
     Use each client from one thread only.
     """
 
-    def __init__(self, url: str, **words: Unpack[Words]) -> None:
+    def __init__(self, url: str, **words: Unpack[ClientOptions]) -> None:
         """Initialize the client without sending a request.
 
         Args:
             url: the base URL of the axis, such as ``https://truc.example.vn``.
-            **words: see :class:`adapters.client.setup.Words`.
+            **words: see :class:`adapters.client.setup.ClientOptions`.
 
         Raises:
             AxisError: ``client.plain-http``: the token would be sent unencrypted.
             VerifierKeyError: the log's key is invalid.
         """
-        self.setup: Setup = setup_of(url, words)
+        self.setup: ClientConfig = build_client_config(url, words)
         self._http = httpx.Client(**self.setup.options())
 
     def __enter__(self) -> Self:
@@ -102,7 +123,7 @@ class Client:
         """
         for part in parts:
             self.bring(part)
-        return self.run(flows.submit(measure(package), key=key, wait_s=wait_s))
+        return self.run(flows.submit_package(hash_content(package), key=key, wait_s=wait_s))
 
     def bring(self, part: Path) -> str:
         """Upload a detached attachment and return its SHA-256.
@@ -110,7 +131,7 @@ class Client:
         Raises:
             ProblemError, UnreachableError: the upload is incomplete; call again to resume it.
         """
-        return self.run(flows.bring(measure(part), self.setup.memory))
+        return self.run(flows.upload_attachment(hash_content(part), self.setup.memory))
 
     def verdict(self, sent: Submission | UUID, sha256: str | None = None) -> Submission:
         """Return the state of a sent package and of its delivery to each recipient.
@@ -119,8 +140,8 @@ class Client:
             ProblemError: the axis has no such package.
         """
         if isinstance(sent, Submission):
-            return self.run(flows.verdict(sent.package_id, sent.sha256))
-        return self.run(flows.verdict(sent, sha256))
+            return self.run(flows.fetch_verdict(sent.package_id, sent.sha256))
+        return self.run(flows.fetch_verdict(sent, sha256))
 
     def sent(self, *, open_only: bool = False) -> Iterator[Submission]:
         """Yield the sent packages, newest first.
@@ -129,7 +150,7 @@ class Client:
         """
         cursor: str | None = None
         while True:
-            page = self.run(flows.sent(cursor, limit=100, open_only=open_only))
+            page = self.run(flows.list_sent_packages(cursor, limit=100, open_only=open_only))
             yield from page.items
             cursor = page.cursor
             if cursor is None:
@@ -161,10 +182,10 @@ class Client:
         about = received.envelope
         if isinstance(about, StatusEnvelope):
             raise TypeError("a status is about a document, not about a status")
-        package = status_package(
+        package = build_status_package(
             about,
             code,
-            reporter=reporter_of(received),
+            reporter=get_reporting_office(received),
             signer=signer or self.setup.demand_signer(),
             now=now or datetime.now(UTC),
             description=description,
@@ -187,14 +208,14 @@ class Client:
         """
         key = signer or self.setup.demand_signer()
         with tempfile.TemporaryFile() as file:
-            body = self.run(flows.sent_body(sent.package_id, file))
-        return self.submit(recall_package(body, reason, key))
+            body = self.run(flows.fetch_sent_body(sent.package_id, file))
+        return self.submit(build_recall_package(body, reason, key))
 
     # --- receiving ---
 
-    def waiting(self, *, limit: int = 100) -> Mailbox:
+    def waiting(self, *, limit: int = 100) -> MailboxPage:
         """Return the pending deliveries, urgent ones first and then by age."""
-        return self.run(flows.mailbox(None, wait_s=0, limit=limit))
+        return self.run(flows.poll_mailbox(None, wait_s=0, limit=limit))
 
     def mailbox(self, *, wait_s: float = 60.0, forever: bool = True) -> Iterator[Delivery]:
         """Yield the pending deliveries, then new deliveries as they arrive.
@@ -206,7 +227,7 @@ class Client:
         """
         cursor: str | None = None
         while True:
-            page = self.run(flows.mailbox(cursor, wait_s=wait_s, limit=100))
+            page = self.run(flows.poll_mailbox(cursor, wait_s=wait_s, limit=100))
             yield from page.items
             cursor = page.cursor
             if not page.items and not forever:
@@ -225,9 +246,9 @@ class Client:
             AxisError: verification failed; with the fault OUTAGE it cannot be decided now.
         """
         setup = self.setup
-        for attempt in Retrying(**until_signed(min(PROOF_WAIT_S, setup.patience_s))):
+        for attempt in Retrying(**build_receipt_retry_options(min(PROOF_WAIT_S, setup.patience_s))):
             with attempt, tempfile.TemporaryFile() as file:
-                flow = flows.fetch(delivery, file, setup.trust, setup.log_key, setup.memory)
+                flow = flows.fetch_package(delivery, file, setup.trust, setup.log_key, setup.memory)
                 received = self.run(flow)
         if folder is None:
             return received
@@ -235,28 +256,30 @@ class Client:
         for signed in received.signature.apart:
             path = folder / signed.digest.hex()
             if not path.exists():
-                with part_file(path) as part:
-                    self.run(flows.fetch_part(delivery.delivery_id, signed, part))
+                with open_for_atomic_write(path) as part:
+                    self.run(flows.fetch_detached_attachment(delivery.delivery_id, signed, part))
             found[signed.content_id] = path
         return replace(received, parts=found)
 
     def confirm(self, delivery: Delivery | UUID) -> None:
         """Confirm that a delivery has been stored, idempotently."""
-        self.run(flows.confirm(id_of(delivery)))
+        self.run(flows.confirm_delivery(get_delivery_id(delivery)))
 
-    def confirm_all(self, deliveries: Collection[Delivery | UUID]) -> Sequence[Stepped]:
+    def confirm_all(self, deliveries: Collection[Delivery | UUID]) -> Sequence[ConfirmationResult]:
         """Confirm up to 500 deliveries in one request and return a result for each.
 
         ``refusal`` is None for each delivery that was confirmed.
         """
-        return self.run(flows.confirm_all([id_of(delivery) for delivery in deliveries]))
+        return self.run(
+            flows.confirm_deliveries([get_delivery_id(delivery) for delivery in deliveries])
+        )
 
     def refuse(self, delivery: Delivery | UUID, why: str) -> None:
         """Report that this system cannot store a delivery.
 
         If staff reject the document, send status 02 instead.
         """
-        self.run(flows.refuse(id_of(delivery), why))
+        self.run(flows.refuse_delivery(get_delivery_id(delivery), why))
 
     # --- the ledger ---
 
@@ -265,7 +288,7 @@ class Client:
 
         The ``status`` of a PDF file is ``pending`` until the axis has checked its signatures.
         """
-        return self.run(flows.list_attachments(path_of(of)[0]))
+        return self.run(flows.list_attachments(get_api_path_and_body(of)[0]))
 
     def receipts(
         self,
@@ -285,15 +308,17 @@ class Client:
 
         Raises:
             AxisError: ``client.no-log-key``: no ``log_key`` was given.
-            NotYetSignedError: an entry has no proof yet; call again in a moment.
+            ReceiptPendingError: an entry has no proof yet; call again in a moment.
             AxisError: a receipt is invalid, or the log was altered.
         """
-        path, known = path_of(of)
+        path, known = get_api_path_and_body(of)
         setup = self.setup
-        for attempt in Retrying(**until_signed(wait_s)):
+        for attempt in Retrying(**build_receipt_retry_options(wait_s)):
             with attempt:
                 return self.run(
-                    ledger.receipts(path, setup.log_key, setup.memory, body=body or known)
+                    ledger.fetch_verified_receipts(
+                        path, setup.log_key, setup.memory, body=body or known
+                    )
                 )
         raise AssertionError("unreachable")
 
@@ -304,26 +329,26 @@ class Client:
             AxisError: ``client.no-log-key``: no ``log_key`` was given.
             AxisError: the log was altered; the error's notes hold both checkpoints.
         """
-        return self.run(ledger.follow(self.setup.log_key, self.setup.memory))
+        return self.run(ledger.update_trusted_checkpoint(self.setup.log_key, self.setup.memory))
 
     # --- the directory ---
 
-    def me(self) -> Bounds:
+    def me(self) -> SystemIdentity:
         """Fetch the authenticated system's id, scopes and credential expiry time."""
-        return self.run(flows.me())
+        return self.run(flows.fetch_own_identity())
 
     def search(
         self, words: str, *, limit: int = 20, closed: bool = False
     ) -> Sequence[dict[str, Any]]:
         """Search for offices by words, with or without diacritics, or by any code."""
-        return self.run(flows.search(words, limit=limit, closed=closed))
+        return self.run(flows.search_offices(words, limit=limit, closed=closed))
 
     def office(self, code: str, *, at: str | None = None) -> dict[str, Any]:
         """Return the office that had a code on a given day, and its current receiver.
 
         The day is written as ``2025-06-30``.
         """
-        return self.run(flows.office(code, at=at))
+        return self.run(flows.fetch_office(code, at=at))
 
     def offices(self, since: int = 0) -> Iterator[OfficePage]:
         """Yield pages of all offices, or of the offices changed since a directory version.
@@ -332,7 +357,7 @@ class Client:
         """
         after: str | None = None
         while True:
-            page = self.run(flows.offices(since, after, limit=1000))
+            page = self.run(flows.fetch_office_page(since, after, limit=1000))
             yield page
             after = page.next
             if after is None:
@@ -340,35 +365,35 @@ class Client:
 
     # --- transport ---
 
-    def run(self, flow: Flow[T]) -> T:
+    def run(self, flow: RequestFlow[T]) -> T:
         """Execute a request-generating flow and return its result."""
-        next_step = step(flow)
-        while not isinstance(next_step, Done):
+        next_step = advance_flow(flow)
+        while not isinstance(next_step, FlowResult):
             try:
-                response = self._carry(next_step)
+                response = self._send_with_retries(next_step)
             except AxisError as error:
-                next_step = step(flow, error)
+                next_step = advance_flow(flow, error)
             else:
-                next_step = step(flow, response)
+                next_step = advance_flow(flow, response)
         return next_step.value
 
-    def _carry(self, request: Request) -> Answer:
+    def _send_with_retries(self, request: ClientRequest) -> ClientResponse:
         try:
-            for attempt in Retrying(**retries(self.setup, request)):
+            for attempt in Retrying(**build_retry_options(self.setup, request)):
                 with attempt:
-                    return demand(request, self._attempt(request))
-        except (BusyError, httpx.TransportError) as error:
-            raise given_up(self.setup.url, error) from error
+                    return check_response_status(request, self._send_once(request))
+        except (ServerBusyError, httpx.TransportError) as error:
+            raise build_final_error(self.setup.url, error) from error
         raise AssertionError("unreachable")
 
-    def _attempt(self, request: Request) -> Answer:
+    def _send_once(self, request: ClientRequest) -> ClientResponse:
         content, source = request.content(), request.source
         built = self._http.build_request(
             request.method,
             request.path,
             params=dict(request.query),
             headers=request.all_headers(),
-            content=content if source is None or content is not None else pieces_of(source),
+            content=content if source is None or content is not None else iter_file_chunks(source),
             timeout=self.setup.timeout(request.wait_s),
         )
         response = self._http.send(built, stream=True)
@@ -377,14 +402,14 @@ class Client:
             sink = request.sink if response.status_code in (200, 206) else None
             if sink is not None:
                 sink.begin(response)
-            for piece in response.iter_raw(PIECE):
+            for piece in response.iter_raw(CHUNK_BYTES):
                 if sink is not None:
                     sink.write(piece)
-                elif len(gathered) < MOST_BYTES:
+                elif len(gathered) < MAX_RESPONSE_BYTES:
                     gathered += piece
         finally:
             response.close()
-        return Answer(
+        return ClientResponse(
             status=response.status_code,
             headers=response.headers,
             content=bytes(gathered),

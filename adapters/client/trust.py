@@ -14,26 +14,26 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from adapters.client.errors import NotAddressedError, NotOursError
-from adapters.client.redirection import Instead, instead_of
+from adapters.client.errors import ForeignOfficeError, NotAddressedError
+from adapters.client.redirection import ProvenRedirection, find_proven_redirection
 from adapters.client.values import Delivery
-from axis.envelope.limits import Limits
-from axis.envelope.package import Types
-from axis.envelope.types.registry import shipped
+from axis.envelope.limits import PackageLimits
+from axis.envelope.package import MessageTypeReader
+from axis.envelope.types.registry import load_bundled_types
 from axis.envelope.values import DocumentEnvelope, Envelope
 from axis.errors import AxisError
 from axis.ledger.receipt import VerifiedReceipt
-from axis.trust.certificates import read_all, read_der
-from axis.trust.inspection.inspect import Inspection, inspect
-from axis.trust.material import Material, TrustFolder, load_material
-from axis.trust.path import check_validity, judge_of
+from axis.trust.certificates import parse_certificates, parse_der_certificate
+from axis.trust.inspection.inspect import PackageInspection, inspect_package
+from axis.trust.material import TrustFolder, TrustMaterial, load_trust_material
+from axis.trust.path import check_validity, get_path_validator
 from axis.trust.policies import PathRules
-from axis.trust.values import VerifiedSignature, Weakness
+from axis.trust.values import SignatureWeakness, VerifiedSignature
 
 #: Parsing limits of the client, independent of the axis's. No attachment exceeds the package size.
-TAKEN: Final = Limits(package_bytes=256 * 1024 * 1024)
+CLIENT_PARSE_LIMITS: Final = PackageLimits(package_bytes=256 * 1024 * 1024)
 #: A package is verified for the time of its acceptance, which may precede every available response.
-_RULES: Final = PathRules(accept_later_responses=True)
+_PATH_RULES: Final = PathRules(accept_later_responses=True)
 
 
 class Trust:
@@ -42,17 +42,17 @@ class Trust:
     def __init__(
         self,
         *,
-        anchors: Path | str | Material | None = None,
+        anchors: Path | str | TrustMaterial | None = None,
         pins: Mapping[str, Iterable[Path | str | bytes]] | None = None,
         offices: Collection[str] = (),
         groups: Collection[str] = (),
-        weak: Collection[Weakness] = (),
-        types: Types | None = None,
+        weak: Collection[SignatureWeakness] = (),
+        types: MessageTypeReader | None = None,
     ) -> None:
         """Load the trust anchors and the pinned certificates.
 
         Args:
-            anchors: a folder with CRLs, see :func:`axis.trust.material.load_material`; if it
+            anchors: a folder with CRLs, see :func:`axis.trust.material.load_trust_material`; if it
                 contains ``anchors/``, it is read again when a file there changes.
             pins: certificates by sender's code: files, or SHA-256 digests of certificates.
             offices: codes of our offices, including former ones; if empty, only the signed address
@@ -67,12 +67,14 @@ class Trust:
         Raises:
             AxisError: ``certificate.unreadable``: a file holds no certificate.
         """
-        self._material = _material_of(anchors)
-        self._pins = {code: frozenset(_digests(given)) for code, given in (pins or {}).items()}
+        self._material = _create_material_loader(anchors)
+        self._pins = {
+            code: frozenset(_iter_pin_digests(given)) for code, given in (pins or {}).items()
+        }
         self._offices = frozenset(offices)
         self._groups = frozenset(groups)
         self._weak = frozenset(weak)
-        self._types = types or shipped()
+        self._types = types or load_bundled_types()
 
     def verify(
         self, body: bytes, delivery: Delivery, *, at: datetime
@@ -85,7 +87,7 @@ class Trust:
             at: when the axis accepted it; the certificate must be valid then.
 
         Raises:
-            NotAddressedError, NotOursError: see :meth:`demand_addressed`.
+            NotAddressedError, ForeignOfficeError: see :meth:`demand_addressed`.
             AxisError: see :meth:`open`.
         """
         envelope, signature = self.open(body, at=at)
@@ -102,25 +104,27 @@ class Trust:
                 OUTAGE it cannot be decided now, such as without a fresh revocation list.
         """
         # 1. Repeat the axis's checks of the package itself.
-        found = inspect(body, limits=TAKEN, second_opinion=True, types=self._types)
-        signature = self._signature(found)
+        found = inspect_package(
+            body, limits=CLIENT_PARSE_LIMITS, second_opinion=True, types=self._types
+        )
+        signature = self._select_signature(found)
         # 2. Check the signer.
-        return found.envelope, self._judge(found.envelope, signature, at)
+        return found.envelope, self._validate_signer(found.envelope, signature, at)
 
-    def _signature(self, found: Inspection) -> VerifiedSignature:
+    def _select_signature(self, found: PackageInspection) -> VerifiedSignature:
         if found.weak is not None and found.weak.weak in self._weak:
             return found.weak
         return found.verified()
 
-    def _judge(
+    def _validate_signer(
         self, envelope: Envelope, signature: VerifiedSignature, at: datetime
     ) -> VerifiedSignature:
         """Validate the signer and return the signature, marked as weak if its CA is weak."""
-        if signature.weak is Weakness.UNSIGNED:
+        if signature.weak is SignatureWeakness.UNSIGNED:
             return signature  # allowed by the setting above; there is no certificate to check
         sender = envelope.sender.organ_id
         pinned = self._pins.get(sender)
-        certificate = read_der(signature.certificate_der)
+        certificate = parse_der_certificate(signature.certificate_der)
         if pinned is not None:
             if signature.certificate_sha256 not in pinned:
                 raise AxisError(
@@ -130,9 +134,9 @@ class Trust:
             return signature
         if self._material is None:
             raise AxisError("client.no-trust")
-        path = judge_of(self._material(), _RULES).judge(certificate, at)
+        path = get_path_validator(self._material(), _PATH_RULES).judge(certificate, at)
         if path.weak and signature.weak is None:
-            return replace(signature, weak=Weakness.AUTHORITY)
+            return replace(signature, weak=SignatureWeakness.AUTHORITY)
         return signature
 
     def demand_addressed(self, envelope: Envelope, delivery: Delivery) -> None:
@@ -140,47 +144,51 @@ class Trust:
 
         Raises:
             NotAddressedError: the sender did not address this office.
-            NotOursError: the office is not one of ours.
+            ForeignOfficeError: the office is not one of ours.
         """
-        named = addressees(envelope)
+        named = list_addressees(envelope)
         if delivery.address not in named and self._groups.isdisjoint(named):
             shown = ", ".join(named[:5]) + (" …" if len(named) > 5 else "")
             raise NotAddressedError(got=delivery.address, expected=shown or "–")
         if self._offices and delivery.address not in self._offices:
-            raise NotOursError(got=delivery.address, expected=", ".join(sorted(self._offices)))
+            raise ForeignOfficeError(
+                got=delivery.address, expected=", ".join(sorted(self._offices))
+            )
 
     def instead(
         self, envelope: Envelope, delivery: Delivery, receipts: Iterable[VerifiedReceipt]
-    ) -> Instead | None:
+    ) -> ProvenRedirection | None:
         """Return the redirection that makes a delivery ours, or None if the ledger has none."""
-        return instead_of(
+        return find_proven_redirection(
             receipts,
             delivery_id=delivery.delivery_id,
             address=delivery.address,
-            named=[*addressees(envelope), *self._groups_of(envelope, delivery)],
+            named=[*list_addressees(envelope), *self._list_group_addresses(envelope, delivery)],
             offices=self._offices,
         )
 
-    def _groups_of(self, envelope: Envelope, delivery: Delivery) -> list[str]:
+    def _list_group_addresses(self, envelope: Envelope, delivery: Delivery) -> list[str]:
         """Return the delivery's address if the sender addressed one of our address groups."""
-        return [] if self._groups.isdisjoint(addressees(envelope)) else [delivery.address]
+        return [] if self._groups.isdisjoint(list_addressees(envelope)) else [delivery.address]
 
 
-def _material_of(anchors: Path | str | Material | None) -> Callable[[], Material] | None:
+def _create_material_loader(
+    anchors: Path | str | TrustMaterial | None,
+) -> Callable[[], TrustMaterial] | None:
     if anchors is None:
         return None
-    if isinstance(anchors, Material):
+    if isinstance(anchors, TrustMaterial):
         return lambda: anchors
     folder = Path(anchors)
     if (folder / "anchors").is_dir():
         return TrustFolder(
             *(folder / name for name in ("anchors", "intermediates", "crls"))
         ).current
-    found = load_material(folder)
+    found = load_trust_material(folder)
     return lambda: found
 
 
-def addressees(envelope: Envelope) -> list[str]:
+def list_addressees(envelope: Envelope) -> list[str]:
     """Return the recipient office codes in a signed envelope."""
     named = [str(address) for address in envelope.addresses if address]
     if isinstance(envelope, DocumentEnvelope):
@@ -188,7 +196,7 @@ def addressees(envelope: Envelope) -> list[str]:
     return named
 
 
-def _digests(given: Iterable[Path | str | bytes]) -> Iterable[bytes]:
+def _iter_pin_digests(given: Iterable[Path | str | bytes]) -> Iterable[bytes]:
     for pin in given:
         if isinstance(pin, bytes):
             yield pin
@@ -196,7 +204,7 @@ def _digests(given: Iterable[Path | str | bytes]) -> Iterable[bytes]:
             yield bytes.fromhex(pin)
         else:
             path = Path(pin)
-            for certificate in read_all(path.read_bytes(), source=str(path)):
+            for certificate in parse_certificates(path.read_bytes(), source=str(path)):
                 from cryptography.hazmat.primitives.serialization import Encoding
 
-                yield read_der(certificate.public_bytes(Encoding.DER)).sha256
+                yield parse_der_certificate(certificate.public_bytes(Encoding.DER)).sha256

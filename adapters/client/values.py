@@ -11,14 +11,14 @@ from uuid import UUID
 
 import msgspec
 
-from adapters.client.problem import Wrong
-from adapters.client.redirection import Instead
+from adapters.client.problem import PackageErrorDetail
+from adapters.client.redirection import ProvenRedirection
 from axis.envelope.values import Envelope
 from axis.ledger.receipt import VerifiedReceipt
 from axis.trust.values import VerifiedSignature
 
 
-class Recipient(msgspec.Struct, frozen=True, kw_only=True):
+class RecipientStatus(msgspec.Struct, frozen=True, kw_only=True):
     """The state of a package at one addressee."""
 
     delivery_id: UUID
@@ -45,10 +45,10 @@ class Submission(msgspec.Struct, frozen=True, kw_only=True):
     document_id: str | None = None
     sign: str | None = None
     status_code: str | None = None
-    refusal: Wrong | None = None
+    refusal: PackageErrorDetail | None = None
     recipient_count: int = 0
     recipient_states: dict[str, int] = {}
-    recipients: list[Recipient] = []  #: in lists and immediate answers only if they are few
+    recipients: list[RecipientStatus] = []  #: in lists and immediate answers only if they are few
 
 
 class Delivery(msgspec.Struct, frozen=True, kw_only=True):
@@ -72,7 +72,7 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True):
     routed_at: datetime | None = None
 
 
-class Mailbox(msgspec.Struct, frozen=True, kw_only=True):
+class MailboxPage(msgspec.Struct, frozen=True, kw_only=True):
     """A page of pending deliveries."""
 
     items: list[Delivery]
@@ -80,14 +80,14 @@ class Mailbox(msgspec.Struct, frozen=True, kw_only=True):
     more: bool = False
 
 
-class Sent(msgspec.Struct, frozen=True, kw_only=True):
+class SubmissionPage(msgspec.Struct, frozen=True, kw_only=True):
     """A page of sent packages."""
 
     items: list[Submission]
     cursor: str | None = None  #: start of the next page; None at the end
 
 
-class Part(msgspec.Struct, frozen=True, kw_only=True):
+class DetachedAttachmentInfo(msgspec.Struct, frozen=True, kw_only=True):
     """The metadata of a detached attachment."""
 
     content_id: str
@@ -97,16 +97,16 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
     content_type: str | None = None
 
 
-class Stepped(msgspec.Struct, frozen=True, kw_only=True):
+class ConfirmationResult(msgspec.Struct, frozen=True, kw_only=True):
     """The result of confirming one delivery, with the refusal if the confirmation failed."""
 
     delivery_id: UUID
     state: str | None = None
     confirmed_at: datetime | None = None
-    refusal: Wrong | None = None
+    refusal: PackageErrorDetail | None = None
 
 
-class Proved(msgspec.Struct, frozen=True, kw_only=True):
+class LedgerEntryProof(msgspec.Struct, frozen=True, kw_only=True):
     """A ledger entry with its receipt, which is present once the entry is signed."""
 
     event: str
@@ -115,14 +115,14 @@ class Proved(msgspec.Struct, frozen=True, kw_only=True):
     log: int | None = None  #: year of the log that contains it; None until it is placed
 
 
-class Proofs(msgspec.Struct, frozen=True, kw_only=True):
+class LedgerProofPage(msgspec.Struct, frozen=True, kw_only=True):
     """A page of the ledger entries of a package or delivery, with their total count."""
 
-    items: list[Proved]
+    items: list[LedgerEntryProof]
     count: int
 
 
-class Growth(msgspec.Struct, frozen=True, kw_only=True):
+class ConsistencyProofResponse(msgspec.Struct, frozen=True, kw_only=True):
     """A consistency proof between two sizes of a log, as a list of Base64 hashes."""
 
     path: list[str]
@@ -132,7 +132,7 @@ class Growth(msgspec.Struct, frozen=True, kw_only=True):
         return [base64.b64decode(encoded) for encoded in self.path]
 
 
-class Bounds(msgspec.Struct, frozen=True, kw_only=True):
+class SystemIdentity(msgspec.Struct, frozen=True, kw_only=True):
     """The authenticated system's id, scopes and credential expiry time."""
 
     system_id: str
@@ -149,7 +149,9 @@ class Received:
     envelope: Envelope
     signature: VerifiedSignature
     parts: Mapping[str, Path] = field(default_factory=dict)  #: detached attachments, by ContentId
-    instead: Instead | None = None  #: redirection from the office that the sender addressed
+    instead: ProvenRedirection | None = (
+        None  #: redirection from the office that the sender addressed
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -14,38 +14,38 @@ from typing import Final
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from adapters.console.files import file_named
-from adapters.console.pages import PAGES, Page
-from adapters.console.render import refusal_page
-from adapters.console.request import Visit, cookies_of, fields_of, form_of
-from adapters.console.response import Answer, redirect
+from adapters.console.files import serve_static_file
+from adapters.console.pages import PAGE_ROUTES, PageRoute
+from adapters.console.render import render_error_page
+from adapters.console.request import ConsoleRequest, parse_cookies, parse_form_fields, read_form
+from adapters.console.response import ConsoleResponse, redirect
 from adapters.console.signin import (
     FORM_COOKIE,
     LANG_COOKIE,
-    demand_origin,
-    session_cookie,
-    terms_of,
+    get_session_cookie_name,
+    get_session_timeouts,
+    require_same_origin,
 )
-from adapters.console.signin_limits import Tries
-from adapters.gateway.identity import client_address
-from adapters.gateway.installation import Installation
-from adapters.gateway.limits import Limits
+from adapters.console.signin_limits import SigninRateLimiter
+from adapters.gateway.identity import get_client_address
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.refusals import as_refusal
-from axis.errors import AxisError, Fault, Lang
-from axis.ledger.entry import Sealer
-from axis.services.accounts.access_log import Look, record_look
-from axis.services.accounts.errors import SessionOverError
-from axis.services.accounts.sessions import demand_token, person_of
+from axis.errors import AxisError, FaultCategory, Lang
+from axis.ledger.entry import EntrySealer
+from axis.services.accounts.access_log import DocumentAccess, record_access
+from axis.services.accounts.errors import SessionExpiredError
+from axis.services.accounts.sessions import authenticate_session, require_csrf_token
 from axis.services.installation.resources import open_sealer_if_readable
 
 log = logging.getLogger(__name__)
 
 #: Maximum number of pages that one process renders concurrently.
-THREADS: Final = 4
+RENDER_THREADS: Final = 4
 _YEAR_S: Final = 365 * 24 * 3600
 
 
-def make_app(installation: Installation, limits: Limits) -> ASGIApp:
+def create_console_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:
     """Create the ASGI application of the web console."""
     return ConsoleApp(installation, limits)
 
@@ -53,13 +53,13 @@ def make_app(installation: Installation, limits: Limits) -> ASGIApp:
 class ConsoleApp:
     """The ASGI application of the web console in one gateway process."""
 
-    def __init__(self, installation: Installation, limits: Limits) -> None:
+    def __init__(self, installation: GatewayServices, limits: GatewayRateLimiter) -> None:
         self._installation = installation
         self._limits = limits
-        self._tries = Tries(limits, installation.settings.console.signin_rate)
-        self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="console")
-        self._recorder = ThreadPoolExecutor(THREADS, thread_name_prefix="console record")
-        self._terms = terms_of(installation.settings)
+        self._signin_limiter = SigninRateLimiter(limits, installation.settings.console.signin_rate)
+        self._threads = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console")
+        self._recorder = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console record")
+        self._terms = get_session_timeouts(installation.settings)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle one HTTP request."""
@@ -68,52 +68,54 @@ class ConsoleApp:
         if path.startswith("/static/"):
             if scope["method"] not in ("GET", "HEAD"):
                 raise AxisError("http.method", expected="GET, HEAD", got=scope["method"][:20])
-            await file_named(path.removeprefix("/static/")).send(send, with_body=with_body)
+            await serve_static_file(path.removeprefix("/static/")).send(send, with_body=with_body)
             return
-        request = self._visit(scope, path)
+        request = self._build_request(scope, path)
         try:
-            request.query = fields_of(scope["query_string"])
+            request.query = parse_form_fields(scope["query_string"])
             if "lang" in request.query and scope["method"] == "GET":
-                response = self._speak(request)
+                response = self._switch_language(request)
             else:
-                response = await self._answer(request, scope, receive)
+                response = await self._dispatch(request, scope, receive)
         except asyncio.CancelledError:
             raise
         except Exception as error:
-            response = self._refused(request, error)
+            response = self._build_error_response(request, error)
         await response.send(send, with_body=with_body)
 
-    def _record(self, entry: Look) -> Future[None]:
+    def _record_access(self, entry: DocumentAccess) -> Future[None]:
         """Write an access log entry in another thread while the page is rendered."""
         installation = self._installation
         return self._recorder.submit(
-            record_look, installation.engine, self._sealer, entry, now=installation.now()
+            record_access, installation.engine, self._sealer, entry, now=installation.now()
         )
 
     @cached_property
-    def _sealer(self) -> Sealer | None:
+    def _sealer(self) -> EntrySealer | None:
         return open_sealer_if_readable(self._installation.settings)
 
-    def _visit(self, scope: Scope, path: str) -> Visit:
-        cookies = cookies_of(scope)
+    def _build_request(self, scope: Scope, path: str) -> ConsoleRequest:
+        cookies = parse_cookies(scope)
         settings = self._installation.settings.gateway
-        return Visit(
+        return ConsoleRequest(
             installation=self._installation,
             method=scope["method"],
             path=path,
             now=self._installation.now(),
             lang="en" if cookies.get(LANG_COOKIE) == "en" else "vi",
-            address=client_address(scope),
+            address=get_client_address(scope),
             secure=scope.get("scheme") == "https" or settings.url.startswith("https:"),
             cookies=cookies,
             query={},
             request_id=scope["state"].get("request_id", ""),
-            record=self._record,
+            record=self._record_access,
         )
 
-    async def _answer(self, request: Visit, scope: Scope, receive: Receive) -> Answer:
-        self._limits.demand_rate(f"address {request.address}")
-        page, path_params = _page_of(request.path)
+    async def _dispatch(
+        self, request: ConsoleRequest, scope: Scope, receive: Receive
+    ) -> ConsoleResponse:
+        self._limits.enforce_rate_limit(f"address {request.address}")
+        page, path_params = _resolve_page(request.path)
         request.names = path_params
         method = "GET" if request.method == "HEAD" else request.method
         if method not in page.methods:
@@ -121,32 +123,32 @@ class ConsoleApp:
                 "http.method", expected=", ".join(sorted(page.methods)), got=request.method[:20]
             )
         if method == "POST":
-            demand_origin(scope)
+            require_same_origin(scope)
             patience_s = self._installation.settings.gateway.body_s
-            request.form = await form_of(scope, receive, patience_s=patience_s)
+            request.form = await read_form(scope, receive, patience_s=patience_s)
         if page.is_public:
-            return await self._in_thread(self._open, page, request)
-        return await self._in_thread(self._closed, page, request)
+            return await self._run_in_thread(self._handle_public_page, page, request)
+        return await self._run_in_thread(self._handle_protected_page, page, request)
 
-    def _open(self, page: Page, request: Visit) -> Answer:
+    def _handle_public_page(self, page: PageRoute, request: ConsoleRequest) -> ConsoleResponse:
         if request.method == "POST":
-            demand_token(request.cookies.get(FORM_COOKIE, ""), request.text("form"))
-            self._tries.count(request.address, request.text("name"))
+            require_csrf_token(request.cookies.get(FORM_COOKIE, ""), request.text("form"))
+            self._signin_limiter.count_attempt(request.address, request.text("name"))
         elif request.path.startswith("/openid"):
-            self._tries.count(request.address, f"openid {request.address}")
+            self._signin_limiter.count_attempt(request.address, f"openid {request.address}")
         return page.make(request)
 
-    def _closed(self, page: Page, request: Visit) -> Answer:
-        secret = request.cookies.get(session_cookie(secure=request.secure))
+    def _handle_protected_page(self, page: PageRoute, request: ConsoleRequest) -> ConsoleResponse:
+        secret = request.cookies.get(get_session_cookie_name(secure=request.secure))
         engine = self._installation.engine
-        user = person_of(engine, secret, terms=self._terms, now=request.now)
+        user = authenticate_session(engine, secret, terms=self._terms, now=request.now)
         request.signed_in = user
         if request.method == "POST":
-            demand_token(user.secret, request.text("form"))
+            require_csrf_token(user.secret, request.text("form"))
             if request.path == "/account":  # this form checks the current password
-                self._tries.count(request.address, user.name)
+                self._signin_limiter.count_attempt(request.address, user.name)
         if page.kinds:
-            request.demand(*page.kinds)
+            request.require_role(*page.kinds)
         if user.must_change and request.path not in ("/account", "/signout"):
             return redirect(request.link("/account"))
         response = page.make(request)
@@ -154,28 +156,32 @@ class ConsoleApp:
             request.recorded.result()  # no response without an access log entry
         return response
 
-    async def _in_thread(self, handler: object, page: Page, request: Visit) -> Answer:
+    async def _run_in_thread(
+        self, handler: object, page: PageRoute, request: ConsoleRequest
+    ) -> ConsoleResponse:
         loop = asyncio.get_running_loop()
         return await loop.run_in_executor(self._threads, handler, page, request)  # type: ignore[arg-type]
 
-    def _speak(self, request: Visit) -> Answer:
+    def _switch_language(self, request: ConsoleRequest) -> ConsoleResponse:
         """Store the chosen language in a cookie and redirect to the same page."""
         lang: Lang = "en" if request.query["lang"][-1] == "en" else "vi"
         language_cookie = request.build_cookie(LANG_COOKIE, lang, lives_s=_YEAR_S)
         return redirect(request.here(), language_cookie)
 
-    def _refused(self, request: Visit, error: Exception) -> Answer:
-        if isinstance(error, SessionOverError) and request.method in ("GET", "HEAD"):
+    def _build_error_response(self, request: ConsoleRequest, error: Exception) -> ConsoleResponse:
+        if isinstance(error, SessionExpiredError) and request.method in ("GET", "HEAD"):
             where = request.here() if request.path != "/" else ""
-            return redirect(request.link("/signin", next=where, over="1" if request.cookies else None))
-        if not isinstance(error, AxisError) or error.fault is Fault.AXIS:
+            return redirect(
+                request.link("/signin", next=where, over="1" if request.cookies else None)
+            )
+        if not isinstance(error, AxisError) or error.fault is FaultCategory.AXIS:
             log.exception("a page failed", extra={"request": request.request_id})
-        return refusal_page(request, as_refusal(error))
+        return render_error_page(request, as_refusal(error))
 
 
-def _page_of(path: str) -> tuple[Page, dict[str, str]]:
-    for page in PAGES:
-        names = page.names_in(path)
+def _resolve_page(path: str) -> tuple[PageRoute, dict[str, str]]:
+    for page in PAGE_ROUTES:
+        names = page.match_path(path)
         if names is not None:
             return page, names
     raise AxisError("http.not-found")

@@ -7,11 +7,11 @@ from functools import cache
 from importlib.resources import files
 from typing import Final
 
-from adapters.console.response import Answer
+from adapters.console.response import ConsoleResponse
 from axis.errors import AxisError
 
 #: Maps the name in a URL to the file's path and media type.
-_FILES: Final = {
+_STATIC_FILES: Final = {
     "pico.css": (("vendor", "pico.min.css"), "text/css; charset=utf-8"),
     "console.css": (("console.css",), "text/css; charset=utf-8"),
     "reach.css": (("reach.css",), "text/css; charset=utf-8"),
@@ -25,7 +25,7 @@ _FILES: Final = {
 _FONTS: Final = {"roboto.ttf": "Roboto-Regular.ttf", "roboto-bold.ttf": "Roboto-Bold.ttf"}
 
 
-def file_named(name: str) -> Answer:
+def serve_static_file(name: str) -> ConsoleResponse:
     """Return the HTTP response for a static file.
 
     The file's URL contains its digest, so that browsers can cache it.
@@ -33,21 +33,21 @@ def file_named(name: str) -> Answer:
     Raises:
         AxisError: ``http.not-found``: there is no such file.
     """
-    if name not in _FILES and name not in _FONTS:
+    if name not in _STATIC_FILES and name not in _FONTS:
         raise AxisError("http.not-found")
-    media = _FILES[name][1] if name in _FILES else "font/ttf"
+    media = _STATIC_FILES[name][1] if name in _STATIC_FILES else "font/ttf"
     cache_header = ("cache-control", "public, max-age=31536000, immutable")
-    return Answer(body=_bytes(name), media=media, headers=(cache_header,))
+    return ConsoleResponse(body=_read_static_file(name), media=media, headers=(cache_header,))
 
 
 @cache
-def url_of(name: str) -> str:
+def get_static_url(name: str) -> str:
     """Return the URL of a static file, relative to the root of the console."""
-    return f"/static/{name}?{hashlib.sha256(_bytes(name)).hexdigest()[:12]}"
+    return f"/static/{name}?{hashlib.sha256(_read_static_file(name)).hexdigest()[:12]}"
 
 
 @cache
-def _bytes(name: str) -> bytes:
+def _read_static_file(name: str) -> bytes:
     if name in _FONTS:
         return (files("font_roboto") / "files" / _FONTS[name]).read_bytes()
-    return files("adapters.console").joinpath("static", *_FILES[name][0]).read_bytes()
+    return files("adapters.console").joinpath("static", *_STATIC_FILES[name][0]).read_bytes()

@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-from adapters.console.render import page
-from adapters.console.request import Visit
-from adapters.console.response import Answer
-from axis.services.ledger.signing import origin_of
-from axis.services.ledger.status import ledger_status
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+from axis.services.ledger.signing import get_log_origin
+from axis.services.ledger.status import get_ledger_status
 
 
-def ledger(visit: Visit) -> Answer:
+def show_ledger_status(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the status of the ledger's most recent log."""
     settings = visit.installation.settings
     witnesses = settings.notary.witnesses
-    status = ledger_status(visit.installation.engine, settings, witnesses=witnesses)
-    return page(
+    status = get_ledger_status(visit.installation.engine, settings, witnesses=witnesses)
+    return render_page(
         visit,
         "ledger.html",
         ledger=status,
-        origin=origin_of(settings, status.log) if status.log else None,
+        origin=get_log_origin(settings, status.log) if status.log else None,
         quorum=settings.notary.witness_quorum,
         is_late=status.is_late(visit.now),
     )

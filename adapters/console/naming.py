@@ -6,11 +6,11 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import NamedTuple
 
-from adapters.console.request import Visit
+from adapters.console.request import ConsoleRequest
 from axis.directory.snapshot import Directory
 
 
-class Named(NamedTuple):
+class OfficeLabel(NamedTuple):
     """An office's code and name."""
 
     code: str
@@ -20,7 +20,7 @@ class Named(NamedTuple):
         return f"{self.name} ({self.code})" if self.name else self.code
 
 
-def directory_of(visit: Visit) -> Directory:
+def get_current_directory(visit: ConsoleRequest) -> Directory:
     """Return the current directory of offices.
 
     Raises:
@@ -29,34 +29,34 @@ def directory_of(visit: Visit) -> Directory:
     return visit.installation.offices.current().directory
 
 
-def by_code(directory: Directory, at: datetime) -> Callable[[str], Named]:
+def make_office_lookup_by_code(directory: Directory, at: datetime) -> Callable[[str], OfficeLabel]:
     """Return a function that maps a code to the name of its current or last office."""
 
-    def name(code: str) -> Named:
+    def name(code: str) -> OfficeLabel:
         office = directory.find(code, at)
         if office is None:
-            holders = directory.holders(code)
-            office = directory.office(holders[-1].office_id, at) if holders else None
-        return Named(code, office.name if office else "")
+            holders = directory.get_code_holders(code)
+            office = directory.get_office(holders[-1].office_id, at) if holders else None
+        return OfficeLabel(code, office.name if office else "")
 
     return name
 
 
-def system_names(directory: Directory) -> Callable[[str], str]:
+def make_system_name_lookup(directory: Directory) -> Callable[[str], str]:
     """Return a function that maps a system id to the system's display name."""
 
     def name(system_id: str) -> str:
-        system = directory.system(system_id)
+        system = directory.get_system(system_id)
         return (system.name if system else "") or system_id
 
     return name
 
 
-def by_id(directory: Directory, at: datetime) -> Callable[[str], Named]:
+def make_office_lookup_by_id(directory: Directory, at: datetime) -> Callable[[str], OfficeLabel]:
     """Return a function that maps an office id to the office's code and name."""
 
-    def name(office_id: str) -> Named:
-        office = directory.office(office_id, at)
-        return Named(office.code, office.name) if office else Named(office_id, "")
+    def name(office_id: str) -> OfficeLabel:
+        office = directory.get_office(office_id, at)
+        return OfficeLabel(office.code, office.name) if office else OfficeLabel(office_id, "")
 
     return name

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from adapters.console.request import Visit
+from adapters.console.request import ConsoleRequest
 from axis.errors import Refusal
 
 
-class _Step(NamedTuple):
+class _NextStepTemplate(NamedTuple):
     vi: str
     en: str
     path: str = ""  #: path of the page, or empty if there is none
@@ -17,42 +17,46 @@ class _Step(NamedTuple):
     fact: str = ""
 
 
-class NextStep(NamedTuple):
+class NextStepLink(NamedTuple):
     """A suggested next step after an error, with a link to the relevant page."""
 
     text: str
     link: str | None
 
 
-_FIND_OFFICE: Final = _Step(
+_FIND_OFFICE_STEP: Final = _NextStepTemplate(
     "Tìm cơ quan theo tên hoặc mã", "Find the office by its name or code", "/offices", "q", "code"
 )
-_SYSTEMS: Final = _Step("Xem các hệ thống", "Show the systems", "/systems")
-_CERTIFICATES: Final = _Step("Xem lịch chứng thư số", "Show the certificates", "/certificates")
+_SHOW_SYSTEMS_STEP: Final = _NextStepTemplate("Xem các hệ thống", "Show the systems", "/systems")
+_SHOW_CERTIFICATES_STEP: Final = _NextStepTemplate(
+    "Xem lịch chứng thư số", "Show the certificates", "/certificates"
+)
 
-_STEPS: Final[Mapping[str, _Step]] = {
-    "doctor.certificate-ends": _CERTIFICATES,
-    "doctor.certificate-urgent": _CERTIFICATES,
-    "doctor.parked-deliveries": _Step(
+_STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
+    "doctor.certificate-ends": _SHOW_CERTIFICATES_STEP,
+    "doctor.certificate-urgent": _SHOW_CERTIFICATES_STEP,
+    "doctor.parked-deliveries": _NextStepTemplate(
         "Xem các lượt giao này", "Show these deliveries", "/stuck", "cause", "reason"
     ),
-    "doctor.system-failing": _SYSTEMS,
-    "doctor.system-quiet": _SYSTEMS,
-    "doctor.system-unreached": _Step(
+    "doctor.system-failing": _SHOW_SYSTEMS_STEP,
+    "doctor.system-quiet": _SHOW_SYSTEMS_STEP,
+    "doctor.system-unreached": _NextStepTemplate(
         "Xem các cơ quan mất kết nối", "Show the offices cut off", "/reach", "system", "system"
     ),
-    "document.unknown": _Step("Tìm văn bản", "Search documents", "/search", "q", "name"),
-    "http.parameter": _Step(
+    "document.unknown": _NextStepTemplate(
+        "Tìm văn bản", "Search documents", "/search", "q", "name"
+    ),
+    "http.parameter": _NextStepTemplate(
         "Quay lại trang trước và sửa giá trị này.", "Go back and correct this value."
     ),
-    "office.unknown": _FIND_OFFICE,
-    "recipient.unknown": _FIND_OFFICE,
-    "system.unknown": _SYSTEMS,
+    "office.unknown": _FIND_OFFICE_STEP,
+    "recipient.unknown": _FIND_OFFICE_STEP,
+    "system.unknown": _SHOW_SYSTEMS_STEP,
 }
 
 
 #: Error messages for form fields, keyed by the field's name or by its expected format.
-_FIELDS: Final[Mapping[str, tuple[str, str]]] = {
+_FIELD_ERROR_MESSAGES: Final[Mapping[str, tuple[str, str]]] = {
     "YYYY-MM-DD": ("ngày này không có trong lịch", "there is no such day"),
     "redirect": (
         "nhập mã cơ quan nhận thay khi chuyển hướng, và chỉ khi chuyển hướng",
@@ -68,20 +72,20 @@ _FIELDS: Final[Mapping[str, tuple[str, str]]] = {
 }
 
 
-def text_of(visit: Visit, refusal: Refusal) -> str:
+def get_error_message(visit: ConsoleRequest, refusal: Refusal) -> str:
     """Return a user-facing error message that avoids the names of URL parameters."""
     if refusal.code == "http.parameter":
         for fact in ("reason", "name"):
-            if pair := _FIELDS.get(str(refusal.facts.get(fact))):
+            if pair := _FIELD_ERROR_MESSAGES.get(str(refusal.facts.get(fact))):
                 return pair[visit.lang == "en"]
     return refusal.text(visit.lang)
 
 
-def next_step(visit: Visit, refusal: Refusal) -> NextStep | None:
+def find_next_step(visit: ConsoleRequest, refusal: Refusal) -> NextStepLink | None:
     """Return the suggested next step for an error or alarm, or None if it has only a hint."""
-    step = _STEPS.get(refusal.code)
+    step = _STEPS_BY_ERROR_CODE.get(refusal.code)
     if step is None:
         return None
     fields = {step.field: str(refusal.facts.get(step.fact) or "")} if step.field else {}
     link = visit.link(step.path, **fields) if step.path else None
-    return NextStep(step.vi if visit.lang == "vi" else step.en, link)
+    return NextStepLink(step.vi if visit.lang == "vi" else step.en, link)

@@ -9,48 +9,53 @@ from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from typing import Final
 
-from adapters.console.labels import word
-from adapters.console.naming import Named, by_id, directory_of, system_names
-from adapters.console.render import day, page
-from adapters.console.request import Visit
-from adapters.console.response import Answer
-from axis.delivery.workdays import VIETNAM
+from adapters.console.labels import get_label
+from adapters.console.naming import (
+    OfficeLabel,
+    get_current_directory,
+    make_office_lookup_by_id,
+    make_system_name_lookup,
+)
+from adapters.console.render import format_date, render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.directory.errors import OfficeUnknownError
-from axis.directory.records import Fact, Record, office_at, standing_at
+from axis.directory.records import OfficeRecord, SnapshotFact, get_office_at, get_status_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
-    FOREVER,
+    MAX_TIMESTAMP,
     ActingFact,
     CodeFact,
+    CodeScheme,
     ContactFact,
-    Kind,
-    Level,
     NameFact,
     Office,
     OfficeFact,
+    OfficeKind,
+    OfficeLevel,
+    OfficeState,
     ParentFact,
     RuleFact,
-    Scheme,
     StandingFact,
-    State,
     SuccessionFact,
     SuccessionKind,
     SystemFact,
-    micros,
-    moment,
-    parse_moment,
+    from_micros,
+    parse_timestamp,
+    to_micros,
 )
 from axis.errors import AxisError, Lang
-from axis.services.offices.queries import office_history
-from axis.services.reports.locations import place_of
+from axis.services.offices.queries import get_office_history
+from axis.services.reports.locations import get_office_snapshot
 
 #: Maximum number of offices or successions on a page.
-SHOWN: Final = 200
-_ORDER: Final = {level: number for number, level in enumerate(Level)}
+MAX_ROWS_SHOWN: Final = 200
+_LEVEL_SORT_ORDER: Final = {level: number for number, level in enumerate(OfficeLevel)}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Succession:
+class SuccessionRow:
     """The display data of the succession of one office by another."""
 
     at: datetime
@@ -61,7 +66,7 @@ class Succession:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Turn:
+class ChangeDate:
     """A date on which the directory changed, shown as a position on the date slider."""
 
     at: datetime
@@ -69,81 +74,89 @@ class Turn:
     count: int = 0
 
 
-def offices(visit: Visit) -> Answer:
+def show_offices(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the top-level offices or search results, and the successions on a given day."""
     snapshot = visit.installation.offices.current()
-    directory, at = snapshot.directory, _at(visit)
+    directory, at = snapshot.directory, _parse_requested_time(visit)
     text = visit.text("q")
     found = (
-        snapshot.names.search(text, at, limit=SHOWN + 1, closed=True) if text else _top(directory, at)
+        snapshot.names.search(text, at, limit=MAX_ROWS_SHOWN + 1, closed=True)
+        if text
+        else _list_root_offices(directory, at)
     )
-    found = sorted(found, key=lambda office: office.state == State.CLOSED) if text else found
-    change_dates = _turns_of_all(directory)
-    on_day = at.astimezone(VIETNAM).date()
+    found = sorted(found, key=lambda office: office.state == OfficeState.CLOSED) if text else found
+    change_dates = _list_succession_dates(directory)
+    on_day = at.astimezone(VIETNAM_TIMEZONE).date()
     successions = (
         [
-            _succession(directory, fact)
-            for record in directory.records()
+            _build_succession_row(directory, fact)
+            for record in directory.iter_records()
             for fact in record.successions
             if fact.successor_id != fact.office_id
-            and (on := moment(fact.effective)) is not None
-            and on.astimezone(VIETNAM).date() == on_day
+            and (on := from_micros(fact.effective)) is not None
+            and on.astimezone(VIETNAM_TIMEZONE).date() == on_day
         ]
-        if any(turn.at.astimezone(VIETNAM).date() == on_day for turn in change_dates)
+        if any(turn.at.astimezone(VIETNAM_TIMEZONE).date() == on_day for turn in change_dates)
         else []
     )
-    return page(
+    return render_page(
         visit,
         "offices.html",
-        offices=found[:SHOWN],
-        more=len(found) > SHOWN,
+        offices=found[:MAX_ROWS_SHOWN],
+        more=len(found) > MAX_ROWS_SHOWN,
         at=at,
         is_now=not visit.text("at"),
         turns=change_dates,
-        moved=successions[:SHOWN],
+        moved=successions[:MAX_ROWS_SHOWN],
         moved_in_all=len(successions),
         count=len(directory),
-        province_of=lambda office: place_of(directory, office.office_id, at=at).province_name,
-        system_of=lambda office: directory.system_of(office.office_id, at),
+        province_of=lambda office: (
+            get_office_snapshot(directory, office.office_id, at=at).province_name
+        ),
+        system_of=lambda office: directory.get_office_system(office.office_id, at),
     )
 
 
-def office(visit: Visit) -> Answer:
+def show_office_details(visit: ConsoleRequest) -> ConsoleResponse:
     """Show all details of one office at a given time."""
-    directory, at = directory_of(visit), _at(visit)
+    directory, at = get_current_directory(visit), _parse_requested_time(visit)
     code = visit.names["code"]
-    record = _record(directory, code, at)
-    found = office_at(record, micros(at))
+    record = _find_office_record(directory, code, at)
+    found = get_office_at(record, to_micros(at))
     children = [
         child
-        for child_id in directory.children(record.office_id, at)
-        if (child := directory.office(child_id, at)) is not None and child.state != State.CLOSED
+        for child_id in directory.iter_children(record.office_id, at)
+        if (child := directory.get_office(child_id, at)) is not None
+        and child.state != OfficeState.CLOSED
     ]
-    _, history = office_history(
+    _, history = get_office_history(
         visit.installation.engine, record.office_id, at, directory=directory
     )
-    outgoing = [_succession(directory, f) for f in record.successions]
+    outgoing = [_build_succession_row(directory, f) for f in record.successions]
     incoming = [
-        _succession(directory, fact)
-        for earlier in directory.predecessors(record.office_id)
+        _build_succession_row(directory, fact)
+        for earlier in directory.iter_predecessors(record.office_id)
         for fact in earlier.successions
         if fact.successor_id == record.office_id and fact.office_id != record.office_id
     ]
-    timestamps = [*record.instants(), *(micros(succession.at) for succession in incoming)]
-    return page(
+    timestamps = [
+        *record.iter_change_times(),
+        *(to_micros(succession.at) for succession in incoming),
+    ]
+    return render_page(
         visit,
         "office.html",
         office=found,
         at=at,
         is_now=not visit.text("at"),
-        above=_above(directory, found, at),
-        children=sorted(children, key=_place)[:SHOWN],
+        above=_list_ancestors(directory, found, at),
+        children=sorted(children, key=_get_office_sort_key)[:MAX_ROWS_SHOWN],
         child_count=len(children),
-        system=directory.system_of(record.office_id, at),
-        scheme=lambda name: word(Scheme(name), visit.lang),
-        codes=[(fact, moment(fact.start), moment(fact.end)) for fact in record.codes],
-        names=[(fact, moment(fact.start), moment(fact.end)) for fact in record.names],
-        contacts=[fact for fact in record.contacts if fact.start <= micros(at) < fact.end],
+        system=directory.get_office_system(record.office_id, at),
+        scheme=lambda name: get_label(CodeScheme(name), visit.lang),
+        codes=[(fact, from_micros(fact.start), from_micros(fact.end)) for fact in record.codes],
+        names=[(fact, from_micros(fact.start), from_micros(fact.end)) for fact in record.names],
+        contacts=[fact for fact in record.contacts if fact.start <= to_micros(at) < fact.end],
         onward=[
             succession
             for succession in outgoing
@@ -155,18 +168,23 @@ def office(visit: Visit) -> Answer:
             if succession.after and succession.after.office_id == record.office_id
         ],
         back=incoming,
-        turns=_turns(timestamps),
-        history=[change for change in history if change.corrected is None][-SHOWN:],
-        says=lambda fact: _says(fact, visit.lang, by_id(directory, at), system_names(directory)),
+        turns=_build_change_dates(timestamps),
+        history=[change for change in history if change.corrected is None][-MAX_ROWS_SHOWN:],
+        says=lambda fact: _describe_fact(
+            fact,
+            visit.lang,
+            make_office_lookup_by_id(directory, at),
+            make_system_name_lookup(directory),
+        ),
     )
 
 
-def _at(request: Visit) -> datetime:
+def _parse_requested_time(request: ConsoleRequest) -> datetime:
     text = request.text("at", most=40)
     if not text:
         return request.now
     try:
-        at = parse_moment(text)
+        at = parse_timestamp(text)
     except (ValueError, OverflowError) as error:
         raise AxisError("http.parameter", name="at", reason="YYYY-MM-DD") from error
     if not 1900 <= at.year <= 2200:
@@ -174,63 +192,69 @@ def _at(request: Visit) -> datetime:
     return at
 
 
-def _record(directory: Directory, code: str, at: datetime) -> Record:
+def _find_office_record(directory: Directory, code: str, at: datetime) -> OfficeRecord:
     found = directory.find(code, at)
     office_id = found.office_id if found else None
     if office_id is None:
-        holders = directory.holders(code)
+        holders = directory.get_code_holders(code)
         office_id = holders[-1].office_id if holders else code
-    record = directory.record(office_id)
+    record = directory.get_record(office_id)
     if record is None:
-        raise OfficeUnknownError(code=code, at=at.astimezone(VIETNAM).isoformat())
+        raise OfficeUnknownError(code=code, at=at.astimezone(VIETNAM_TIMEZONE).isoformat())
     return record
 
 
-def _top(directory: Directory, at: datetime) -> list[Office]:
-    t = micros(at)
+def _list_root_offices(directory: Directory, at: datetime) -> list[Office]:
+    t = to_micros(at)
     return sorted(
-        (office_at(record, t) for record in _ever_on_top(directory) if _is_on_top(record, t)),
-        key=_place,
+        (
+            get_office_at(record, t)
+            for record in _list_root_candidates(directory)
+            if _is_root_office(record, t)
+        ),
+        key=_get_office_sort_key,
     )
 
 
 @lru_cache(maxsize=2)
-def _ever_on_top(directory: Directory) -> tuple[Record, ...]:
+def _list_root_candidates(directory: Directory) -> tuple[OfficeRecord, ...]:
     """Return the few offices that had no parent office at some time."""
     return tuple(
         record
-        for record in directory.records()
-        if any(_is_on_top(record, t) for t in _turning_points(record))
+        for record in directory.iter_records()
+        if any(_is_root_office(record, t) for t in _collect_change_times(record))
     )
 
 
-def _turning_points(record: Record) -> set[int]:
+def _collect_change_times(record: OfficeRecord) -> set[int]:
     """Return the times at which an office's status or parent offices change."""
     spans = [(fact.start, fact.end) for fact in record.standings]
     spans += [(fact.start, fact.end) for fact in record.parents]
     return {timestamp for span in spans for timestamp in span}
 
 
-def _is_on_top(record: Record, t: int) -> bool:
-    status = standing_at(record, t)
+def _is_root_office(record: OfficeRecord, t: int) -> bool:
+    status = get_status_at(record, t)
     return (
         status is not None
-        and status.state not in (State.CLOSED, State.PLANNED)
+        and status.state not in (OfficeState.CLOSED, OfficeState.PLANNED)
         and not any(fact.start <= t < fact.end for fact in record.parents)
     )
 
 
-def _place(office: Office) -> tuple[int, str, str]:
-    return _ORDER[office.level], office.name, office.code
+def _get_office_sort_key(office: Office) -> tuple[int, str, str]:
+    return _LEVEL_SORT_ORDER[office.level], office.name, office.code
 
 
-def _above(directory: Directory, office: Office, at: datetime) -> list[Office]:
+def _list_ancestors(directory: Directory, office: Office, at: datetime) -> list[Office]:
     ancestors: list[Office] = []
     parent_id = office.parent_id
     while (
-        parent_id and len(ancestors) < 8 and parent_id not in {ancestor.office_id for ancestor in ancestors}
+        parent_id
+        and len(ancestors) < 8
+        and parent_id not in {ancestor.office_id for ancestor in ancestors}
     ):
-        parent = directory.office(parent_id, at)
+        parent = directory.get_office(parent_id, at)
         if parent is None:
             break
         ancestors.insert(0, parent)
@@ -238,12 +262,12 @@ def _above(directory: Directory, office: Office, at: datetime) -> list[Office]:
     return ancestors
 
 
-def _succession(directory: Directory, fact: SuccessionFact) -> Succession:
-    at = moment(fact.effective) or datetime.min.replace(tzinfo=UTC)
-    before = directory.office(fact.office_id, at)
+def _build_succession_row(directory: Directory, fact: SuccessionFact) -> SuccessionRow:
+    at = from_micros(fact.effective) or datetime.min.replace(tzinfo=UTC)
+    before = directory.get_office(fact.office_id, at)
     assert before is not None  # noqa: S101  a fact has its office
-    after = directory.office(fact.successor_id, at) if fact.successor_id else None
-    return Succession(
+    after = directory.get_office(fact.successor_id, at) if fact.successor_id else None
+    return SuccessionRow(
         at=at,
         kind=SuccessionKind(fact.kind),
         before=before,
@@ -252,38 +276,48 @@ def _succession(directory: Directory, fact: SuccessionFact) -> Succession:
     )
 
 
-def _turns(timestamps: Iterable[int]) -> list[Turn]:
-    days = {at.astimezone(VIETNAM).date() for t in timestamps if (at := moment(t)) is not None}
+def _build_change_dates(timestamps: Iterable[int]) -> list[ChangeDate]:
+    days = {
+        at.astimezone(VIETNAM_TIMEZONE).date()
+        for t in timestamps
+        if (at := from_micros(t)) is not None
+    }
     if days:
         days.add(min(days) - timedelta(days=1))  # the state before the first change
-    return [Turn(at=parse_moment(day.isoformat()), text=day.isoformat()) for day in sorted(days)]
+    return [
+        ChangeDate(at=parse_timestamp(day.isoformat()), text=day.isoformat())
+        for day in sorted(days)
+    ]
 
 
 @lru_cache(maxsize=2)
-def _turns_of_all(directory: Directory) -> list[Turn]:
+def _list_succession_dates(directory: Directory) -> list[ChangeDate]:
     days: Counter[str] = Counter()
-    for record in directory.records():
+    for record in directory.iter_records():
         for fact in record.successions:
-            at = moment(fact.effective)
+            at = from_micros(fact.effective)
             if at is not None and fact.successor_id != fact.office_id:
-                days[at.astimezone(VIETNAM).date().isoformat()] += 1
-    return [Turn(at=parse_moment(day), text=day, count=days[day]) for day in sorted(days)]
+                days[at.astimezone(VIETNAM_TIMEZONE).date().isoformat()] += 1
+    return [ChangeDate(at=parse_timestamp(day), text=day, count=days[day]) for day in sorted(days)]
 
 
-def _says(
-    fact: Fact, lang: Lang, name: Callable[[str], Named], system: Callable[[str], str]
+def _describe_fact(
+    fact: SnapshotFact, lang: Lang, name: Callable[[str], OfficeLabel], system: Callable[[str], str]
 ) -> str:
     """Describe a directory fact about an office in one line of text."""
     match fact:
         case OfficeFact():
-            pair, text = ("loại", "kind"), word(Kind(fact.kind), lang)
+            pair, text = ("loại", "kind"), get_label(OfficeKind(fact.kind), lang)
         case NameFact():
             pair, text = ("tên", "name"), fact.name
         case StandingFact():
-            level, state = word(Level(fact.level), lang), word(State(fact.state), lang)
+            level, state = (
+                get_label(OfficeLevel(fact.level), lang),
+                get_label(OfficeState(fact.state), lang),
+            )
             pair, text = ("cấp, tình trạng", "level, state"), f"{level}, {state}"
         case CodeFact():
-            pair, text = ("mã", "code"), f"{fact.code} ({word(Scheme(fact.scheme), lang)})"
+            pair, text = ("mã", "code"), f"{fact.code} ({get_label(CodeScheme(fact.scheme), lang)})"
         case ParentFact():
             pair, text = ("trực thuộc", "below"), str(name(fact.parent_id))
         case ActingFact():
@@ -292,7 +326,7 @@ def _says(
             pair, text = ("liên hệ", "contact"), f"{fact.email} {fact.phone} {fact.address}"
         case SuccessionFact():
             to = str(name(fact.successor_id)) if fact.successor_id else "–"
-            kind = word(SuccessionKind(fact.kind), lang)
+            kind = get_label(SuccessionKind(fact.kind), lang)
             pair, text = ("kế thừa", "succession"), f"{kind}: {name(fact.office_id)} → {to}"
         case RuleFact():
             to = str(name(fact.successor_id)) if fact.successor_id else "–"
@@ -300,15 +334,17 @@ def _says(
         case _:
             pair, text = ("hệ thống", "system"), fact.name
     span = ""
-    for at, (vi, en) in zip(_span(fact), (("từ", "from"), ("đến", "until")), strict=False):
-        if moment(at) is not None:
-            span += f", {vi if lang == 'vi' else en} {day(moment(at))}"
+    for at, (vi, en) in zip(
+        _get_validity_period(fact), (("từ", "from"), ("đến", "until")), strict=False
+    ):
+        if from_micros(at) is not None:
+            span += f", {vi if lang == 'vi' else en} {format_date(from_micros(at))}"
     return f"{pair[0] if lang == 'vi' else pair[1]}: {text}{span}"
 
 
-def _span(fact: Fact) -> tuple[int, ...]:
+def _get_validity_period(fact: SnapshotFact) -> tuple[int, ...]:
     if isinstance(fact, (OfficeFact, SystemFact)):
         return ()
     if isinstance(fact, SuccessionFact):
-        return fact.effective, FOREVER
+        return fact.effective, MAX_TIMESTAMP
     return fact.start, fact.end

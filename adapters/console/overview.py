@@ -5,87 +5,88 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from adapters.console.naming import by_id, directory_of
-from adapters.console.next_steps import NextStep, next_step
-from adapters.console.render import page
-from adapters.console.request import Visit
-from adapters.console.response import Answer, redirect
-from adapters.console.totals import totals_of
-from axis.delivery.lanes import Lane
-from axis.delivery.workdays import VIETNAM, Workdays
-from axis.directory.values import Level
-from axis.errors import Fault, Refusal, catalogue
-from axis.services.accounts.console_accounts import Kind
-from axis.services.deliveries.stuck import Filter
-from axis.services.deliveries.totals import By
-from axis.services.reports.statistics.traffic import Flow
-from axis.services.reports.statistics.traffic import overview as read_overview
+from adapters.console.naming import get_current_directory, make_office_lookup_by_id
+from adapters.console.next_steps import NextStepLink, find_next_step
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse, redirect
+from adapters.console.totals import build_stuck_totals
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis.directory.values import OfficeLevel
+from axis.errors import FaultCategory, Refusal, load_error_catalogue
+from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.deliveries.stuck import DeliveryFilter
+from axis.services.deliveries.totals import DeliveryGrouping
+from axis.services.reports.statistics.traffic import TrafficTotals, load_traffic_overview
 
 if TYPE_CHECKING:
     from axis.store.alarms import AlarmRecord
-    from axis.store.statistics import Traffic
+    from axis.store.statistics import TrafficCount
 
-_MOST_ALARMS = 30
-_MOST_CAUSES = 10
-_MOST_REFUSALS = 5
+_MAX_ALARMS = 30
+_MAX_CAUSES = 10
+_MAX_REFUSALS = 5
 #: Maximum number of causes on the wall display, which must be readable across a room.
-_ON_THE_WALL = 5
+_MAX_WALL_DISPLAY_CAUSES = 5
 
 
-class Alarm(NamedTuple):
+class AlarmRow(NamedTuple):
     """An alarm with its message and a link to the page that helps to resolve it."""
 
     record: AlarmRecord
     refusal: Refusal
-    step: NextStep | None
+    step: NextStepLink | None
 
 
-def overview(visit: Visit) -> Answer:
+def show_overview(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the overview page, or redirect users with the viewer role to the search page."""
-    if visit.person.kind is Kind.VIEWER:
+    if visit.person.kind is ConsoleAccountKind.VIEWER:
         return redirect(visit.link("/search"))
-    return _show(visit, "overview.html", most=_MOST_CAUSES)
+    return _render_overview(visit, "overview.html", most=_MAX_CAUSES)
 
 
-def wall(visit: Visit) -> Answer:
+def show_wall_display(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the overview as a self-refreshing wall display for an operations centre."""
-    return _show(visit, "wall.html", most=_ON_THE_WALL)
+    return _render_overview(visit, "wall.html", most=_MAX_WALL_DISPLAY_CAUSES)
 
 
-def _show(request: Visit, template: str, *, most: int) -> Answer:
+def _render_overview(request: ConsoleRequest, template: str, *, most: int) -> ConsoleResponse:
     installation = request.installation
-    days = Workdays.of(installation.settings.workdays)
-    found = read_overview(installation.engine, now=request.now, days=days)
-    name = by_id(directory_of(request), request.now)
-    alarms = _alarms(request, found.alarms)
-    by_code: dict[str, list[Alarm]] = {}
+    days = WorkdayCalendar.from_settings(installation.settings.workdays)
+    found = load_traffic_overview(installation.engine, now=request.now, days=days)
+    name = make_office_lookup_by_id(get_current_directory(request), request.now)
+    alarms = _build_alarm_rows(request, found.alarms)
+    by_code: dict[str, list[AlarmRow]] = {}
     for alarm in alarms:
         by_code.setdefault(alarm.refusal.code, []).append(alarm)
-    return page(
+    return render_page(
         request,
         template,
         found=found,
-        totals=totals_of(request, Filter(), By.CAUSE, most=most, is_brief=True),
-        may_act=request.person.kind is Kind.OPERATOR,
-        flows=flows_of(found.traffic),
-        lanes=list(Lane),
-        is_working=days.is_working(request.now.astimezone(VIETNAM).date()),
+        totals=build_stuck_totals(
+            request, DeliveryFilter(), DeliveryGrouping.CAUSE, most=most, is_brief=True
+        ),
+        may_act=request.person.kind is ConsoleAccountKind.OPERATOR,
+        flows=aggregate_traffic(found.traffic),
+        lanes=list(PriorityLane),
+        is_working=days.is_working_day(request.now.astimezone(VIETNAM_TIMEZONE).date()),
         waiting=[(name(office_id), waiting) for office_id, waiting in found.waiting],
-        alarms=alarms[:_MOST_ALARMS],
-        more_alarms=max(0, len(alarms) - _MOST_ALARMS),
+        alarms=alarms[:_MAX_ALARMS],
+        more_alarms=max(0, len(alarms) - _MAX_ALARMS),
         alarms_by_code=list(by_code.values()),
-        refusals=_refusals(request, found.refusals),
+        refusals=_list_top_refusal_reasons(request, found.refusals),
         refused=sum(count for _, count in found.refusals),
-        other_refusals=sum(count for _, count in found.refusals[_MOST_REFUSALS:]),
+        other_refusals=sum(count for _, count in found.refusals[_MAX_REFUSALS:]),
     )
 
 
-def _alarms(request: Visit, records: Iterable[AlarmRecord]) -> list[Alarm]:
+def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -> list[AlarmRow]:
     """Return the alarms sorted newest first, with warnings after all other alarms.
 
     The time of an alarm's last occurrence is ignored, so that the order is stable while users read.
     """
-    rows = catalogue()
+    rows = load_error_catalogue()
 
     def rank(record: AlarmRecord) -> tuple[bool, float, str]:
         row = rows.get(record.code)
@@ -94,23 +95,28 @@ def _alarms(request: Visit, records: Iterable[AlarmRecord]) -> list[Alarm]:
 
     found = []
     for record in sorted(records, key=rank):
-        refusal = Refusal(code=record.code, fault=Fault.OUTAGE, facts=record.facts)
-        found.append(Alarm(record, refusal, next_step(request, refusal)))
+        refusal = Refusal(code=record.code, fault=FaultCategory.OUTAGE, facts=record.facts)
+        found.append(AlarmRow(record, refusal, find_next_step(request, refusal)))
     return found
 
 
-def _refusals(request: Visit, counts: Iterable[tuple[str, int]]) -> list[dict[str, Any]]:
+def _list_top_refusal_reasons(
+    request: ConsoleRequest, counts: Iterable[tuple[str, int]]
+) -> list[dict[str, Any]]:
     """Return the most frequent reasons for refusing packages."""
-    reasons = [(Refusal(code=code, fault=Fault.INPUT), count) for code, count in counts]
+    reasons = [(Refusal(code=code, fault=FaultCategory.INPUT), count) for code, count in counts]
     return [
         {"text": reason.title(request.lang), "count": count}
-        for reason, count in reasons[:_MOST_REFUSALS]
+        for reason, count in reasons[:_MAX_REFUSALS]
     ]
 
 
-def flows_of(rows: Iterable[Traffic]) -> dict[str, dict[str, Flow]]:
+def aggregate_traffic(rows: Iterable[TrafficCount]) -> dict[str, dict[str, TrafficTotals]]:
     """Sum up traffic by sender level and priority lane, with totals under the key ``*``."""
-    flows = {level: {lane: Flow() for lane in ("*", *Lane)} for level in ("*", *Level)}
+    flows = {
+        level: {lane: TrafficTotals() for lane in ("*", *PriorityLane)}
+        for level in ("*", *OfficeLevel)
+    }
     for row in rows:
         level = row.sender_level if row.sender_level in flows else "*"
         for key in {level, "*"}:

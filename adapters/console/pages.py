@@ -21,26 +21,26 @@ from adapters.console import (
     stuck,
     systems,
 )
-from adapters.console.request import Visit
-from adapters.console.response import Answer
-from axis.services.accounts.console_accounts import Kind
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+from axis.services.accounts.console_accounts import ConsoleAccountKind
 
-_GET: Final = frozenset({"GET", "HEAD"})
-_POST: Final = frozenset({"POST"})
-_ALL: Final = (Kind.OPERATOR, Kind.AUDITOR)
+_GET_METHODS: Final = frozenset({"GET", "HEAD"})
+_POST_METHODS: Final = frozenset({"POST"})
+_OPERATOR_AND_AUDITOR: Final = (ConsoleAccountKind.OPERATOR, ConsoleAccountKind.AUDITOR)
 
 
 @dataclass(frozen=True, slots=True)
-class Page:
+class PageRoute:
     """The route of a console page.
 
     If ``kinds`` is empty, every signed-in user may see the page.
     """
 
     path: str
-    make: Callable[[Visit], Answer]
-    methods: frozenset[str] = _GET
-    kinds: tuple[Kind, ...] = ()
+    make: Callable[[ConsoleRequest], ConsoleResponse]
+    methods: frozenset[str] = _GET_METHODS
+    kinds: tuple[ConsoleAccountKind, ...] = ()
     is_public: bool = False
     _pattern: re.Pattern[str] = field(init=False, repr=False)
 
@@ -49,32 +49,42 @@ class Page:
         pattern = re.sub(r"\{(\w+)\}", r"(?P<\1>[^/]{1,200})", self.path)
         object.__setattr__(self, "_pattern", re.compile(pattern))
 
-    def names_in(self, path: str) -> dict[str, str] | None:
+    def match_path(self, path: str) -> dict[str, str] | None:
         """Return the parameters in a URL path, or None if it does not match this route."""
         found = self._pattern.fullmatch(path)
         return found.groupdict() if found else None
 
 
-PAGES: Final = (
-    Page("/signin", signin.sign_in, _GET | _POST, is_public=True),
-    Page("/openid", openid.begin, is_public=True),
-    Page("/openid/callback", openid.finish, is_public=True),
-    Page("/signout", signin.leave, _POST),
-    Page("/account", signin.account, _GET | _POST),
-    Page("/", overview.overview),
-    Page("/wall", overview.wall, kinds=_ALL),
-    Page("/search", search.search),
-    Page("/document/{package_id}", document.document),
-    Page("/proof/{entry_id}", document.proof, kinds=_ALL),
-    Page("/stuck", stuck.stuck, kinds=_ALL),
-    Page("/stuck/contacts", stuck.contacts, kinds=_ALL),
-    Page("/stuck/preview", stuck.preview, _GET | _POST, kinds=(Kind.OPERATOR,)),
-    Page("/stuck/act", stuck.act, _POST, kinds=(Kind.OPERATOR,)),
-    Page("/offices", offices.offices),
-    Page("/offices/{code}", offices.office),
-    Page("/reach", reach.reach, kinds=_ALL),
-    Page("/systems", systems.systems, kinds=_ALL),
-    Page("/certificates", certificates.certificates, kinds=_ALL),
-    Page("/ledger", ledger.ledger, kinds=_ALL),
-    Page("/reports", reports.reports, kinds=_ALL),
+PAGE_ROUTES: Final = (
+    PageRoute("/signin", signin.handle_sign_in, _GET_METHODS | _POST_METHODS, is_public=True),
+    PageRoute("/openid", openid.start_openid_signin, is_public=True),
+    PageRoute("/openid/callback", openid.handle_openid_callback, is_public=True),
+    PageRoute("/signout", signin.handle_sign_out, _POST_METHODS),
+    PageRoute("/account", signin.handle_account_page, _GET_METHODS | _POST_METHODS),
+    PageRoute("/", overview.show_overview),
+    PageRoute("/wall", overview.show_wall_display, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/search", search.show_search_page),
+    PageRoute("/document/{package_id}", document.show_document),
+    PageRoute("/proof/{entry_id}", document.download_proof, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/stuck", stuck.show_stuck_deliveries, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/stuck/contacts", stuck.download_contacts, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute(
+        "/stuck/preview",
+        stuck.show_action_preview,
+        _GET_METHODS | _POST_METHODS,
+        kinds=(ConsoleAccountKind.OPERATOR,),
+    ),
+    PageRoute(
+        "/stuck/act",
+        stuck.handle_operator_action,
+        _POST_METHODS,
+        kinds=(ConsoleAccountKind.OPERATOR,),
+    ),
+    PageRoute("/offices", offices.show_offices),
+    PageRoute("/offices/{code}", offices.show_office_details),
+    PageRoute("/reach", reach.show_reachability, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/systems", systems.show_systems, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/certificates", certificates.show_certificates, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/ledger", ledger.show_ledger_status, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/reports", reports.show_traffic_reports, kinds=_OPERATOR_AND_AUDITOR),
 )

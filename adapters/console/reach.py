@@ -7,125 +7,129 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from adapters.console.naming import directory_of, system_names
-from adapters.console.provinces import TILES, Tile
-from adapters.console.render import page
-from adapters.console.request import Visit
-from adapters.console.response import Answer
-from axis.delivery.reach import Reach
+from adapters.console.naming import get_current_directory, make_system_name_lookup
+from adapters.console.provinces import PROVINCE_TILES, ProvinceTile
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+from axis.delivery.reach import SystemReachability
 from axis.directory.values import ContactFact
 from axis.errors import AxisError
-from axis.services.deliveries.contacts import contact_for
-from axis.services.reports.locations import place_of
+from axis.services.deliveries.contacts import find_office_contact
+from axis.services.reports.locations import get_office_snapshot
 from axis.services.systems.reachability import (
-    OfficeReach,
-    ProvinceReach,
-    Question,
-    count_reach,
-    list_reach,
+    OfficeReachability,
+    ProvinceReachability,
+    ReachabilityQuery,
+    count_offices_by_reachability,
+    list_office_reachability,
 )
 
 #: Maximum number of offices on a page.
-SHOWN: Final = 500
+MAX_OFFICES_SHOWN: Final = 500
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class ReachabilityTile:
     """A map tile with the reachability of its province's offices.
 
     ``seen`` is None if the province is not in the directory.
     """
 
-    tile: Tile
-    seen: ProvinceReach | None
+    tile: ProvinceTile
+    seen: ProvinceReachability | None
 
     @property
-    def reach(self) -> Reach:
+    def reach(self) -> SystemReachability:
         """The status that sets the tile's colour.
 
         It is silent if any office is silent, and otherwise the most common status.
         """
         offices = self.seen.offices if self.seen else {}
-        if offices.get(Reach.SILENT):
-            return Reach.SILENT
-        return max(offices, key=lambda key: offices[key], default=Reach.NO_SYSTEM)
+        if offices.get(SystemReachability.SILENT):
+            return SystemReachability.SILENT
+        return max(offices, key=lambda key: offices[key], default=SystemReachability.NO_SYSTEM)
 
 
 @dataclass(frozen=True, slots=True)
-class SilentSystem:
+class UnresponsiveSystem:
     """An unresponsive system with its offices and a contact to call."""
 
     system_id: str
-    offices: Sequence[OfficeReach]
+    offices: Sequence[OfficeReachability]
     #: contact of one of its offices, or of that office's nearest ancestor
     contact: ContactFact | None
 
 
-def reach(visit: Visit) -> Answer:
+def show_reachability(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the reachability map and unreachable offices, or a filtered list of offices."""
     installation = visit.installation
-    query = Question(
-        clock=installation.settings.clock, now=visit.now, directory=directory_of(visit)
+    query = ReachabilityQuery(
+        clock=installation.settings.clock, now=visit.now, directory=get_current_directory(visit)
     )
     code, system_id = visit.text("province", most=64), visit.text("system", most=64)
-    chosen = visit.choice("state", [key.value for key in Reach])
+    chosen = visit.get_choice("state", [key.value for key in SystemReachability])
     is_map = not (code or system_id or chosen)
-    state = Reach.SILENT if is_map else Reach(chosen) if chosen else None
-    provinces = count_reach(installation.engine, query)
-    systems = directory_of(visit).systems()
+    state = SystemReachability.SILENT if is_map else SystemReachability(chosen) if chosen else None
+    provinces = count_offices_by_reachability(installation.engine, query)
+    systems = get_current_directory(visit).get_systems()
     if system_id and system_id not in systems:
         raise AxisError("system.unknown", system_id=system_id)
-    offices = list_reach(
+    offices = list_office_reachability(
         installation.engine,
         query,
         province=code or None,
         system_id=system_id or None,
         reach=state,
     )
-    total: Counter[Reach] = Counter()
+    total: Counter[SystemReachability] = Counter()
     for seen in provinces:
         total.update(seen.offices)
-    return page(
+    return render_page(
         visit,
         "reach.html",
-        states=list(Reach),
+        states=list(SystemReachability),
         total=total,
         provinces=provinces,
-        places=list(_places(provinces)),
+        places=list(_build_map_tiles(provinces)),
         is_map=is_map,
-        province=directory_of(visit).find(code, visit.now) if code else None,
+        province=get_current_directory(visit).find(code, visit.now) if code else None,
         system=systems.get(system_id),
-        system_name=system_names(directory_of(visit)),
+        system_name=make_system_name_lookup(get_current_directory(visit)),
         state=state,
-        silent=_by_system(visit, offices) if is_map else [],
-        offices=offices[:SHOWN],
+        silent=_group_by_system(visit, offices) if is_map else [],
+        offices=offices[:MAX_OFFICES_SHOWN],
         count=len(offices),
     )
 
 
-def _by_system(request: Visit, offices: Iterable[OfficeReach]) -> list[SilentSystem]:
+def _group_by_system(
+    request: ConsoleRequest, offices: Iterable[OfficeReachability]
+) -> list[UnresponsiveSystem]:
     """Group unreachable offices by system, largest group first."""
-    found: dict[str, list[OfficeReach]] = {}
+    found: dict[str, list[OfficeReachability]] = {}
     for seen in offices:
         found.setdefault(seen.system_id or "", []).append(seen)
-    directory, now = directory_of(request), request.now
+    directory, now = get_current_directory(request), request.now
     systems = [
-        SilentSystem(
+        UnresponsiveSystem(
             system_id,
             cut_off,
-            contact_for(directory, place_of(directory, cut_off[0].office.office_id, at=now), now),
+            find_office_contact(
+                directory, get_office_snapshot(directory, cut_off[0].office.office_id, at=now), now
+            ),
         )
         for system_id, cut_off in found.items()
     ]
     return sorted(systems, key=lambda system: -len(system.offices))
 
 
-def _places(provinces: Sequence[ProvinceReach]) -> Iterator[Place]:
+def _build_map_tiles(provinces: Sequence[ProvinceReachability]) -> Iterator[ReachabilityTile]:
     """Match each map tile to its province by a code in QĐ 20 or QCVN 102 format."""
     by_code = {
         seen.province.code.rpartition(".")[2]: seen
         for seen in provinces
         if seen.province is not None
     }
-    for tile in TILES:
-        yield Place(tile, by_code.get(tile.code))
+    for tile in PROVINCE_TILES:
+        yield ReachabilityTile(tile, by_code.get(tile.code))

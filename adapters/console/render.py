@@ -13,35 +13,37 @@ from jinja2 import Environment, PackageLoader, StrictUndefined, pass_context
 from jinja2.runtime import Context
 from markupsafe import Markup, escape
 
-from adapters.console.files import url_of
-from adapters.console.labels import level_word, word
-from adapters.console.next_steps import next_step, text_of
-from adapters.console.request import Visit
-from adapters.console.response import Answer
-from adapters.gateway.refusals import shown, status_of
-from axis.delivery.workdays import VIETNAM
+from adapters.console.files import get_static_url
+from adapters.console.labels import get_label, get_level_label
+from adapters.console.next_steps import find_next_step, get_error_message
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+from adapters.gateway.refusals import get_http_status, redact_refusal
+from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.errors import AxisError, Lang, Refusal
-from axis.formats.sanitizing import host_of, visible
-from axis.services.accounts.console_accounts import Kind
-from axis.services.accounts.errors import SessionOverError
-from axis.services.accounts.sessions import form_token
+from axis.formats.sanitizing import redact_url_to_host, strip_control_chars
+from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.accounts.errors import SessionExpiredError
+from axis.services.accounts.sessions import derive_csrf_token
 
 #: The menu entries in order, each with its path, Vietnamese and English title, and permitted roles.
-_ALL: Final = frozenset({Kind.OPERATOR, Kind.AUDITOR})
-MENU: Final = (
-    ("/", "Tổng quan", "Overview", _ALL),
-    ("/search", "Tìm văn bản", "Search", frozenset(Kind)),
-    ("/stuck", "Văn bản vướng", "Stuck", _ALL),
-    ("/offices", "Cơ quan", "Offices", frozenset(Kind)),
-    ("/reach", "Kết nối", "Connections", _ALL),
-    ("/systems", "Hệ thống", "Systems", _ALL),
-    ("/certificates", "Chứng thư số", "Certificates", _ALL),
-    ("/ledger", "Sổ cái", "Ledger", _ALL),
-    ("/reports", "Báo cáo", "Reports", _ALL),
+_OPERATOR_AND_AUDITOR: Final = frozenset({ConsoleAccountKind.OPERATOR, ConsoleAccountKind.AUDITOR})
+MENU_ENTRIES: Final = (
+    ("/", "Tổng quan", "Overview", _OPERATOR_AND_AUDITOR),
+    ("/search", "Tìm văn bản", "Search", frozenset(ConsoleAccountKind)),
+    ("/stuck", "Văn bản vướng", "Stuck", _OPERATOR_AND_AUDITOR),
+    ("/offices", "Cơ quan", "Offices", frozenset(ConsoleAccountKind)),
+    ("/reach", "Kết nối", "Connections", _OPERATOR_AND_AUDITOR),
+    ("/systems", "Hệ thống", "Systems", _OPERATOR_AND_AUDITOR),
+    ("/certificates", "Chứng thư số", "Certificates", _OPERATOR_AND_AUDITOR),
+    ("/ledger", "Sổ cái", "Ledger", _OPERATOR_AND_AUDITOR),
+    ("/reports", "Báo cáo", "Reports", _OPERATOR_AND_AUDITOR),
 )
 
 
-def page(visit: Visit, template: str, *, status: int = 200, **values: Any) -> Answer:
+def render_page(
+    visit: ConsoleRequest, template: str, *, status: int = 200, **values: Any
+) -> ConsoleResponse:
     """Render a template and return it as an HTTP response."""
     lang = visit.lang
     settings = visit.installation.settings.console
@@ -51,23 +53,23 @@ def page(visit: Visit, template: str, *, status: int = 200, **values: Any) -> An
 
     user = visit.signed_in
     menu = [
-        (path, say(vi, en), _is_current(visit.path, path))
-        for path, vi, en, kinds in MENU
+        (path, say(vi, en), _is_current_menu_entry(visit.path, path))
+        for path, vi, en, kinds in MENU_ENTRIES
         if user is not None and user.kind in kinds and not user.must_change
     ]
     text = (
-        _environment()
+        _get_jinja_environment()
         .get_template(template)
         .render(
             visit=visit,
             person=user,
-            whose=_office_of(visit),
+            whose=_get_user_office_name(visit),
             lang=lang,
             say=say,
-            word=lambda key: word(key, lang),
-            level=lambda key: level_word(key, lang),
+            word=lambda key: get_label(key, lang),
+            level=lambda key: get_level_label(key, lang),
             link=visit.link,
-            file=lambda name: visit.root + url_of(name),
+            file=lambda name: visit.root + get_static_url(name),
             menu=menu,
             site=settings.name,
             form_token=user.form_token if user else "",
@@ -75,71 +77,71 @@ def page(visit: Visit, template: str, *, status: int = 200, **values: Any) -> An
             **values,
         )
     )
-    return Answer(status=status, body=text.encode("utf-8", "replace"))
+    return ConsoleResponse(status=status, body=text.encode("utf-8", "replace"))
 
 
-def _office_of(visit: Visit) -> str:
+def _get_user_office_name(visit: ConsoleRequest) -> str:
     """Return the name of the office that the user is restricted to, or "" if unrestricted."""
     office_id = visit.signed_in.office_id if visit.signed_in else None
     if not office_id:
         return ""
     with suppress(AxisError):  # this may be the error page for a database outage
-        office = visit.installation.offices.current().directory.office(office_id, visit.now)
+        office = visit.installation.offices.current().directory.get_office(office_id, visit.now)
         return office.name if office else ""
     return ""
 
 
-def refusal_page(visit: Visit, refusal: Refusal) -> Answer:
+def render_error_page(visit: ConsoleRequest, refusal: Refusal) -> ConsoleResponse:
     """Return an error page with the reason and the next step."""
-    visible = shown(refusal)
-    status = status_of(refusal)
-    response = page(
+    visible = redact_refusal(refusal)
+    status = get_http_status(refusal)
+    response = render_page(
         visit,
         "refused.html",
         status=status,
         refusal=visible,
-        text=text_of(visit, visible),
-        step=next_step(visit, visible),
+        text=get_error_message(visit, visible),
+        step=find_next_step(visit, visible),
         hint=visible.hint(visit.lang),
-        is_over=refusal.code == SessionOverError.code,
+        is_over=refusal.code == SessionExpiredError.code,
     )
     extra = []
     if status in (429, 503):
         extra.append(("retry-after", str(visible.facts.get("retry_after_s", 5))))
     if status == 405:
         extra.append(("allow", str(refusal.facts.get("expected", ""))))
-    return Answer(status=status, body=response.body, headers=tuple(extra))
+    return ConsoleResponse(status=status, body=response.body, headers=tuple(extra))
 
 
-def token_of(secret: str) -> str:
+def get_signin_form_token(secret: str) -> str:
     """Return the CSRF token of the sign-in form."""
-    return form_token(secret)
+    return derive_csrf_token(secret)
 
 
-def instant(at: datetime | None) -> str:
+def format_datetime(at: datetime | None) -> str:
     """Format a timestamp in Vietnam's time zone, to the second."""
-    return "–" if at is None else at.astimezone(VIETNAM).strftime("%d/%m/%Y %H:%M:%S")
+    return "–" if at is None else at.astimezone(VIETNAM_TIMEZONE).strftime("%d/%m/%Y %H:%M:%S")
 
 
-def short(at: datetime | None) -> str:
+def format_short_datetime(at: datetime | None) -> str:
     """Format a timestamp in Vietnam's time zone, to the minute."""
-    return "–" if at is None else at.astimezone(VIETNAM).strftime("%d/%m/%Y %H:%M")
+    return "–" if at is None else at.astimezone(VIETNAM_TIMEZONE).strftime("%d/%m/%Y %H:%M")
 
 
-def clock(at: datetime) -> str:
+def format_time_of_day(at: datetime) -> str:
     """Format the time of day in Vietnam's time zone."""
-    return at.astimezone(VIETNAM).strftime("%H:%M")
+    return at.astimezone(VIETNAM_TIMEZONE).strftime("%H:%M")
 
 
-def day(on: date | datetime | None) -> str:
+def format_date(on: date | datetime | None) -> str:
     """Format a date."""
     if isinstance(on, datetime):
-        on = on.astimezone(VIETNAM).date()
+        on = on.astimezone(VIETNAM_TIMEZONE).date()
     return "–" if on is None else on.strftime("%d/%m/%Y")
 
 
 @pass_context
-def number(context: Context, value: float | None) -> str:
+def format_number(context: Context, value: float | None) -> str:
     """Format a number with the digit groups of the page's language: ``12.345`` or ``12,345``."""
     if value is None:
         return "–"
@@ -148,16 +150,16 @@ def number(context: Context, value: float | None) -> str:
 
 
 #: The length in seconds and the labels of each time unit, the largest first.
-UNITS: Final = (
+DURATION_UNITS: Final = (
     (86400, ("ngày", "d")),
     (3600, ("giờ", "h")),
     (60, ("phút", "min")),
     (1, ("giây", "s")),
 )
-_LONG_S: Final = 600
+_OMIT_SECONDS_FROM_S: Final = 600
 
 
-def span(value: timedelta | float | None, lang: Lang) -> str:
+def format_duration(value: timedelta | float | None, lang: Lang) -> str:
     """Format a duration in its two largest units, omitting seconds from ten minutes up."""
     if value is None:
         return "–"
@@ -166,8 +168,8 @@ def span(value: timedelta | float | None, lang: Lang) -> str:
     if seconds < 1:
         return f"{max(0, round(seconds * 1000))} ms"
     parts: list[str] = []
-    rest = int(seconds) if seconds < _LONG_S else round(seconds / 60) * 60
-    for size, name in UNITS:
+    rest = int(seconds) if seconds < _OMIT_SECONDS_FROM_S else round(seconds / 60) * 60
+    for size, name in DURATION_UNITS:
         if rest >= size and len(parts) < 2:
             parts.append(f"{rest // size} {name[which]}")
             rest %= size
@@ -177,62 +179,62 @@ def span(value: timedelta | float | None, lang: Lang) -> str:
 
 
 #: Matches the first telephone number in free text, up to an extension or another number.
-_TELEPHONE: Final = re.compile(r"\+?\d(?:[ .)-]{0,2}\d)*")
+_PHONE_NUMBER_PATTERN: Final = re.compile(r"\+?\d(?:[ .)-]{0,2}\d)*")
 
 
-def dialled(text: str) -> str:
+def extract_phone_number(text: str) -> str:
     """Extract a dialable telephone number from free text, or return "" if there is none."""
-    found = _TELEPHONE.search(text)
+    found = _PHONE_NUMBER_PATTERN.search(text)
     return re.sub(r"[ .)-]", "", found[0]) if found else ""
 
 
 #: Matches a command in a catalogue message: in backquotes, or from a colon to the next clause.
-_COMMAND: Final = re.compile(r"`([^`]+)`|(?<=: )(axis [^;,()]+)")
+_COMMAND_PATTERN: Final = re.compile(r"`([^`]+)`|(?<=: )(axis [^;,()]+)")
 
 
-def commands(text: str) -> Markup:
+def highlight_commands(text: str) -> Markup:
     """Wrap the CLI commands in a message in ``<code>`` tags and escape the rest."""
     marked, end = Markup(), 0
-    for found in _COMMAND.finditer(text):
-        marked += escape(visible(text[end : found.start()]))
-        marked += Markup("<code>{}</code>").format(visible(found[1] or found[2]))
+    for found in _COMMAND_PATTERN.finditer(text):
+        marked += escape(strip_control_chars(text[end : found.start()]))
+        marked += Markup("<code>{}</code>").format(strip_control_chars(found[1] or found[2]))
         end = found.end()
-    return marked + escape(visible(text[end:]))
+    return marked + escape(strip_control_chars(text[end:]))
 
 
-def _is_current(path: str, entry: str) -> bool:
+def _is_current_menu_entry(path: str, entry: str) -> bool:
     return path == entry or (entry != "/" and path.startswith(f"{entry}/"))
 
 
 @cache
-def _environment() -> Environment:
+def _get_jinja_environment() -> Environment:
     environment = Environment(
         loader=PackageLoader("adapters.console"),
         autoescape=True,
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
-        finalize=_finalize,
+        finalize=_finalize_template_value,
     )
     filters: dict[str, Callable[..., str]] = {
-        "instant": instant,
-        "short": short,
-        "clock": clock,
-        "commands": commands,
-        "day": day,
-        "dialled": dialled,
-        "number": number,
-        "span": span,
-        "host": host_of,
+        "instant": format_datetime,
+        "short": format_short_datetime,
+        "clock": format_time_of_day,
+        "commands": highlight_commands,
+        "day": format_date,
+        "dialled": extract_phone_number,
+        "number": format_number,
+        "span": format_duration,
+        "host": redact_url_to_host,
     }
     environment.filters |= filters
     return environment
 
 
-def _finalize(value: object) -> object:
+def _finalize_template_value(value: object) -> object:
     """Render None as an empty string, and sanitise user-supplied text."""
     if value is None:
         return ""
     if type(value) is str:
-        return visible(value)
+        return strip_control_chars(value)
     return value

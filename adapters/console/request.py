@@ -14,40 +14,40 @@ from uuid import UUID
 
 from starlette.types import Receive, Scope
 
-from adapters.console.labels import word
-from adapters.gateway.installation import Installation
-from adapters.gateway.request_body import read_whole
+from adapters.console.labels import get_label
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.request_body import read_whole_body
 from axis.delivery.values import Package
-from axis.delivery.workdays import VIETNAM
+from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.errors import AxisError, Lang
-from axis.services.accounts.access_log import Look
-from axis.services.accounts.console_accounts import Kind
-from axis.services.accounts.errors import SessionOverError
-from axis.services.accounts.sessions import Person
+from axis.services.accounts.access_log import DocumentAccess
+from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.accounts.errors import SessionExpiredError
+from axis.services.accounts.sessions import ConsoleUser
 
 #: Maximum size of a form, enough for several hundred selected deliveries.
-FORM_BYTES: Final = 128 * 1024
-_FIELDS: Final = 2000
-_CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
-_UUID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", re.ASCII)
+MAX_FORM_BYTES: Final = 128 * 1024
+_MAX_FORM_FIELDS: Final = 2000
+_CONTROL_CHARACTERS: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
+_UUID_PATTERN: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", re.ASCII)
 
 #: Fields that select documents. Only their names are written to the access log.
-_CRITERIA: Final = (
+_SEARCH_CRITERIA_FIELDS: Final = (
     *("cause", "document", "from", "need", "office", "older", "package", "province", "q"),
     *("receiver", "state", "system", "to"),
 )
 
-Fields = Mapping[str, Sequence[str]]
+FormFields = Mapping[str, Sequence[str]]
 
 
 @dataclass(slots=True)
-class Visit:
+class ConsoleRequest:
     """An HTTP request to the web console.
 
     It has no user on pages that require no sign-in.
     """
 
-    installation: Installation
+    installation: GatewayServices
     method: str
     path: str  #: relative to the console's prefix, such as ``/search``
     now: datetime
@@ -55,51 +55,55 @@ class Visit:
     address: str
     secure: bool  #: whether the request arrived over TLS
     cookies: Mapping[str, str]
-    query: Fields
-    form: Fields = field(default_factory=dict)
+    query: FormFields
+    form: FormFields = field(default_factory=dict)
     names: Mapping[str, str] = field(default_factory=dict)  #: parameters in the path
-    signed_in: Person | None = None
+    signed_in: ConsoleUser | None = None
     request_id: str = ""
-    record: Callable[[Look], Future[None]] | None = None  #: writes an access log entry
+    record: Callable[[DocumentAccess], Future[None]] | None = None  #: writes an access log entry
     recorded: Future[None] | None = None  #: completes when the entry is written
 
     @property
-    def person(self) -> Person:
+    def person(self) -> ConsoleUser:
         """The signed-in user.
 
         Raises:
-            SessionOverError: nobody is signed in.
+            SessionExpiredError: nobody is signed in.
         """
         if self.signed_in is None:
-            raise SessionOverError
+            raise SessionExpiredError
         return self.signed_in
 
-    def demand(self, *kinds: Kind) -> Person:
+    def require_role(self, *kinds: ConsoleAccountKind) -> ConsoleUser:
         """Return the signed-in user after checking that they have one of the given roles.
 
         Raises:
-            SessionOverError: nobody is signed in.
+            SessionExpiredError: nobody is signed in.
             AxisError: ``signin.forbidden``: this user may not see the page.
         """
         user = self.person
         if user.kind not in kinds:
-            kind = word(user.kind, self.lang)
+            kind = get_label(user.kind, self.lang)
             raise AxisError("signin.forbidden", account=user.name, kind=kind)
         return user
 
-    def shows(self, *packages: Package, delivery_ids: Sequence[UUID] = (), text: str = "") -> None:
+    def log_access(
+        self, *packages: Package, delivery_ids: Sequence[UUID] = (), text: str = ""
+    ) -> None:
         """Write an access log entry for the documents that the response shows.
 
         The entry names the given documents, or else the list that the request's fields select. It
         is written while the page is rendered, and the response is not sent until it is stored.
         """
-        entry = Look(
+        entry = DocumentAccess(
             who=self.person.name,
             action=f"/{self.path.split('/')[1]}",
             packages=packages,
             delivery_ids=delivery_ids,
             criteria=[
-                name for name in _CRITERIA if any(self.form.get(name) or self.query.get(name, ()))
+                name
+                for name in _SEARCH_CRITERIA_FIELDS
+                if any(self.form.get(name) or self.query.get(name, ()))
             ],
             text=text or self.text("document", most=255) or self.text("package"),
         )
@@ -115,17 +119,17 @@ class Visit:
             AxisError: ``http.parameter``: the value is too long or has control characters.
         """
         values = self.form.get(name) or self.query.get(name) or [""]
-        return plain(name, values[-1], most).strip()
+        return validate_field_value(name, values[-1], most).strip()
 
-    def secret(self, name: str) -> str:
+    def get_password(self, name: str) -> str:
         """Return a password field exactly as typed, including whitespace.
 
         Raises:
             AxisError: ``http.parameter``: as :meth:`text`.
         """
-        return plain(name, (self.form.get(name) or [""])[-1], 256)
+        return validate_field_value(name, (self.form.get(name) or [""])[-1], 256)
 
-    def day(self, name: str) -> date | None:
+    def get_date(self, name: str) -> date | None:
         """Return a date field, or None if it is empty.
 
         Raises:
@@ -142,18 +146,18 @@ class Visit:
             raise AxisError("http.parameter", name=name, reason="YYYY-MM-DD")
         return found
 
-    def instant(self, name: str, *, after: bool = False) -> datetime | None:
+    def get_day_boundary(self, name: str, *, after: bool = False) -> datetime | None:
         """Return the start (with ``after``, the end) of the day in a date field.
 
         Days are in Vietnam's time zone. The result is None if the field is empty.
         """
-        day = self.day(name)
+        day = self.get_date(name)
         if day is None:
             return None
-        begins = datetime(day.year, day.month, day.day, tzinfo=VIETNAM).astimezone(UTC)
+        begins = datetime(day.year, day.month, day.day, tzinfo=VIETNAM_TIMEZONE).astimezone(UTC)
         return begins + timedelta(days=1) if after else begins
 
-    def choice(self, name: str, known: Sequence[str]) -> str:
+    def get_choice(self, name: str, known: Sequence[str]) -> str:
         """Return a field that must be empty or one of the allowed values.
 
         Raises:
@@ -164,7 +168,7 @@ class Visit:
             raise AxisError("http.parameter", name=name, reason=", ".join(known))
         return text
 
-    def integer(self, name: str, default: int, *, most: int) -> int:
+    def get_integer(self, name: str, default: int, *, most: int) -> int:
         """Return an integer field that must be between 0 and a given maximum.
 
         Raises:
@@ -177,7 +181,7 @@ class Visit:
             raise AxisError("http.parameter", name=name, reason=f"0 … {most}")
         return int(text)
 
-    def ids(self, name: str, *, most: int) -> tuple[UUID, ...]:
+    def get_uuids(self, name: str, *, most: int) -> tuple[UUID, ...]:
         """Return the distinct UUIDs in a multi-valued field.
 
         Raises:
@@ -186,15 +190,15 @@ class Visit:
         values = self.form.get(name) or self.query.get(name) or []
         if len(values) > most:
             raise AxisError("http.parameter", name=name, reason=f"≤ {most}")
-        return tuple(dict.fromkeys(uuid_of(name, value) for value in values))
+        return tuple(dict.fromkeys(parse_uuid_parameter(name, value) for value in values))
 
-    def identifier(self, name: str) -> UUID:
+    def get_path_uuid(self, name: str) -> UUID:
         """Return a UUID parameter from the URL path.
 
         Raises:
             AxisError: ``http.parameter``: it is invalid.
         """
-        return uuid_of(name, self.names[name])
+        return parse_uuid_parameter(name, self.names[name])
 
     @property
     def root(self) -> str:
@@ -224,7 +228,7 @@ class Visit:
         return self.link(self.path, **(current | changes))
 
 
-def plain(name: str, value: str, most: int) -> str:
+def validate_field_value(name: str, value: str, most: int) -> str:
     """Validate the length and characters of a field value, and return the value.
 
     Raises:
@@ -232,23 +236,23 @@ def plain(name: str, value: str, most: int) -> str:
     """
     if len(value) > most:
         raise AxisError("http.parameter", name=name, reason=f"≤ {most}")
-    if _CONTROL.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
+    if _CONTROL_CHARACTERS.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
         raise AxisError("http.parameter", name=name, reason="a control character")
     return value
 
 
-def uuid_of(name: str, text: str) -> UUID:
+def parse_uuid_parameter(name: str, text: str) -> UUID:
     """Parse a UUID from a request parameter.
 
     Raises:
         AxisError: ``http.parameter``: it is invalid.
     """
-    if not _UUID.fullmatch(text):
+    if not _UUID_PATTERN.fullmatch(text):
         raise AxisError("http.parameter", name=name, reason="a UUID")
     return UUID(text)
 
 
-def fields_of(raw: bytes) -> dict[str, list[str]]:
+def parse_form_fields(raw: bytes) -> dict[str, list[str]]:
     """Parse the fields of a query string or URL-encoded form.
 
     Raises:
@@ -257,7 +261,10 @@ def fields_of(raw: bytes) -> dict[str, list[str]]:
     fields: dict[str, list[str]] = {}
     try:
         pairs = parse_qsl(
-            raw.decode("ascii"), keep_blank_values=True, max_num_fields=_FIELDS, errors="strict"
+            raw.decode("ascii"),
+            keep_blank_values=True,
+            max_num_fields=_MAX_FORM_FIELDS,
+            errors="strict",
         )
     except (ValueError, UnicodeDecodeError) as error:
         raise AxisError("http.parameter", name="form", reason="not readable") from error
@@ -266,7 +273,7 @@ def fields_of(raw: bytes) -> dict[str, list[str]]:
     return fields
 
 
-def cookies_of(scope: Scope) -> dict[str, str]:
+def parse_cookies(scope: Scope) -> dict[str, str]:
     """Return the cookies of a request; malformed ones are ignored."""
     found: dict[str, str] = {}
     for name, value in scope["headers"]:
@@ -280,7 +287,7 @@ def cookies_of(scope: Scope) -> dict[str, str]:
     return found
 
 
-async def form_of(scope: Scope, receive: Receive, *, patience_s: float) -> dict[str, list[str]]:
+async def read_form(scope: Scope, receive: Receive, *, patience_s: float) -> dict[str, list[str]]:
     """Read and parse the fields of a submitted form.
 
     Raises:
@@ -292,5 +299,5 @@ async def form_of(scope: Scope, receive: Receive, *, patience_s: float) -> dict[
         raise AxisError(
             "http.media-type", expected="application/x-www-form-urlencoded", got=media[:60]
         )
-    body = await read_whole(scope, receive, limit=FORM_BYTES, patience_s=patience_s)
-    return fields_of(body)
+    body = await read_whole_body(scope, receive, limit=MAX_FORM_BYTES, patience_s=patience_s)
+    return parse_form_fields(body)

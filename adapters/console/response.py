@@ -8,13 +8,13 @@ from typing import Final
 from starlette.types import Send
 
 #: Only the console's own resources may be loaded or run, and forms go only to the console.
-POLICY: Final = (
+CONTENT_SECURITY_POLICY: Final = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "
     "font-src 'self'; connect-src 'self'; "
     "form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 )
-ALWAYS: Final = (
-    ("content-security-policy", POLICY),
+SECURITY_HEADERS: Final = (
+    ("content-security-policy", CONTENT_SECURITY_POLICY),
     ("x-frame-options", "DENY"),
     ("referrer-policy", "same-origin"),
     ("cross-origin-opener-policy", "same-origin"),
@@ -24,7 +24,7 @@ ALWAYS: Final = (
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class ConsoleResponse:
     """An HTTP response of the web console."""
 
     body: bytes = b""
@@ -37,7 +37,7 @@ class Answer:
         headers = [
             ("content-type", self.media),
             ("content-length", str(len(self.body))),
-            *ALWAYS,
+            *SECURITY_HEADERS,
             *self.headers,
         ]
         await send(
@@ -50,16 +50,18 @@ class Answer:
         await send({"type": "http.response.body", "body": self.body if with_body else b""})
 
 
-def redirect(where: str, *headers: tuple[str, str]) -> Answer:
+def redirect(where: str, *headers: tuple[str, str]) -> ConsoleResponse:
     """Return a redirect to another page, which the browser requests by GET."""
-    return Answer(status=303, headers=(("location", where), *headers))
+    return ConsoleResponse(status=303, headers=(("location", where), *headers))
 
 
-def file(text: str, name: str, media: str = "text/plain; charset=utf-8") -> Answer:
+def build_download_response(
+    text: str, name: str, media: str = "text/plain; charset=utf-8"
+) -> ConsoleResponse:
     """Return a response that downloads text as a file."""
     safe_name = "".join(
         letter if letter.isascii() and (letter.isalnum() or letter in "-_.") else "-"
         for letter in name
     )
     headers = (("content-disposition", f'attachment; filename="{safe_name}"'),)
-    return Answer(body=text.encode(), media=media, headers=headers)
+    return ConsoleResponse(body=text.encode(), media=media, headers=headers)

@@ -8,66 +8,79 @@ import json
 from datetime import datetime
 from uuid import UUID
 
-from adapters.console.naming import by_code, directory_of, system_names
-from adapters.console.render import page
-from adapters.console.request import Visit
-from adapters.console.response import Answer, redirect
+from adapters.console.naming import (
+    get_current_directory,
+    make_office_lookup_by_code,
+    make_system_name_lookup,
+)
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse, redirect
 from axis.errors import AxisError
-from axis.services.accounts.console_accounts import Kind
-from axis.services.search.queries import Found, Place, Standing, Wanted, find, offices_like
+from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.search.queries import (
+    DocumentStatusFilter,
+    SearchCursor,
+    SearchQuery,
+    SearchResultPage,
+    match_office_ids,
+    search_documents,
+)
 
-ON_A_PAGE = 20
+RESULTS_PER_PAGE = 20
 
 
-def search(visit: Visit) -> Answer:
+def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the search form and the documents that match."""
     text, office = visit.text("q"), visit.text("office")
-    status = visit.choice("state", [state.value for state in Standing])
+    status = visit.get_choice("state", [state.value for state in DocumentStatusFilter])
     user = visit.person
     snapshot = visit.installation.offices.current()
-    office_ids = offices_like(snapshot.names, office, visit.now) if office else ()
-    query = Wanted(
+    office_ids = match_office_ids(snapshot.names, office, visit.now) if office else ()
+    query = SearchQuery(
         text=text,
         office_ids=office_ids,
-        since=visit.instant("from"),
-        until=visit.instant("to", after=True),
-        standing=Standing(status) if status else None,
-        only_of=user.office_id if user.kind is Kind.VIEWER else None,
+        since=visit.get_day_boundary("from"),
+        until=visit.get_day_boundary("to", after=True),
+        standing=DocumentStatusFilter(status) if status else None,
+        only_of=user.office_id if user.kind is ConsoleAccountKind.VIEWER else None,
     )
-    has_criteria = not query.says_nothing or bool(office)
-    found: Found | None = None
+    has_criteria = not query.is_empty or bool(office)
+    found: SearchResultPage | None = None
     # Without this check, an unknown office name would match the documents of all offices.
-    if (has_criteria and (office_ids or not office)) or (not has_criteria and user.kind is Kind.VIEWER):
-        visit.shows(text=text)
-        found = find(
+    if (has_criteria and (office_ids or not office)) or (
+        not has_criteria and user.kind is ConsoleAccountKind.VIEWER
+    ):
+        visit.log_access(text=text)
+        found = search_documents(
             visit.installation.engine,
             query,
-            after=_place(visit.text("after")),
-            limit=ON_A_PAGE,
+            after=_decode_cursor(visit.text("after")),
+            limit=RESULTS_PER_PAGE,
             also_words=visit.text("all") == "1",
         )
     only_match = found.only if found else None
     if only_match is not None and text and not visit.text("all"):
         return redirect(visit.link(f"/document/{only_match}"))
-    return page(
+    return render_page(
         visit,
         "search.html",
         asked=has_criteria,
         found=found,
         office_count=len(office_ids),
-        standings=list(Standing),
-        system_name=system_names(directory_of(visit)),
-        name_of=by_code(directory_of(visit), visit.now),
-        next_page=visit.here(after=_written(found.after)) if found and found.after else None,
+        standings=list(DocumentStatusFilter),
+        system_name=make_system_name_lookup(get_current_directory(visit)),
+        name_of=make_office_lookup_by_code(get_current_directory(visit), visit.now),
+        next_page=visit.here(after=_encode_cursor(found.after)) if found and found.after else None,
     )
 
 
-def _written(cursor: Place) -> str:
+def _encode_cursor(cursor: SearchCursor) -> str:
     text = json.dumps([cursor[0].isoformat(), str(cursor[1])])
     return base64.urlsafe_b64encode(text.encode()).decode().rstrip("=")
 
 
-def _place(text: str) -> Place | None:
+def _decode_cursor(text: str) -> SearchCursor | None:
     if not text:
         return None
     try:

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, Any, Final
 
 from starlette.types import Scope
 
-from adapters.console.render import page, token_of
-from adapters.console.request import Visit
-from adapters.console.response import Answer, redirect
-from adapters.gateway.refusals import as_refusal, status_of
+from adapters.console.render import get_signin_form_token, render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse, redirect
+from adapters.gateway.refusals import as_refusal, get_http_status
 from axis.errors import AxisError
-from axis.services.accounts.console_accounts import change_password, prove
+from axis.services.accounts.console_accounts import authenticate_with_password, change_password
 from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
-from axis.services.accounts.passwords import LEAST
-from axis.services.accounts.sessions import Terms, begin_session, sign_out
+from axis.services.accounts.passwords import MIN_PASSWORD_LENGTH
+from axis.services.accounts.sessions import SessionTimeouts, begin_session, sign_out
 from axis.services.installation.key_files import read_key_file
 from axis.settings import Settings
 
@@ -28,20 +28,20 @@ LANG_COOKIE: Final = "axis-lang"
 FORM_COOKIE: Final = "axis-form"
 
 
-def session_cookie(*, secure: bool) -> str:
+def get_session_cookie_name(*, secure: bool) -> str:
     """Return the session cookie's name; browsers accept a ``__Secure-`` name only over TLS."""
     return "__Secure-axis-console" if secure else "axis-console"
 
 
-def terms_of(settings: Settings) -> Terms:
+def get_session_timeouts(settings: Settings) -> SessionTimeouts:
     """Return the configured idle timeout and maximum lifetime of console sessions."""
     console = settings.console
-    return Terms(
+    return SessionTimeouts(
         idle=timedelta(minutes=console.idle_minutes), whole=timedelta(hours=console.session_hours)
     )
 
 
-def demand_origin(scope: Scope) -> None:
+def require_same_origin(scope: Scope) -> None:
     """Reject a form if the ``Sec-Fetch-Site`` header shows that another site sent it.
 
     Raises:
@@ -52,12 +52,12 @@ def demand_origin(scope: Scope) -> None:
             raise AxisError("signin.form-forged")
 
 
-def sign_in(visit: Visit) -> Answer:
+def handle_sign_in(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the sign-in form, or verify the submitted credentials."""
-    next_url = local(visit.root, visit.text("next", most=2000))
+    next_url = sanitize_redirect_target(visit.root, visit.text("next", most=2000))
     secret = visit.cookies.get(FORM_COOKIE) or secrets.token_urlsafe(24)
     values: dict[str, Any] = {
-        "token": token_of(secret),
+        "token": get_signin_form_token(secret),
         "next": next_url,
         "name": visit.text("name", most=64),
         "is_over": bool(visit.text("over")),
@@ -66,32 +66,34 @@ def sign_in(visit: Visit) -> Answer:
     }
     form_cookie = visit.build_cookie(FORM_COOKIE, secret, strict=True)
     if visit.method != "POST":
-        response = page(visit, "signin.html", **values)
-        return Answer(body=response.body, headers=(form_cookie,))
+        response = render_page(visit, "signin.html", **values)
+        return ConsoleResponse(body=response.body, headers=(form_cookie,))
     installation = visit.installation
     settings = installation.settings
     try:
-        account = prove(
+        account = authenticate_with_password(
             installation.engine,
             visit.text("name", most=64),
-            visit.secret("password"),
+            visit.get_password("password"),
             visit.text("code", most=16),
             key=lambda: read_key_file(settings.path(settings.access.key)),
             now=visit.now,
         )
     except SigninDeniedError as error:
         values |= {"refusal": error.refusal, "is_over": False}
-        response = page(visit, "signin.html", **values)
-        return Answer(status=401, body=response.body, headers=(form_cookie,))
+        response = render_page(visit, "signin.html", **values)
+        return ConsoleResponse(status=401, body=response.body, headers=(form_cookie,))
     expired = visit.build_cookie(FORM_COOKIE, "", strict=True, lives_s=0)
-    return enter(visit, account, next_url, expired)
+    return start_user_session(visit, account, next_url, expired)
 
 
-def enter(visit: Visit, account: AccountRecord, where: str, *headers: tuple[str, str]) -> Answer:
+def start_user_session(
+    visit: ConsoleRequest, account: AccountRecord, where: str, *headers: tuple[str, str]
+) -> ConsoleResponse:
     """Start a session and redirect to the page that was requested."""
-    terms = terms_of(visit.installation.settings)
+    terms = get_session_timeouts(visit.installation.settings)
     secret = begin_session(visit.installation.engine, account.name, terms=terms, now=visit.now)
-    name = session_cookie(secure=visit.secure)
+    name = get_session_cookie_name(secure=visit.secure)
     return redirect(
         visit.link("/account") if account.must_change else where or visit.link("/"),
         visit.build_cookie(name, secret, lives_s=int(terms.whole.total_seconds())),
@@ -99,39 +101,46 @@ def enter(visit: Visit, account: AccountRecord, where: str, *headers: tuple[str,
     )
 
 
-def leave(visit: Visit) -> Answer:
+def handle_sign_out(visit: ConsoleRequest) -> ConsoleResponse:
     """End the user's session and redirect to the sign-in page."""
     sign_out(visit.installation.engine, visit.person.secret)
-    expired = visit.build_cookie(session_cookie(secure=visit.secure), "", lives_s=0)
+    expired = visit.build_cookie(get_session_cookie_name(secure=visit.secure), "", lives_s=0)
     return redirect(visit.link("/signin"), expired)
 
 
-def account(visit: Visit) -> Answer:
+def handle_account_page(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the user's account page, or change their password."""
     user = visit.person
     if visit.method != "POST":
-        return page(visit, "account.html", refusal=None, done=False, least=LEAST)
-    new_password = visit.secret("after")
+        return render_page(
+            visit, "account.html", refusal=None, done=False, least=MIN_PASSWORD_LENGTH
+        )
+    new_password = visit.get_password("after")
     error: AxisError | None = None
-    if not secrets.compare_digest(new_password.encode(), visit.secret("again").encode()):
+    if not secrets.compare_digest(new_password.encode(), visit.get_password("again").encode()):
         error = AxisError("signin.passwords-differ")
     else:
         try:
             engine = visit.installation.engine
-            old_password = visit.secret("before")
+            old_password = visit.get_password("before")
             change_password(engine, user.name, old_password, new_password, session=user.secret)
         except (SigninDeniedError, PasswordWeakError) as refused:
             error = refused
     if error is None and user.must_change:
         return redirect(visit.link("/"))
     refusal = as_refusal(error) if error else None
-    status = status_of(refusal) if refusal else 200
-    return page(
-        visit, "account.html", status=status, refusal=refusal, done=error is None, least=LEAST
+    status = get_http_status(refusal) if refusal else 200
+    return render_page(
+        visit,
+        "account.html",
+        status=status,
+        refusal=refusal,
+        done=error is None,
+        least=MIN_PASSWORD_LENGTH,
     )
 
 
-def local(root: str, where: str) -> str:
+def sanitize_redirect_target(root: str, where: str) -> str:
     """Return a redirect target if it is a path within the console, and otherwise ""."""
     is_internal = where == root or where.startswith((f"{root}/", f"{root}?"))
     is_plain = where.isascii() and where.isprintable() and not set(where) & set("\\; ")

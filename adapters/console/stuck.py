@@ -13,46 +13,50 @@ from datetime import timedelta
 from typing import Final
 from uuid import UUID, uuid4
 
-from adapters.console.document import Addressee
-from adapters.console.labels import act_word
-from adapters.console.naming import Named, by_code, by_id, directory_of
-from adapters.console.render import page, short
-from adapters.console.request import Visit, uuid_of
-from adapters.console.response import Answer, file
-from adapters.console.totals import chosen_fields, totals_of
-from axis.delivery.causes import CAUSES, WAITING
-from axis.delivery.states import State
-from axis.directory.errors import OfficeUnknownError
-from axis.directory.values import VIETNAM
-from axis.errors import AxisError
-from axis.formats.spelling import fold
-from axis.formats.writing import BYTE_ORDER_MARK, write_csv
-from axis.services.accounts.admin_actions import Order as Duty
-from axis.services.accounts.admin_actions import begin, demand
-from axis.services.accounts.console_accounts import Kind
-from axis.services.deliveries.actions import Act, Order, perform
-from axis.services.deliveries.contacts import WaitingOffice, waiting_offices
-from axis.services.deliveries.stuck import (
-    Filter,
-    Found,
-    demand_address,
-    demand_document,
-    find_deliveries,
-    in_need,
-    list_stuck,
-    polling_systems,
+from adapters.console.document import AddresseeRow
+from adapters.console.labels import get_action_description
+from adapters.console.naming import (
+    OfficeLabel,
+    get_current_directory,
+    make_office_lookup_by_code,
+    make_office_lookup_by_id,
 )
-from axis.services.deliveries.totals import By, offices_below
-from axis.services.search.queries import offices_like
-from axis.services.search.trace.timeline import STATUSES
-from axis.services.search.trace.waiting import Why
-from axis.services.systems.registry import known_id
-from axis.trust.roles import DUTIES, asks_for_two
+from adapters.console.render import format_short_datetime, render_page
+from adapters.console.request import ConsoleRequest, parse_uuid_parameter
+from adapters.console.response import ConsoleResponse, build_download_response
+from adapters.console.totals import build_stuck_totals, get_filter_fields
+from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
+from axis.delivery.states import DeliveryState
+from axis.directory.errors import OfficeUnknownError
+from axis.directory.values import VIETNAM_TIMEZONE
+from axis.errors import AxisError
+from axis.formats.spelling import fold_diacritics
+from axis.formats.writing import BYTE_ORDER_MARK, write_csv
+from axis.services.accounts.admin_actions import AdminCommand, authorize_command, begin_admin_action
+from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.contacts import OfficeBacklog, list_office_backlogs
+from axis.services.deliveries.stuck import (
+    DeliveryFilter,
+    DeliveryMatch,
+    compute_late_thresholds,
+    filter_polling_systems,
+    find_deliveries,
+    list_stuck_deliveries,
+    require_document,
+    require_known_address,
+)
+from axis.services.deliveries.totals import DeliveryGrouping, expand_with_subordinates
+from axis.services.search.queries import match_office_ids
+from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS
+from axis.services.search.trace.waiting import DeliveryExplanation
+from axis.services.systems.registry import resolve_system_id
+from axis.trust.roles import REQUIRED_ROLES, requires_second_approval
 
 #: The default page size, the maximum that can be selected on a page, and the maximum per action.
-ON_A_PAGE: Final = 100
-MOST: Final = 500
-MOST_AT_ONCE: Final = 10_000
+DELIVERIES_PER_PAGE: Final = 100
+MAX_SELECTED_DELIVERIES: Final = 500
+MAX_DELIVERIES_PER_ACTION: Final = 10_000
 #: The columns of the list of offices to contact, in English and Vietnamese.
 CONTACT_COLUMNS: Final = (
     (
@@ -65,61 +69,63 @@ CONTACT_COLUMNS: Final = (
     ),
 )
 #: Number of deliveries listed below the totals before a group is opened, or for each error.
-_OLDEST: Final = 10
-_GROUPS: Final = 20
-_AGES: Final = {"1h": 1, "4h": 4, "1d": 24, "3d": 72, "7d": 168}
-_STATES: Final = ("held", "parked", "routed", "offered", "fetched")
+_MAX_SAMPLE_DELIVERIES: Final = 10
+_MAX_GROUPS: Final = 20
+_AGE_FILTER_HOURS: Final = {"1h": 1, "4h": 4, "1d": 24, "3d": 72, "7d": 168}
+_FILTERABLE_STATES: Final = ("held", "parked", "routed", "offered", "fetched")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Row:
+class StuckDeliveryRow:
     """A table row for a stuck delivery."""
 
-    found: Found
-    sender: Named | None
-    addressee: Addressee
+    found: DeliveryMatch
+    sender: OfficeLabel | None
+    addressee: AddresseeRow
     waits: timedelta
 
 
-def stuck(visit: Visit) -> Answer:
+def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
     """Show totals of the deliveries that need an operator, and list the oldest.
 
     With a filter, the matching deliveries are listed, oldest first.
     """
-    by = By(visit.choice("by", list(By)) or By.CAUSE)
+    by = DeliveryGrouping(visit.get_choice("by", list(DeliveryGrouping)) or DeliveryGrouping.CAUSE)
     engine, scheduler_settings = visit.installation.engine, visit.installation.settings.clock
-    chosen = _filter(visit)
-    is_filtered = bool(chosen.facts())
-    default_limit = ON_A_PAGE if is_filtered else _OLDEST
-    limit = visit.integer("limit", default_limit, most=MOST) or default_limit
-    found = list_stuck(engine, chosen, scheduler_settings, now=visit.now, lang=visit.lang, limit=limit + 1)
-    visit.shows()
-    rows = _rows(visit, found.deliveries[:limit], found.why)
-    return page(
+    chosen = _parse_filter(visit)
+    is_filtered = bool(chosen.to_facts())
+    default_limit = DELIVERIES_PER_PAGE if is_filtered else _MAX_SAMPLE_DELIVERIES
+    limit = visit.get_integer("limit", default_limit, most=MAX_SELECTED_DELIVERIES) or default_limit
+    found = list_stuck_deliveries(
+        engine, chosen, scheduler_settings, now=visit.now, lang=visit.lang, limit=limit + 1
+    )
+    visit.log_access()
+    rows = _build_delivery_rows(visit, found.deliveries[:limit], found.why)
+    return render_page(
         visit,
         "stuck.html",
         rows=rows,
-        same_why=_same_why(rows),
+        same_why=_find_common_reason(rows),
         more=len(found.deliveries) > limit,
         most=limit,
-        totals=totals_of(visit, chosen, by, most=_GROUPS),
-        ways=list(By),
+        totals=build_stuck_totals(visit, chosen, by, most=_MAX_GROUPS),
+        ways=list(DeliveryGrouping),
         is_filtered=is_filtered,
-        scope=_scope(visit),
-        contacts=visit.link("/stuck/contacts", **chosen_fields(visit)),
-        causes={**CAUSES, **WAITING},
-        states=[State(state) for state in _STATES],
-        ages=list(_AGES),
-        acts=list(Act),
-        wanted=visit.choice("act", list(Act)),
-        act_word=lambda act: act_word(act, visit.lang),
-        reported=lambda code: STATUSES.get(code, (code, code))[visit.lang == "vi"],
+        scope=_list_hidden_filters(visit),
+        contacts=visit.link("/stuck/contacts", **get_filter_fields(visit)),
+        causes={**DELIVERY_CAUSES, **WAITING_CAUSES},
+        states=[DeliveryState(state) for state in _FILTERABLE_STATES],
+        ages=list(_AGE_FILTER_HOURS),
+        acts=list(OperatorAction),
+        wanted=visit.get_choice("act", list(OperatorAction)),
+        act_word=lambda act: get_action_description(act, visit.lang),
+        reported=lambda code: BUSINESS_STATUS_LABELS.get(code, (code, code))[visit.lang == "vi"],
         under_way=found.under_way,
-        may_act=visit.person.kind is Kind.OPERATOR,
+        may_act=visit.person.kind is ConsoleAccountKind.OPERATOR,
     )
 
 
-def _filter(request: Visit) -> Filter:
+def _parse_filter(request: ConsoleRequest) -> DeliveryFilter:
     """Build a delivery filter from the fields of a request.
 
     Raises:
@@ -128,36 +134,39 @@ def _filter(request: Visit) -> Filter:
             An empty list would wrongly suggest that nothing is pending. ``http.parameter``: a field
             is invalid.
     """
-    state = request.choice("state", _STATES)
+    state = request.get_choice("state", _FILTERABLE_STATES)
     package = request.text("package", most=36)
-    age = request.choice("older", tuple(_AGES))
+    age = request.get_choice("older", tuple(_AGE_FILTER_HOURS))
     document = request.text("document", most=255)
     if document:
-        demand_document(request.installation.engine, document)
+        require_document(request.installation.engine, document)
     office = request.text("office", most=64)
-    is_code = bool(directory_of(request).holders(office))
-    chosen = Filter(
-        system_id=_system(request),
+    is_code = bool(get_current_directory(request).get_code_holders(office))
+    chosen = DeliveryFilter(
+        system_id=_resolve_system_id(request),
         address=office if is_code else None,
-        states=(State(state),) if state else (),
-        office_ids=_offices(request, "" if is_code else office),
-        cause=request.choice("cause", (*CAUSES, *WAITING)) or None,
+        states=(DeliveryState(state),) if state else (),
+        office_ids=_resolve_office_ids(request, "" if is_code else office),
+        cause=request.get_choice("cause", (*DELIVERY_CAUSES, *WAITING_CAUSES)) or None,
         document=document or None,
-        package_id=uuid_of("package", package) if package else None,
-        before=request.now - timedelta(hours=_AGES[age]) if age else None,
+        package_id=parse_uuid_parameter("package", package) if package else None,
+        before=request.now - timedelta(hours=_AGE_FILTER_HOURS[age]) if age else None,
     )
-    if chosen.facts() and request.choice("need", ("yes",)):
-        return replace(chosen, in_need=in_need(request.installation.settings.clock, request.now))
+    if chosen.to_facts() and request.get_choice("need", ("yes",)):
+        return replace(
+            chosen,
+            in_need=compute_late_thresholds(request.installation.settings.clock, request.now),
+        )
     return chosen
 
 
-def _scope(request: Visit) -> list[tuple[str, str, str]]:
+def _list_hidden_filters(request: ConsoleRequest) -> list[tuple[str, str, str]]:
     """Return the active filters that have no input in the page's form.
 
     Each item is the field's name, its value and its display label.
     """
-    name = by_code(directory_of(request), request.now)
-    fields = chosen_fields(request)
+    name = make_office_lookup_by_code(get_current_directory(request), request.now)
+    fields = get_filter_fields(request)
     return [
         (field, fields[field], str(name(fields[field])) if field != "package" else "")
         for field in ("province", "receiver", "package")
@@ -165,32 +174,34 @@ def _scope(request: Visit) -> list[tuple[str, str, str]]:
     ]
 
 
-def _same_why(rows: Sequence[Row]) -> Why | None:
+def _find_common_reason(rows: Sequence[StuckDeliveryRow]) -> DeliveryExplanation | None:
     """Return the delay reason that all rows share, so that it can be shown only once."""
     reasons = {row.addressee.why for row in rows}
     return reasons.pop() if len(rows) > 1 and len(reasons) == 1 else None
 
 
-def contacts(visit: Visit) -> Answer:
+def download_contacts(visit: ConsoleRequest) -> ConsoleResponse:
     """Return a CSV file with the contact details of offices that have pending deliveries."""
     installation = visit.installation
-    offices = waiting_offices(
+    offices = list_office_backlogs(
         installation.engine,
-        _filter(visit),
+        _parse_filter(visit),
         installation.settings.clock,
-        directory=directory_of(visit),
+        directory=get_current_directory(visit),
         now=visit.now,
     )
-    visit.shows()
+    visit.log_access()
     vi = visit.lang == "vi"
     text = io.StringIO(newline="")
-    write_csv(text, [CONTACT_COLUMNS[vi], *(_contact_row(office) for office in offices)])
-    today = visit.now.astimezone(VIETNAM).date()
+    write_csv(text, [CONTACT_COLUMNS[vi], *(_build_contact_row(office) for office in offices)])
+    today = visit.now.astimezone(VIETNAM_TIMEZONE).date()
     name = f"{'co-quan-can-lien-he' if vi else 'offices-to-contact'}-{today}.csv"
-    return file(BYTE_ORDER_MARK + text.getvalue(), name, "text/csv; charset=utf-8")
+    return build_download_response(
+        BYTE_ORDER_MARK + text.getvalue(), name, "text/csv; charset=utf-8"
+    )
 
 
-def _contact_row(office: WaitingOffice) -> Sequence[object]:
+def _build_contact_row(office: OfficeBacklog) -> Sequence[object]:
     place, count, contact = office.place, office.count, office.contact
     return (
         place.province_name,
@@ -198,30 +209,36 @@ def _contact_row(office: WaitingOffice) -> Sequence[object]:
         place.name,
         count.deliveries,
         count.urgent,
-        short(count.oldest),
+        format_short_datetime(count.oldest),
         contact.phone if contact else "",
         contact.email if contact else "",
         office.contact_of,
     )
 
 
-def _system(request: Visit) -> str | None:
+def _resolve_system_id(request: ConsoleRequest) -> str | None:
     """Return the id of the system that a request selects by id or by part of its name.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system, or several.
     """
     text = request.text("system", most=64)
-    systems = directory_of(request).systems()
+    systems = get_current_directory(request).get_systems()
     if not text or text in systems:
         return text or None
-    found = [key for key, system in systems.items() if fold(text) in fold(system.name)]
+    found = [
+        key
+        for key, system in systems.items()
+        if fold_diacritics(text) in fold_diacritics(system.name)
+    ]
     if len(found) == 1:
         return found[0]
-    return known_id(request.installation.engine, text)  # it may be newer than the cached directory
+    return resolve_system_id(
+        request.installation.engine, text
+    )  # it may be newer than the cached directory
 
 
-def _offices(request: Visit, name: str) -> tuple[str, ...]:
+def _resolve_office_ids(request: ConsoleRequest, name: str) -> tuple[str, ...]:
     """Return the ids of the offices that a request selects by code, province or name.
 
     Raises:
@@ -231,11 +248,13 @@ def _offices(request: Visit, name: str) -> tuple[str, ...]:
     wanted: list[Collection[str]] = []
     for field in ("receiver", "province"):
         if code := request.text(field, most=64):
-            holders = {holder.office_id for holder in snapshot.directory.holders(code)}
+            holders = {holder.office_id for holder in snapshot.directory.get_code_holders(code)}
             is_province = field == "province" and holders
-            wanted.append(offices_below(snapshot.directory, holders) if is_province else holders)
+            wanted.append(
+                expand_with_subordinates(snapshot.directory, holders) if is_province else holders
+            )
     if name:
-        wanted.append(offices_like(snapshot.names, name, request.now))
+        wanted.append(match_office_ids(snapshot.names, name, request.now))
     if not wanted:
         return ()
     if not all(wanted):
@@ -245,40 +264,46 @@ def _offices(request: Visit, name: str) -> tuple[str, ...]:
     return tuple(sorted(set(wanted[0]).intersection(*wanted[1:]))) or ("",)
 
 
-def preview(visit: Visit) -> Answer:
+def show_action_preview(visit: ConsoleRequest) -> ConsoleResponse:
     """Show which deliveries an operator action would affect, and ask for a reason.
 
     Nothing is changed. A link to this page selects all deliveries that match a filter. The form on
     the list page selects the checked deliveries.
     """
-    action_request = _order(visit, is_draft=visit.method != "POST")
-    selection = _selected(visit)
-    demand(visit.installation.engine, _duty(visit, action_request, selection))
-    visit.shows(delivery_ids=visit.ids("id", most=MOST))
-    cause = {**CAUSES, **WAITING}.get(visit.text("cause"))
-    name = by_code(directory_of(visit), visit.now)
-    return page(
+    action_request = _parse_action_request(visit, is_draft=visit.method != "POST")
+    selection = _select_deliveries(visit)
+    authorize_command(
+        visit.installation.engine, _build_authorization_request(visit, action_request, selection)
+    )
+    visit.log_access(delivery_ids=visit.get_uuids("id", most=MAX_SELECTED_DELIVERIES))
+    cause = {**DELIVERY_CAUSES, **WAITING_CAUSES}.get(visit.text("cause"))
+    name = make_office_lookup_by_code(get_current_directory(visit), visit.now)
+    return render_page(
         visit,
         "preview.html",
-        rows=_rows(visit, selection.deliveries[:_GROUPS], {}),
-        deaf=_not_told(visit, action_request, selection),
-        contacts=visit.link("/stuck/contacts", **chosen_fields(visit)),
+        rows=_build_delivery_rows(visit, selection.deliveries[:_MAX_GROUPS], {}),
+        deaf=_list_polling_system_names(visit, action_request, selection),
+        contacts=visit.link("/stuck/contacts", **get_filter_fields(visit)),
         count=len(selection.deliveries),
         order=action_request,
-        reason=action_request.why or (cause.of(visit.lang) if cause else ""),
-        act_word=act_word(action_request.act, visit.lang),
+        reason=action_request.why or (cause.get_text(visit.lang) if cause else ""),
+        act_word=get_action_description(action_request.act, visit.lang),
         fields=selection.fields,
         to=name(action_request.to) if action_request.to else None,
-        successors=_successors(visit, selection) if action_request.act is Act.REDIRECT else [],
+        successors=_list_successors(visit, selection)
+        if action_request.act is OperatorAction.REDIRECT
+        else [],
         gone=selection.asked - len(selection.deliveries),
-        most=MOST_AT_ONCE if selection.asked >= MOST_AT_ONCE else None,
+        most=MAX_DELIVERIES_PER_ACTION if selection.asked >= MAX_DELIVERIES_PER_ACTION else None,
     )
 
 
-def _successors(request: Visit, selection: Selected) -> list[Named]:
+def _list_successors(request: ConsoleRequest, selection: DeliverySelection) -> list[OfficeLabel]:
     """Return the successors of the addressed offices, the usual targets of a redirect."""
-    directory = directory_of(request)
-    records = map(directory.record, {match.delivery.office_id for match in selection.deliveries})
+    directory = get_current_directory(request)
+    records = map(
+        directory.get_record, {match.delivery.office_id for match in selection.deliveries}
+    )
     found = {
         fact.successor_id
         for record in records
@@ -286,34 +311,38 @@ def _successors(request: Visit, selection: Selected) -> list[Named]:
         for fact in record.successions
         if fact.successor_id not in (None, record.office_id)
     }
-    name = by_id(directory, request.now)
+    name = make_office_lookup_by_id(directory, request.now)
     return sorted(name(office_id) for office_id in found if office_id)
 
 
-def _not_told(request: Visit, order: Order, selection: Selected) -> list[str]:
+def _list_polling_system_names(
+    request: ConsoleRequest, order: ActionRequest, selection: DeliverySelection
+) -> list[str]:
     """Return the names of the selected polling systems, which a retry cannot notify."""
-    if order.act is not Act.RETRY:
+    if order.act is not OperatorAction.RETRY:
         return []
     systems = {match.delivery.system_id for match in selection.deliveries} - {None}
-    directory = directory_of(request)
-    found = polling_systems(request.installation.engine, [key for key in systems if key])
-    return [system.name if (system := directory.system(key)) else key for key in found]
+    directory = get_current_directory(request)
+    found = filter_polling_systems(request.installation.engine, [key for key in systems if key])
+    return [system.name if (system := directory.get_system(key)) else key for key in found]
 
 
-def act(visit: Visit) -> Answer:
+def handle_operator_action(visit: ConsoleRequest) -> ConsoleResponse:
     """Execute an operator action on the selected deliveries and record it."""
-    action_request = _order(visit)
-    selection = _selected(visit)
+    action_request = _parse_action_request(visit)
+    selection = _select_deliveries(visit)
     installation = visit.installation
-    admin_command = _duty(visit, action_request, selection)
-    begin(
+    admin_command = _build_authorization_request(visit, action_request, selection)
+    begin_admin_action(
         installation.engine,
         installation.sealer,
         admin_command,
-        two_persons=asks_for_two(admin_command.command, installation.settings.people.two_persons),
+        two_persons=requires_second_approval(
+            admin_command.command, installation.settings.people.two_persons
+        ),
         now=visit.now,
     )
-    result = perform(
+    result = apply_operator_action(
         installation.engine,
         installation.sealer,
         action_request,
@@ -323,14 +352,21 @@ def act(visit: Visit) -> Answer:
         now=visit.now,
     )
     matches = {match.delivery.id: match for match in selection.deliveries}
-    refused: dict[tuple[str, str], list[Found | None]] = {}
+    refused: dict[tuple[str, str], list[DeliveryMatch | None]] = {}
     for key, refusal in result.refused:
         reason = refusal.text(visit.lang), refusal.hint(visit.lang)
         refused.setdefault(reason, []).append(matches.get(key))
-    return page(visit, "done.html", order=action_request, done=result, refused=refused, most=_OLDEST)
+    return render_page(
+        visit,
+        "done.html",
+        order=action_request,
+        done=result,
+        refused=refused,
+        most=_MAX_SAMPLE_DELIVERIES,
+    )
 
 
-def _order(request: Visit, *, is_draft: bool = False) -> Order:
+def _parse_action_request(request: ConsoleRequest, *, is_draft: bool = False) -> ActionRequest:
     """Parse the requested operator action from the fields of a request.
 
     A draft may lack the reason and the office to redirect to.
@@ -339,32 +375,34 @@ def _order(request: Visit, *, is_draft: bool = False) -> Order:
         AxisError: ``http.parameter``: a field is absent or invalid.
         RecipientUnknownError: no office has or ever had the code to redirect to.
     """
-    which = request.choice("act", [action.value for action in Act])
+    which = request.get_choice("act", [action.value for action in OperatorAction])
     reason = request.text("why", most=500)
     to = request.text("to", most=64)
     if not which:
-        raise AxisError("http.parameter", name="act", reason=", ".join(Act))
+        raise AxisError("http.parameter", name="act", reason=", ".join(OperatorAction))
     if not is_draft and len(reason) < 3:
         raise AxisError("http.parameter", name="why", reason="≥ 3")
-    if not is_draft and (which == Act.REDIRECT.value) != bool(to):
+    if not is_draft and (which == OperatorAction.REDIRECT.value) != bool(to):
         raise AxisError("http.parameter", name="to", reason="redirect")
     if to:
-        demand_address(request.installation.engine, to)
-    return Order(act=Act(which), who=request.person.name, why=reason, to=to or None)
+        require_known_address(request.installation.engine, to)
+    return ActionRequest(
+        act=OperatorAction(which), who=request.person.name, why=reason, to=to or None
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Selected:
+class DeliverySelection:
     """The deliveries selected for an operator action."""
 
     ids: Sequence[UUID]
-    deliveries: Sequence[Found]  #: the selected deliveries that exist
+    deliveries: Sequence[DeliveryMatch]  #: the selected deliveries that exist
     asked: int  #: number of deliveries that were checked or that match
     arguments: Mapping[str, object]  #: for the records of the action
     fields: Sequence[tuple[str, str]]  #: the form fields that select them again
 
 
-def _selected(request: Visit) -> Selected:
+def _select_deliveries(request: ConsoleRequest) -> DeliverySelection:
     """Return the checked deliveries or, if there are none, all that match the filter.
 
     Raises:
@@ -372,22 +410,22 @@ def _selected(request: Visit) -> Selected:
             they are invalid.
     """
     engine = request.installation.engine
-    ids = request.ids("id", most=MOST)
+    ids = request.get_uuids("id", most=MAX_SELECTED_DELIVERIES)
     if ids:
-        found = find_deliveries(engine, Filter(ids=ids), limit=MOST)
-        return Selected(
+        found = find_deliveries(engine, DeliveryFilter(ids=ids), limit=MAX_SELECTED_DELIVERIES)
+        return DeliverySelection(
             ids=ids,
             deliveries=found,
             asked=len(ids),
-            arguments=Filter(ids=ids).facts(),
+            arguments=DeliveryFilter(ids=ids).to_facts(),
             fields=[("id", str(delivery_id)) for delivery_id in ids],
         )
-    fields = chosen_fields(request)
-    chosen = _filter(request)
-    if not chosen.facts():
+    fields = get_filter_fields(request)
+    chosen = _parse_filter(request)
+    if not chosen.to_facts():
         raise AxisError("http.parameter", name="id", reason="≥ 1")
-    found = find_deliveries(engine, chosen, limit=MOST_AT_ONCE)
-    return Selected(
+    found = find_deliveries(engine, chosen, limit=MAX_DELIVERIES_PER_ACTION)
+    return DeliverySelection(
         ids=[match.delivery.id for match in found],
         deliveries=found,
         asked=len(found),
@@ -396,29 +434,35 @@ def _selected(request: Visit) -> Selected:
     )
 
 
-def _duty(request: Visit, order: Order, selection: Selected) -> Duty:
+def _build_authorization_request(
+    request: ConsoleRequest, order: ActionRequest, selection: DeliverySelection
+) -> AdminCommand:
     command = order.act.value
     arguments = dict(selection.arguments)
     if "ids" in arguments:
         arguments = {"delivery_ids": arguments["ids"]}
     if order.to:
         arguments["to"] = order.to
-    return Duty(
+    return AdminCommand(
         who=request.person.name,
-        role=DUTIES[command],
+        role=REQUIRED_ROLES[command],
         command=command,
         arguments=arguments,
         why=order.why,
     )
 
 
-def _rows(request: Visit, matches: Sequence[Found], why: Mapping[UUID, Why]) -> list[Row]:
-    name = by_code(directory_of(request), request.now)
+def _build_delivery_rows(
+    request: ConsoleRequest,
+    matches: Sequence[DeliveryMatch],
+    why: Mapping[UUID, DeliveryExplanation],
+) -> list[StuckDeliveryRow]:
+    name = make_office_lookup_by_code(get_current_directory(request), request.now)
     return [
-        Row(
+        StuckDeliveryRow(
             found=match,
             sender=name(match.sender) if match.sender else None,
-            addressee=Addressee(
+            addressee=AddresseeRow(
                 delivery=match.delivery,
                 name=name(match.delivery.address),
                 why=why.get(match.delivery.id),

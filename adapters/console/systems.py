@@ -2,29 +2,29 @@
 
 from __future__ import annotations
 
-from adapters.console.naming import directory_of
-from adapters.console.render import page
-from adapters.console.request import Visit
-from adapters.console.response import Answer
-from axis.delivery.reach import Reach
-from axis.services.systems.reachability import reach_of_system
+from adapters.console.naming import get_current_directory
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+from axis.delivery.reach import SystemReachability
+from axis.services.systems.reachability import get_system_reachability
 from axis.services.systems.registry import SystemStatus, list_systems
 
 
-def systems(visit: Visit) -> Answer:
+def show_systems(visit: ConsoleRequest) -> ConsoleResponse:
     """List the eOffice systems, with failing and unresponsive systems first."""
     installation = visit.installation
-    statuses = list_systems(installation.engine, visit.now, directory=directory_of(visit))
+    statuses = list_systems(installation.engine, visit.now, directory=get_current_directory(visit))
 
-    def reach(status: SystemStatus) -> Reach:
-        return reach_of_system(status.called, installation.settings.clock, now=visit.now)
+    def reach(status: SystemStatus) -> SystemReachability:
+        return get_system_reachability(status.called, installation.settings.clock, now=visit.now)
 
     statuses.sort(
         key=lambda status: (
             status.health is None,
-            reach(status) is not Reach.SILENT,
+            reach(status) is not SystemReachability.SILENT,
             -status.waiting,
             status.system.system_id,
         )
     )
-    return page(visit, "systems.html", rows=statuses, reach=reach)
+    return render_page(visit, "systems.html", rows=statuses, reach=reach)

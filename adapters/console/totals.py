@@ -5,102 +5,124 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from adapters.console.naming import directory_of
-from adapters.console.request import Visit
-from axis.delivery.causes import Owner
-from axis.services.deliveries.actions import Act
-from axis.services.deliveries.stuck import Filter
-from axis.services.deliveries.totals import SET_ASIDE, By, Count, Group, count_stuck
+from adapters.console.naming import get_current_directory
+from adapters.console.request import ConsoleRequest
+from axis.delivery.causes import ResponsibleParty
+from axis.services.deliveries.actions import OperatorAction
+from axis.services.deliveries.stuck import DeliveryFilter
+from axis.services.deliveries.totals import (
+    SET_ASIDE_KEY,
+    DeliveryCount,
+    DeliveryGrouping,
+    StuckDeliveryGroup,
+    count_stuck_deliveries,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Line:
+class StuckGroupRow:
     """A group of stuck deliveries, with links to list them and to act on all of them.
 
     If only the receivers can act, the row links to a list of their contacts instead.
     """
 
-    group: Group
+    group: StuckDeliveryGroup
     link: str | None
-    act: Act | None
+    act: OperatorAction | None
     act_link: str | None
     contacts: str | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Totals:
+class StuckTotalsTable:
     """The largest groups of stuck deliveries, the number of other groups, and the total."""
 
-    by: By
-    lines: Sequence[Line]
+    by: DeliveryGrouping
+    lines: Sequence[StuckGroupRow]
     others: int
-    all: Count
+    all: DeliveryCount
 
 
-def totals_of(visit: Visit, chosen: Filter, by: By, *, most: int, is_brief: bool = False) -> Totals:
+def build_stuck_totals(
+    visit: ConsoleRequest,
+    chosen: DeliveryFilter,
+    by: DeliveryGrouping,
+    *,
+    most: int,
+    is_brief: bool = False,
+) -> StuckTotalsTable:
     """Count the deliveries that match a filter or, by default, that need an operator."""
     installation = visit.installation
-    found = count_stuck(
+    found = count_stuck_deliveries(
         installation.engine,
         chosen,
         installation.settings.clock,
         by,
         now=visit.now,
-        directory=directory_of(visit),
+        directory=get_current_directory(visit),
         is_brief=is_brief,
     )
-    filter_fields = chosen_fields(visit)
-    if not chosen.facts():
+    filter_fields = get_filter_fields(visit)
+    if not chosen.to_facts():
         filter_fields["need"] = "yes"
-    return Totals(
+    return StuckTotalsTable(
         by=by,
-        lines=[_line(visit, group, by, filter_fields) for group in found.groups[:most]],
+        lines=[_build_group_row(visit, group, by, filter_fields) for group in found.groups[:most]],
         others=max(0, len(found.groups) - most),
         all=found.all,
     )
 
 
-def chosen_fields(visit: Visit) -> dict[str, str]:
+def get_filter_fields(visit: ConsoleRequest) -> dict[str, str]:
     """Return the non-empty delivery filter fields of a request."""
-    found = {name: visit.text(name, most=255) for name in _FILTERS}
+    found = {name: visit.text(name, most=255) for name in _FILTER_FIELDS}
     return {name: value for name, value in found.items() if value}
 
 
 #: The query fields of the stuck page that restrict which deliveries it lists.
-_FILTERS = (
+_FILTER_FIELDS = (
     *("document", "office", "receiver", "province", "system"),
     *("state", "cause", "older", "package", "need"),
 )
 
 #: For each grouping, the query field that restricts the page to one group.
-_FIELDS: Mapping[By, str] = {
-    By.CAUSE: "cause",
-    By.SYSTEM: "system",
-    By.OFFICE: "receiver",
-    By.PROVINCE: "province",
+_FIELD_BY_GROUPING: Mapping[DeliveryGrouping, str] = {
+    DeliveryGrouping.CAUSE: "cause",
+    DeliveryGrouping.SYSTEM: "system",
+    DeliveryGrouping.OFFICE: "receiver",
+    DeliveryGrouping.PROVINCE: "province",
 }
 
 #: For each grouping, the next grouping to use when a group is opened.
-_THEN: Mapping[By, By] = {
-    By.CAUSE: By.SYSTEM,
-    By.SYSTEM: By.OFFICE,
-    By.OFFICE: By.CAUSE,
-    By.PROVINCE: By.OFFICE,
+_NEXT_GROUPING: Mapping[DeliveryGrouping, DeliveryGrouping] = {
+    DeliveryGrouping.CAUSE: DeliveryGrouping.SYSTEM,
+    DeliveryGrouping.SYSTEM: DeliveryGrouping.OFFICE,
+    DeliveryGrouping.OFFICE: DeliveryGrouping.CAUSE,
+    DeliveryGrouping.PROVINCE: DeliveryGrouping.OFFICE,
 }
 
 
-def _line(request: Visit, group: Group, by: By, filter_fields: Mapping[str, str]) -> Line:
-    if group.code == SET_ASIDE or (group.code is None and by is not By.SYSTEM):
-        return Line(group=group, link=None, act=None, act_link=None)
+def _build_group_row(
+    request: ConsoleRequest,
+    group: StuckDeliveryGroup,
+    by: DeliveryGrouping,
+    filter_fields: Mapping[str, str],
+) -> StuckGroupRow:
+    if group.code == SET_ASIDE_KEY or (group.code is None and by is not DeliveryGrouping.SYSTEM):
+        return StuckGroupRow(group=group, link=None, act=None, act_link=None)
     if group.code is None:
         chosen = {**filter_fields, "cause": "no-system"}
     else:
-        chosen = {**filter_fields, _FIELDS[by]: group.code}
+        chosen = {**filter_fields, _FIELD_BY_GROUPING[by]: group.code}
     act_link = request.link("/stuck/preview", **chosen, act=group.act) if group.act else None
     # Offices without a system cannot be grouped by system.
-    next_grouping = By.PROVINCE if by is By.CAUSE and group.code == "no-system" else _THEN[by]
-    is_receiver_problem = group.cause is not None and group.cause.owner is Owner.RECEIVER
-    return Line(
+    next_grouping = (
+        DeliveryGrouping.PROVINCE
+        if by is DeliveryGrouping.CAUSE and group.code == "no-system"
+        else _NEXT_GROUPING[by]
+    )
+    is_receiver_problem = group.cause is not None and group.cause.owner is ResponsibleParty.RECEIVER
+    return StuckGroupRow(
         group=group,
         link=request.link("/stuck", **chosen, by=next_grouping),
         contacts=request.link("/stuck/contacts", **chosen) if is_receiver_problem else None,

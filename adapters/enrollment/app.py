@@ -9,24 +9,28 @@ import msgspec
 from cryptography.hazmat.primitives.serialization import Encoding
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from adapters.gateway.identity import client_address
-from adapters.gateway.installation import Installation
-from adapters.gateway.limits import Limits
-from adapters.gateway.request_body import read_whole
+from adapters.gateway.identity import get_client_address
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.limits import GatewayRateLimiter
+from adapters.gateway.request_body import read_whole_body
 from axis.errors import AxisError
-from axis.services.systems.enrollment.renewal import renew
-from axis.services.systems.enrollment.request import ValidRequest, fingerprint_of, read_request
-from axis.services.systems.enrollment.steps import Collected, submit_request
+from axis.services.systems.enrollment.renewal import renew_credentials
+from axis.services.systems.enrollment.request import (
+    VerifiedEnrollmentRequest,
+    compute_key_fingerprint,
+    verify_enrollment_request,
+)
+from axis.services.systems.enrollment.steps import IssuedCredentials, submit_enrollment_request
 from axis.settings import Settings
-from axis.structs import describe_json_error, ready
-from axis.trust.access.tokens import PREFIX as TOKEN_PREFIX
-from axis.trust.certificates import Certificate, read_der
+from axis.structs import describe_json_error, prepare_struct_type
+from axis.trust.access.tokens import TOKEN_PREFIX
+from axis.trust.certificates import Certificate, parse_der_certificate
 from axis.trust.pki import renew_certificate
 
-_MOST_BYTES: Final = 64 * 1024
+_MAX_BODY_BYTES: Final = 64 * 1024
 
 
-class RequestBody(msgspec.Struct, frozen=True, kw_only=True):
+class EnrollmentRequestBody(msgspec.Struct, frozen=True, kw_only=True):
     """The JSON body of an enrollment or renewal request."""
 
     code: str  #: the one-time code or, for a renewal, the current token
@@ -38,7 +42,7 @@ class RequestBody(msgspec.Struct, frozen=True, kw_only=True):
     token_sha256: str = ""  #: hash of the secret part of the token that the office generated
 
 
-class Standing(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+class EnrollmentResponseBody(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The status of an enrollment, including the certificate once it is approved.
 
     It also includes a token if the office did not generate its own.
@@ -50,7 +54,7 @@ class Standing(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     token: str = ""
 
 
-def make_app(installation: Installation, limits: Limits) -> ASGIApp:
+def create_enrollment_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:
     """Create the ASGI application of the enrollment API."""
 
     async def app(scope: Scope, receive: Receive, send: Send) -> None:
@@ -58,13 +62,13 @@ def make_app(installation: Installation, limits: Limits) -> ASGIApp:
             raise AxisError("http.method", expected="POST", got=scope["method"])
         # Failures are counted separately, so that an office can enroll from the same address as a
         # system that uses a wrong secret.
-        rate_limit_key = (client_address(scope), "/enroll")
-        limits.refuse_guessing(*rate_limit_key)
+        rate_limit_key = (get_client_address(scope), "/enroll")
+        limits.check_auth_throttle(*rate_limit_key)
         try:
-            request = _read(await _body_of(scope, receive, installation))
-            result = await installation.in_thread(_answer, installation, request)
+            request = _parse_request_body(await _read_request_body(scope, receive, installation))
+            result = await installation.in_thread(_process_request, installation, request)
         except AxisError:
-            limits.demand_anonymous(*rate_limit_key)  # slows down guessing of codes
+            limits.record_failed_auth(*rate_limit_key)  # slows down guessing of codes
             raise
         body = msgspec.json.encode(result)
         status = 200 if result.certificate else 202
@@ -78,33 +82,41 @@ def make_app(installation: Installation, limits: Limits) -> ASGIApp:
     return app
 
 
-def _answer(installation: Installation, request: RequestBody) -> Standing:
+def _process_request(
+    installation: GatewayServices, request: EnrollmentRequestBody
+) -> EnrollmentResponseBody:
     now, days = installation.now(), installation.settings.access.token_days
 
-    def read() -> ValidRequest:
-        return read_request(**msgspec.structs.asdict(request), now=now)
+    def read() -> VerifiedEnrollmentRequest:
+        return verify_enrollment_request(**msgspec.structs.asdict(request), now=now)
 
     if request.code.startswith(TOKEN_PREFIX):
-        renewed = renew(
+        renewed = renew_credentials(
             installation.engine,
             request.code,
             read,
             now=now,
             token_days=days,
-            certify=lambda *given: _certify(installation.settings, *given, now=now),
+            certify=lambda *given: _renew_certificate(installation.settings, *given, now=now),
         )
         state = "renewed" if renewed.is_new else "current"
-        return Standing(state=state, fingerprint="", certificate=_pem(renewed.certificate))
-    found = submit_request(installation.engine, request.code, read, now=now, token_days=days)
-    if isinstance(found, Collected):
-        certificate = _pem(read_der(found.certificate_der))
-        return Standing(
+        return EnrollmentResponseBody(
+            state=state, fingerprint="", certificate=_encode_pem(renewed.certificate)
+        )
+    found = submit_enrollment_request(
+        installation.engine, request.code, read, now=now, token_days=days
+    )
+    if isinstance(found, IssuedCredentials):
+        certificate = _encode_pem(parse_der_certificate(found.certificate_der))
+        return EnrollmentResponseBody(
             state="approved", fingerprint="", certificate=certificate, token=found.token
         )
-    return Standing(state=found.state, fingerprint=fingerprint_of(found.spki or b""))
+    return EnrollmentResponseBody(
+        state=found.state, fingerprint=compute_key_fingerprint(found.spki or b"")
+    )
 
 
-def _certify(
+def _renew_certificate(
     settings: Settings, certificate: Certificate, code: str, *, now: datetime
 ) -> Certificate | None:
     if not settings.trust.authority:
@@ -113,17 +125,19 @@ def _certify(
     return renew_certificate(folder, certificate, name=code, now=now)
 
 
-def _pem(certificate: Certificate) -> str:
+def _encode_pem(certificate: Certificate) -> str:
     return certificate.x509.public_bytes(Encoding.PEM).decode()
 
 
-def _read(body: bytes) -> RequestBody:
+def _parse_request_body(body: bytes) -> EnrollmentRequestBody:
     try:
-        return msgspec.json.decode(body, type=ready(RequestBody))
+        return msgspec.json.decode(body, type=prepare_struct_type(EnrollmentRequestBody))
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise AxisError("http.parameter", name="body", reason=describe_json_error(error)) from error
 
 
-async def _body_of(scope: Scope, receive: Receive, installation: Installation) -> bytes:
+async def _read_request_body(
+    scope: Scope, receive: Receive, installation: GatewayServices
+) -> bytes:
     patience_s = installation.settings.gateway.body_s
-    return await read_whole(scope, receive, limit=_MOST_BYTES, patience_s=patience_s)
+    return await read_whole_body(scope, receive, limit=_MAX_BODY_BYTES, patience_s=patience_s)

@@ -14,23 +14,23 @@ from starlette.types import ASGIApp
 
 from adapters.console import app as console
 from adapters.enrollment import app as enrollment
-from adapters.gateway.health import make_health, make_ready
-from adapters.gateway.installation import Installation
-from adapters.gateway.limits import Limits
+from adapters.gateway.health import make_health_app, make_readiness_app
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.limits import GatewayRateLimiter
 from adapters.rest import app as rest
-from adapters.vxp import app as vxp
-from adapters.vxp.operations import OPERATIONS
+from adapters.vxp import app
+from adapters.vxp.operations import VXP_OPERATION_NAMES
 
-ApiFactory = Callable[[Installation, Limits], ASGIApp]
+ApiFactory = Callable[[GatewayServices, GatewayRateLimiter], ASGIApp]
 
 #: Each API's path, and the function that creates it.
-APIS: Final[Mapping[str, ApiFactory]] = {
+API_FACTORIES: Final[Mapping[str, ApiFactory]] = {
     "/v1": rest.make_app,
-    "/health": make_health,
-    "/ready": make_ready,
-    "/console": console.make_app,
-    "/enroll": enrollment.make_app,
-    "/vxp": vxp.make_app,
+    "/health": make_health_app,
+    "/ready": make_readiness_app,
+    "/console": console.create_console_app,
+    "/enroll": enrollment.create_enrollment_app,
+    "/vxp": app.make_app,
     # Clients configured with a host but no path call the VXP operations at the root.
-    **{f"/{name}": vxp.make_app for name in OPERATIONS},
+    **{f"/{name}": app.make_app for name in VXP_OPERATION_NAMES},
 }

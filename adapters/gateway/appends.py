@@ -10,10 +10,10 @@ from typing import Final
 from uuid import UUID
 
 #: The longest wait (s) for an appending request to end; its connection may still be open.
-WAIT_S: Final = 5.0
+APPEND_WAIT_TIMEOUT_S: Final = 5.0
 
 
-class Appends:
+class UploadAppendTracker:
     """A tracker of in-flight upload appends, so that a resuming sender gets a final offset.
 
     After a broken connection, the old request may still be storing its last bytes when the sender
@@ -25,7 +25,7 @@ class Appends:
         self._running: defaultdict[UUID, set[asyncio.Future[None]]] = defaultdict(set)
 
     @contextmanager
-    def running(self, upload_id: UUID) -> Iterator[None]:
+    def track_append(self, upload_id: UUID) -> Iterator[None]:
         """Mark a request as appending to an upload for the duration of the block."""
         ended = asyncio.get_running_loop().create_future()
         self._running[upload_id].add(ended)
@@ -40,4 +40,4 @@ class Appends:
     async def wait(self, upload_id: UUID) -> None:
         """Wait until the current appends to an upload have ended, or until a timeout."""
         if running := self._running.get(upload_id):
-            await asyncio.wait(running, timeout=WAIT_S)
+            await asyncio.wait(running, timeout=APPEND_WAIT_TIMEOUT_S)

@@ -16,14 +16,14 @@ from axis.errors import AxisError
 log = logging.getLogger(__name__)
 
 #: The position of the newest open delivery; None if there is none.
-Mark = object | None
-QueryMarks = Callable[[Collection[str]], Awaitable[Mapping[str, Mark]]]
+MailboxPosition = object | None
+MailboxPositionQuery = Callable[[Collection[str]], Awaitable[Mapping[str, MailboxPosition]]]
 
 
-class Arrivals:
+class MailboxWatcher:
     """A watcher that wakes the long-polling requests of systems with new deliveries."""
 
-    def __init__(self, query_marks: QueryMarks, *, every_s: float) -> None:
+    def __init__(self, query_marks: MailboxPositionQuery, *, every_s: float) -> None:
         """Initialize the watcher with its query and polling interval.
 
         Args:
@@ -33,7 +33,7 @@ class Arrivals:
         self._query_marks = query_marks
         self._every_s = every_s
         self._waiting: dict[str, set[asyncio.Event]] = {}
-        self._marks: dict[str, Mark] = {}
+        self._marks: dict[str, MailboxPosition] = {}
         self._has_waiting = asyncio.Event()
         self._query_due = asyncio.Event()
         self._closed = False

@@ -12,18 +12,18 @@ from typing import Final, Generic, TypeVar
 
 from axis.errors import AxisError
 
-Request = TypeVar("Request")
-Answer = TypeVar("Answer")
+RequestT = TypeVar("RequestT")
+ResultT = TypeVar("ResultT")
 
 #: Maximum number of requests in one transaction.
-MOST: Final = 200
+MAX_BATCH_SIZE: Final = 200
 
 
-class BatchExecutor(Generic[Request, Answer]):
+class BatchExecutor(Generic[RequestT, ResultT]):
     """An executor that runs individual requests in batches and returns each one's result."""
 
     def __init__(
-        self, work: Callable[[Sequence[Request]], Awaitable[Sequence[Answer | AxisError]]]
+        self, work: Callable[[Sequence[RequestT]], Awaitable[Sequence[ResultT | AxisError]]]
     ) -> None:
         """Store the function that executes a batch.
 
@@ -32,16 +32,16 @@ class BatchExecutor(Generic[Request, Answer]):
                 all.
         """
         self._work = work
-        self._requests: list[tuple[Request, asyncio.Future[Answer]]] = []
+        self._requests: list[tuple[RequestT, asyncio.Future[ResultT]]] = []
         self._worker: asyncio.Task[None] | None = None
 
-    async def submit(self, request: Request) -> Answer:
+    async def submit(self, request: RequestT) -> ResultT:
         """Add a request to the next batch and return its result.
 
         Raises:
             AxisError: the request was refused, or the whole batch failed.
         """
-        future: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
+        future: asyncio.Future[ResultT] = asyncio.get_running_loop().create_future()
         self._requests.append((request, future))
         if self._worker is None or self._worker.done():
             self._worker = asyncio.create_task(self._run())
@@ -49,7 +49,7 @@ class BatchExecutor(Generic[Request, Answer]):
 
     async def _run(self) -> None:
         while self._requests:
-            batch, self._requests = self._requests[:MOST], self._requests[MOST:]
+            batch, self._requests = self._requests[:MAX_BATCH_SIZE], self._requests[MAX_BATCH_SIZE:]
             try:
                 results = await self._work([request for request, _ in batch])
             except BaseException as error:

@@ -15,22 +15,22 @@ import aiormq
 from aiormq.abc import DeliveredMessage
 from aiormq.channel import Channel
 
-from axis.broker.connection import GONE, connected, open_channel
+from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError, UnsafeQueueError
 from axis.broker.notices import VerdictNotice, parse_notice
-from axis.broker.outage import jittered
-from axis.broker.publisher import Publisher
+from axis.broker.outage import add_jitter
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_topology
-from axis.services.packages.backpressure import Backpressure
+from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.errors import IntakeBusyError
 from axis.services.packages.ledger_health import LedgerHealth
 from axis.settings import Settings
 
 log = logging.getLogger(__name__)
 
-RECONNECT_FIRST_S: Final = 0.2
-RECONNECT_MOST_S: Final = 5.0
-WATCH_S: Final = 0.5
+INITIAL_RECONNECT_DELAY_S: Final = 0.2
+MAX_RECONNECT_DELAY_S: Final = 5.0
+CHANNEL_CHECK_INTERVAL_S: Final = 0.5
 
 
 class BrokerConnection:
@@ -42,7 +42,7 @@ class BrokerConnection:
         ledger: LedgerHealth,
         on_verdict: Callable[[VerdictNotice], None],
     ) -> None:
-        """Initialize the object without connecting, which :meth:`run` does later.
+        """Initialize the object without connecting, which :meth:`run_gateway` does later.
 
         Args:
             settings: the address of RabbitMQ, and the limits from which senders must retry later.
@@ -52,31 +52,31 @@ class BrokerConnection:
         self._settings = settings
         self._ledger = ledger
         self._on_verdict = on_verdict
-        self._publisher: Publisher | None = None
-        self._backpressure: Backpressure | None = None
+        self._publisher: NoticePublisher | None = None
+        self._backpressure: IntakeBackpressure | None = None
         self._reply_to: str | None = None
         self._ready = asyncio.Event()
 
     @property
-    def publisher(self) -> Publisher:
+    def publisher(self) -> NoticePublisher:
         """The current publisher.
 
         Raises:
             IntakeBusyError: RabbitMQ is unavailable; nothing was accepted.
         """
         if self._publisher is None:
-            raise self._unavailable()
+            raise self._build_unavailable_error()
         return self._publisher
 
     @property
-    def backpressure(self) -> Backpressure:
+    def backpressure(self) -> IntakeBackpressure:
         """The backpressure check to call before a request body is read.
 
         Raises:
             IntakeBusyError: RabbitMQ is unavailable; nothing was accepted.
         """
         if self._backpressure is None:
-            raise self._unavailable()
+            raise self._build_unavailable_error()
         return self._backpressure
 
     @property
@@ -84,7 +84,7 @@ class BrokerConnection:
         """The name of the queue on which verdicts arrive, or None while disconnected."""
         return self._reply_to
 
-    async def ready(self, *, timeout_s: float) -> bool:
+    async def wait_until_ready(self, *, timeout_s: float) -> bool:
         """Wait until RabbitMQ is connected, and return False on timeout."""
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
@@ -93,26 +93,26 @@ class BrokerConnection:
 
     async def run(self) -> None:
         """Keep the connections open until cancelled."""
-        pause_s = RECONNECT_FIRST_S
+        pause_s = INITIAL_RECONNECT_DELAY_S
         while True:
             try:
-                await self._session()
-                pause_s = RECONNECT_FIRST_S
-            except (BusUnavailableError, *GONE) as error:
+                await self._run_connection()
+                pause_s = INITIAL_RECONNECT_DELAY_S
+            except (BusUnavailableError, *CONNECTION_ERRORS) as error:
                 log.warning("RabbitMQ is away", extra={"reason": str(error)})
             except UnsafeQueueError as error:
                 log.error("RabbitMQ is unsafe", extra={"reason": str(error)})
             finally:
                 self._ready.clear()
                 self._publisher = self._backpressure = self._reply_to = None
-            await asyncio.sleep(jittered(pause_s))
-            pause_s = min(pause_s * 2, RECONNECT_MOST_S)
+            await asyncio.sleep(add_jitter(pause_s))
+            pause_s = min(pause_s * 2, MAX_RECONNECT_DELAY_S)
 
-    async def _session(self) -> None:
+    async def _run_connection(self) -> None:
         amqp = self._settings.amqp
         async with (
-            connected(amqp.url, name="axis gateway, publishes") as publishing,
-            connected(amqp.url, name="axis gateway, listens") as listening,
+            open_connection(amqp.url, name="axis gateway, publishes") as publishing,
+            open_connection(amqp.url, name="axis gateway, listens") as listening,
         ):
             channel = await open_channel(publishing, confirms=True)
             await declare_topology(channel)
@@ -121,15 +121,15 @@ class BrokerConnection:
             queue = await verdicts.queue_declare(exclusive=True, auto_delete=True)
             await verdicts.basic_consume(queue.queue or "", self._on_message, no_ack=True)
             bodies = self._settings.path(self._settings.bodies.path)
-            self._backpressure = Backpressure(
+            self._backpressure = IntakeBackpressure(
                 queries, bodies, self._settings.intake, ledger=self._ledger
             )
-            self._publisher = Publisher(
+            self._publisher = NoticePublisher(
                 channel, window=amqp.publish_window, timeout_s=amqp.publish_timeout_s
             )
             self._reply_to = queue.queue
             self._ready.set()
-            await _until_closed(channel, queries, verdicts)
+            await _wait_until_closed(channel, queries, verdicts)
 
     async def _on_message(self, message: DeliveredMessage) -> None:
         if not isinstance(message.delivery, aiormq.spec.Basic.Deliver):
@@ -139,12 +139,12 @@ class BrokerConnection:
             if isinstance(notice, VerdictNotice):
                 self._on_verdict(notice)
 
-    def _unavailable(self) -> IntakeBusyError:
+    def _build_unavailable_error(self) -> IntakeBusyError:
         return IntakeBusyError(
             reason="broker-away", retry_after_s=self._settings.intake.retry_after_s
         )
 
 
-async def _until_closed(*channels: Channel) -> None:
+async def _wait_until_closed(*channels: Channel) -> None:
     while not any(channel.is_closed for channel in channels):  # noqa: ASYNC110  no event says so
-        await asyncio.sleep(WATCH_S)
+        await asyncio.sleep(CHANNEL_CHECK_INTERVAL_S)

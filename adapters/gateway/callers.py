@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING
 
 from axis.directory.values import SystemState
 from axis.errors import AxisError
-from axis.services.installation.cache import Cached
+from axis.services.installation.cache import CachedValue
 from axis.services.systems.credentials import SystemCredentials, load_credentials
-from axis.trust.access.credentials import Credentials
-from axis.trust.access.sealing import open_secret
-from axis.trust.access.values import ALL_SCOPES, Caller, Proof
+from axis.trust.access.credentials import CredentialSnapshot
+from axis.trust.access.sealing import decrypt_secret
+from axis.trust.access.values import DEFAULT_SCOPES, AuthenticatedCaller, AuthenticationMethod
 
 if TYPE_CHECKING:
     import sqlalchemy as sa
 
 
-class Callers:
+class CallerAuthenticator:
     """An authenticator that identifies calling systems by their cached credentials."""
 
     def __init__(self, engine: sa.Engine, secret_key: Callable[[], bytes]) -> None:
@@ -28,12 +28,12 @@ class Callers:
         ``secret_key`` reads the key that encrypts shared secrets. It is called on first use.
         """
         self._secret_key = secret_key
-        self._cache: Cached[SystemCredentials] = Cached(
+        self._cache: CachedValue[SystemCredentials] = CachedValue(
             lambda known: load_credentials(engine, known, elapsed=time.monotonic())
         )
         self._opened: dict[str, bytes] = {}
         #: the credentials that the decrypted secrets belong to
-        self._opened_of: Credentials | None = None
+        self._opened_of: CredentialSnapshot | None = None
 
     @property
     def is_fresh(self) -> bool:
@@ -48,27 +48,27 @@ class Callers:
         Raises:
             DatabaseUnavailableError: the database cannot be reached, and the cache is too old.
         """
-        self._cache.current()
+        self._cache.get_value()
 
-    def by_token(self, text: str, at: datetime) -> Caller:
+    def authenticate_token(self, text: str, at: datetime) -> AuthenticatedCaller:
         """Return the caller that a bearer token identifies.
 
         Raises:
             AxisError: the token is not valid now.
             AxisError: ``access.system-stopped``: the system is stopped.
         """
-        return self._running(self._credentials.by_token(text, at))
+        return self._require_active(self._credentials.by_token(text, at))
 
-    def by_certificate(self, sha256: bytes, at: datetime) -> Caller:
+    def authenticate_certificate(self, sha256: bytes, at: datetime) -> AuthenticatedCaller:
         """Return the caller identified by a client certificate that TLS has verified.
 
         Raises:
             AxisError: the certificate is not valid now.
             AxisError: ``access.system-stopped``: the system is stopped.
         """
-        return self._running(self._credentials.by_certificate(sha256, at))
+        return self._require_active(self._credentials.by_certificate(sha256, at))
 
-    def secrets_of(self, system_id: str, at: datetime) -> Sequence[tuple[str, bytes]]:
+    def list_secrets(self, system_id: str, at: datetime) -> Sequence[tuple[str, bytes]]:
         """Return a system's currently valid shared secrets as ``(id, secret)`` pairs.
 
         Raises:
@@ -80,34 +80,34 @@ class Callers:
         found = []
         for secret in credentials.secrets_of(system_id, at):
             if secret.id not in self._opened:
-                self._opened[secret.id] = open_secret(
+                self._opened[secret.id] = decrypt_secret(
                     self._secret_key(), secret.sealed, secret_id=secret.id, system_id=system_id
                 )
             found.append((secret.id, self._opened[secret.id]))
         return found
 
-    def by_secret(self, system_id: str, secret_id: str) -> Caller:
+    def authenticate_secret(self, system_id: str, secret_id: str) -> AuthenticatedCaller:
         """Return the caller whose request an API has verified with this shared secret.
 
         Raises:
             AxisError: ``access.system-stopped``: the system is stopped.
         """
-        return self._running(
-            Caller(
+        return self._require_active(
+            AuthenticatedCaller(
                 system_id=system_id,
-                scopes=ALL_SCOPES,
-                proof=Proof.SECRET,
+                scopes=DEFAULT_SCOPES,
+                proof=AuthenticationMethod.SECRET,
                 credential=secret_id,
             )
         )
 
     @property
-    def _credentials(self) -> Credentials:
+    def _credentials(self) -> CredentialSnapshot:
         if self._cache.last is None:
             raise AxisError("access.denied")
         return self._cache.last.credentials
 
-    def _running(self, caller: Caller) -> Caller:
+    def _require_active(self, caller: AuthenticatedCaller) -> AuthenticatedCaller:
         state = self._cache.last.states.get(caller.system_id) if self._cache.last else None
         if state is None:
             raise AxisError("access.denied")

@@ -12,9 +12,9 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
-from axis.delivery.reach import LastCall
-from axis.delivery.states import Event as Step
-from axis.services.systems.calls import DatabaseUnavailableError, record_calls
+from axis.delivery.reach import LastSystemActivity
+from axis.delivery.states import DeliveryEvent
+from axis.services.systems.calls import DatabaseUnavailableError, record_last_requests
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine
@@ -22,49 +22,55 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 #: The interval between two writes.
-EVERY_S: Final = 5.0
+FLUSH_INTERVAL_S: Final = 5.0
 
 
-class Calls:
+class SystemActivityRecorder:
     """A recorder of each system's most recent requests to this process."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
-        self._last: dict[str, LastCall] = {}
+        self._last: dict[str, LastSystemActivity] = {}
         self._fresh: set[str] = set()  #: systems with activity since the last flush
 
-    def note(self, system_id: str, door: str, at: datetime) -> None:
+    def record_request(self, system_id: str, door: str, at: datetime) -> None:
         """Record a request from an authenticated system."""
         last = self._last.get(system_id)
-        new = LastCall(at=at, door=door) if last is None else replace(last, at=at, door=door)
+        new = (
+            LastSystemActivity(at=at, door=door)
+            if last is None
+            else replace(last, at=at, door=door)
+        )
         self._set(system_id, new)
 
-    def note_step(self, system_id: str, step: Step, at: datetime) -> None:
+    def record_step(self, system_id: str, step: DeliveryEvent, at: datetime) -> None:
         """Record that a system has fetched or confirmed a delivery."""
         last = self._last.get(system_id)
-        if last is not None and step is Step.FETCH:
+        if last is not None and step is DeliveryEvent.FETCH:
             self._set(system_id, replace(last, fetched_at=at))
-        elif last is not None and step is Step.CONFIRM:
+        elif last is not None and step is DeliveryEvent.CONFIRM:
             self._set(system_id, replace(last, confirmed_at=at))
 
-    def note_mailbox(self, system_id: str, *, answers_checks: bool) -> None:
+    def record_mailbox_poll(self, system_id: str, *, answers_checks: bool) -> None:
         """Record whether a system that polls its mailbox supports connection checks."""
         if self._last[system_id].answers_checks != answers_checks:
             self._set(system_id, replace(self._last[system_id], answers_checks=answers_checks))
 
-    def note_answer(self, system_id: str, at: datetime) -> None:
+    def record_check_response(self, system_id: str, at: datetime) -> None:
         """Record that a system has responded to a connection check."""
         self._set(system_id, replace(self._last[system_id], answered_at=at))
 
-    def _set(self, system_id: str, call: LastCall) -> None:
+    def _set(self, system_id: str, call: LastSystemActivity) -> None:
         self._last[system_id] = call
         self._fresh.add(system_id)
 
-    def write(self) -> None:
+    def flush(self) -> None:
         """Flush the recorded activity to the database, keeping it for a retry on failure."""
         fresh, self._fresh = self._fresh, set()
         try:
-            record_calls(self._engine, {system_id: self._last[system_id] for system_id in fresh})
+            record_last_requests(
+                self._engine, {system_id: self._last[system_id] for system_id in fresh}
+            )
         except DatabaseUnavailableError as error:
             self._fresh |= fresh
             log.info("who called is written down later", extra={"code": error.code})
@@ -75,6 +81,6 @@ class Calls:
         ``in_thread`` runs the blocking query.
         """
         while True:
-            await asyncio.sleep(EVERY_S)
+            await asyncio.sleep(FLUSH_INTERVAL_S)
             if self._fresh:
-                await in_thread(self.write)
+                await in_thread(self.flush)

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from axis.errors import AxisError
-from axis.services.systems.connection_checks import waiting_checks
+from axis.services.systems.connection_checks import load_unanswered_checks
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine
@@ -17,12 +17,12 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 #: The interval between two reads.
-EVERY_S: Final = 5.0
+POLL_INTERVAL_S: Final = 5.0
 #: A check is offered again after this time, because its response may have been lost.
-_AGAIN: Final = timedelta(minutes=1)
+_REOFFER_AFTER: Final = timedelta(minutes=1)
 
 
-class ConnectionChecks:
+class PendingConnectionChecks:
     """A cache of the connection checks that are waiting for a response."""
 
     def __init__(self, engine: Engine) -> None:
@@ -36,18 +36,18 @@ class ConnectionChecks:
         if sent_at is None:
             return None
         before = self._offered.get(system_id)
-        if before is not None and before[0] == sent_at and now - before[1] < _AGAIN:
+        if before is not None and before[0] == sent_at and now - before[1] < _REOFFER_AFTER:
             return None
         self._offered[system_id] = sent_at, now
         return sent_at
 
-    def read(self) -> None:
+    def reload(self) -> None:
         """Reload the pending connection checks from the database.
 
         Raises:
             DatabaseUnavailableError: the previously loaded checks remain in use.
         """
-        self._waiting = waiting_checks(self._engine)
+        self._waiting = load_unanswered_checks(self._engine)
 
     async def run(self, in_thread: Callable[[Callable[[], None]], Awaitable[None]]) -> None:
         """Reload the pending connection checks periodically until cancelled.
@@ -56,7 +56,7 @@ class ConnectionChecks:
         """
         while True:
             try:
-                await in_thread(self.read)
+                await in_thread(self.reload)
             except AxisError as error:
                 log.info("connection checks are read later", extra={"code": error.code})
-            await asyncio.sleep(EVERY_S)
+            await asyncio.sleep(POLL_INTERVAL_S)

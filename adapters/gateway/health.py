@@ -13,34 +13,34 @@ from typing import Final
 import msgspec
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from adapters.gateway.identity import client_address
-from adapters.gateway.installation import Installation
-from adapters.gateway.limits import Limits
+from adapters.gateway.identity import get_client_address
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.limits import GatewayRateLimiter
 from axis.errors import AxisError
 from axis.services.installation.resources import ping_database
 
 #: How long (s) a result is cached, so that frequent polling causes no load.
-_FRESH_S: Final = 1.0
+_CACHE_TTL_S: Final = 1.0
 #: The database counts as unavailable after this time (s).
-_DATABASE_S: Final = 3.0
+_DATABASE_TIMEOUT_S: Final = 3.0
 #: Refusals that do not depend on this process: another gateway would give the same answer.
-_NOT_OURS: Final = frozenset({"queue", "witnesses", "notary"})
-_LOOPBACK: Final = ("127.", "::1", "::ffff:127.")
+_CLUSTER_WIDE_REASONS: Final = frozenset({"queue", "witnesses", "notary"})
+_LOOPBACK_PREFIXES: Final = ("127.", "::1", "::ffff:127.")
 
 
-class _Readiness:
+class _ReadinessProbe:
     """A readiness probe that checks the gateway's dependencies at most once a second."""
 
-    def __init__(self, installation: Installation) -> None:
+    def __init__(self, installation: GatewayServices) -> None:
         self._installation = installation
         self._turn = asyncio.Lock()
         self._checked_at = float("-inf")
         self._problems: dict[str, str] = {}
 
-    async def problems(self) -> dict[str, str]:
+    async def get_problems(self) -> dict[str, str]:
         """Return the readiness problems by component, or an empty dict if there are none."""
         async with self._turn:
-            if time.monotonic() - self._checked_at >= _FRESH_S:
+            if time.monotonic() - self._checked_at >= _CACHE_TTL_S:
                 self._problems = await self._check()
                 self._checked_at = time.monotonic()
             return self._problems
@@ -48,14 +48,14 @@ class _Readiness:
     async def _check(self) -> dict[str, str]:
         problems: dict[str, str] = {}
         try:
-            async with asyncio.timeout(_DATABASE_S):
+            async with asyncio.timeout(_DATABASE_TIMEOUT_S):
                 await self._installation.in_thread(ping_database, self._installation.engine)
         except TimeoutError:
-            problems["database"] = f"no answer within {_DATABASE_S:g} s"
+            problems["database"] = f"no answer within {_DATABASE_TIMEOUT_S:g} s"
         except AxisError as error:
             problems["database"] = error.code
         try:
-            await self._installation.in_thread(self._installation.bodies.look)
+            await self._installation.in_thread(self._installation.bodies.check_available)
         except AxisError as error:
             problems["bodies"] = error.code
         try:
@@ -65,30 +65,33 @@ class _Readiness:
             if reason == "disk":
                 problems.pop("bodies", None)  # they cannot be written for the same reason
                 problems["disk"] = reason
-            elif reason not in _NOT_OURS:
+            elif reason not in _CLUSTER_WIDE_REASONS:
                 problems["broker"] = reason
         return problems
 
 
-def make_health(_installation: Installation, _limits: Limits) -> ASGIApp:
+def make_health_app(_installation: GatewayServices, _limits: GatewayRateLimiter) -> ASGIApp:
     """Return the application for ``/health``."""
 
     async def app(scope: Scope, _receive: Receive, send: Send) -> None:
         _check_request(scope)
-        await _answer(send, {})
+        await _send_probe_response(send, {})
 
     return app
 
 
-def make_ready(installation: Installation, _limits: Limits) -> ASGIApp:
+def make_readiness_app(installation: GatewayServices, _limits: GatewayRateLimiter) -> ASGIApp:
     """Return the application for ``/ready``."""
-    readiness = _Readiness(installation)
+    readiness = _ReadinessProbe(installation)
 
     async def app(scope: Scope, _receive: Receive, send: Send) -> None:
         _check_request(scope)
-        problems = await readiness.problems()
-        is_local = client_address(scope).startswith(_LOOPBACK) and not scope["state"]["from_proxy"]
-        await _answer(send, problems, shows=is_local)
+        problems = await readiness.get_problems()
+        is_local = (
+            get_client_address(scope).startswith(_LOOPBACK_PREFIXES)
+            and not scope["state"]["from_proxy"]
+        )
+        await _send_probe_response(send, problems, shows=is_local)
 
     return app
 
@@ -100,7 +103,9 @@ def _check_request(scope: Scope) -> None:
         raise AxisError("http.method", expected="GET", got=scope["method"])
 
 
-async def _answer(send: Send, problems: dict[str, str], *, shows: bool = False) -> None:
+async def _send_probe_response(
+    send: Send, problems: dict[str, str], *, shows: bool = False
+) -> None:
     body: dict[str, object] = {"ok": not problems}
     if problems and shows:
         body["in_the_way"] = problems

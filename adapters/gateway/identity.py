@@ -16,19 +16,19 @@ from datetime import datetime
 from typing import Any, Final
 from urllib.parse import unquote
 
-from adapters.gateway.installation import Installation
-from adapters.gateway.limits import Limits
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.limits import GatewayRateLimiter
 from axis.errors import AxisError
 from axis.settings import GatewaySettings
-from axis.trust.access.values import Caller
+from axis.trust.access.values import AuthenticatedCaller
 
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 ASGIScope = Mapping[str, Any]
 
-_MOST_CERTIFICATE: Final = 16 * 1024
+_MAX_CERTIFICATE_LENGTH: Final = 16 * 1024
 
 
-def header_of(scope: ASGIScope, name: bytes) -> str | None:
+def get_single_header(scope: ASGIScope, name: bytes) -> str | None:
     """Return the value of a header, or None.
 
     Raises:
@@ -40,7 +40,9 @@ def header_of(scope: ASGIScope, name: bytes) -> str | None:
     return values[0].decode("latin-1") if values else None
 
 
-async def identify(scope: ASGIScope, installation: Installation, limits: Limits) -> Caller:
+async def authenticate_request(
+    scope: ASGIScope, installation: GatewayServices, limits: GatewayRateLimiter
+) -> AuthenticatedCaller:
     """Authenticate the caller of a request.
 
     Args:
@@ -53,34 +55,36 @@ async def identify(scope: ASGIScope, installation: Installation, limits: Limits)
         AxisError: ``http.rate``: too many requests, or too many failed attempts from this address.
         DatabaseUnavailableError: it cannot be decided now.
     """
-    address = client_address(scope)
+    address = get_client_address(scope)
     callers = installation.callers
     if not callers.is_fresh:
         await installation.in_thread(callers.refresh)
     try:
         caller = _authenticate(scope, installation, installation.now())
     except AxisError:
-        limits.demand_anonymous(address)
+        limits.record_failed_auth(address)
         raise
-    limits.demand_rate(caller.system_id)
-    installation.calls.note(caller.system_id, "rest", installation.now())
+    limits.enforce_rate_limit(caller.system_id)
+    installation.calls.record_request(caller.system_id, "rest", installation.now())
     return caller
 
 
-def _authenticate(scope: ASGIScope, installation: Installation, now: datetime) -> Caller:
-    authorization = header_of(scope, b"authorization")
+def _authenticate(
+    scope: ASGIScope, installation: GatewayServices, now: datetime
+) -> AuthenticatedCaller:
+    authorization = get_single_header(scope, b"authorization")
     if authorization is not None:
         scheme, _, token = authorization.partition(" ")
         if scheme.lower() != "bearer":
             raise AxisError("access.denied")
-        return installation.callers.by_token(token.strip(), now)
-    der = certificate_of(scope, installation.settings.gateway)
+        return installation.callers.authenticate_token(token.strip(), now)
+    der = get_client_certificate(scope, installation.settings.gateway)
     if der is None:
         raise AxisError("access.denied")
-    return installation.callers.by_certificate(hashlib.sha256(der).digest(), now)
+    return installation.callers.authenticate_certificate(hashlib.sha256(der).digest(), now)
 
 
-def certificate_of(scope: ASGIScope, settings: GatewaySettings) -> bytes | None:
+def get_client_certificate(scope: ASGIScope, settings: GatewaySettings) -> bytes | None:
     """Return the client's certificate (DER), whose key the client has proved to hold.
 
     Raises:
@@ -91,18 +95,18 @@ def certificate_of(scope: ASGIScope, settings: GatewaySettings) -> bytes | None:
         return ssl.PEM_cert_to_DER_cert(tls["client_cert_chain"][0])
     name = settings.proxy_certificate_header
     if name and scope["state"].get("from_proxy"):
-        value = header_of(scope, name.lower().encode())
-        return _header_certificate(value) if value else None
+        value = get_single_header(scope, name.lower().encode())
+        return _parse_certificate_header(value) if value else None
     return None
 
 
-def client_address(scope: ASGIScope) -> str:
+def get_client_address(scope: ASGIScope) -> str:
     """Return the client's address, by which failed attempts are counted."""
     client = scope.get("client")
     return str(client[0]) if client else "unknown"
 
 
-def networks_of(words: Iterable[str]) -> Sequence[Network]:
+def parse_networks(words: Iterable[str]) -> Sequence[Network]:
     """Parse addresses and networks of proxies.
 
     Raises:
@@ -111,7 +115,7 @@ def networks_of(words: Iterable[str]) -> Sequence[Network]:
     return [ipaddress.ip_network(word, strict=False) for word in words]
 
 
-def is_among(address: str | None, networks: Sequence[Network]) -> bool:
+def is_in_networks(address: str | None, networks: Sequence[Network]) -> bool:
     """Return whether an address is in one of the networks."""
     try:
         found = ipaddress.ip_address(address or "")
@@ -120,9 +124,9 @@ def is_among(address: str | None, networks: Sequence[Network]) -> bool:
     return any(found in network for network in networks if network.version == found.version)
 
 
-def _header_certificate(value: str) -> bytes:
+def _parse_certificate_header(value: str) -> bytes:
     """Parse a client certificate from a proxy header, in RFC 9440 or escaped PEM format."""
-    if len(value) > _MOST_CERTIFICATE:
+    if len(value) > _MAX_CERTIFICATE_LENGTH:
         raise AxisError("access.denied")
     text = value.strip()
     try:

@@ -21,38 +21,47 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, NamedTuple, ParamSpec, TypeVar
 from uuid import UUID
 
-from adapters.gateway.appends import Appends
-from adapters.gateway.arrivals import Arrivals
+from adapters.gateway.appends import UploadAppendTracker
+from adapters.gateway.arrivals import MailboxWatcher
 from adapters.gateway.batching import BatchExecutor
 from adapters.gateway.broker import BrokerConnection
-from adapters.gateway.callers import Callers
-from adapters.gateway.calls import Calls
-from adapters.gateway.connection_checks import ConnectionChecks
-from adapters.gateway.offices import Offices
-from adapters.gateway.verdicts import POLL_AFTER_S, Verdicts
-from axis.broker.notices import IntakeNotice, VerdictNotice, result_of
-from axis.delivery.states import Event as Step
+from adapters.gateway.callers import CallerAuthenticator
+from adapters.gateway.calls import SystemActivityRecorder
+from adapters.gateway.connection_checks import PendingConnectionChecks
+from adapters.gateway.offices import GatewayDirectoryCache
+from adapters.gateway.verdicts import POLL_AFTER_S, VerdictWaiter
+from axis.broker.notices import IntakeNotice, VerdictNotice, decode_result
+from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery, Package
 from axis.errors import AxisError, Refusal
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.services.certificates.trust_source import open_trust_source
 from axis.services.deliveries.mailbox_batch import (
-    BodyRequest,
-    ListRequest,
-    StepRequest,
-    find_bodies,
-    list_waiting,
-    newest_waiting,
-    take_steps,
+    DeliveryBodyRequest,
+    DeliveryStepRequest,
+    MailboxListRequest,
+    apply_step_requests,
+    find_delivery_bodies,
+    get_mailbox_markers,
+    list_pending_in_batch,
 )
 from axis.services.installation.key_files import read_key_file
-from axis.services.installation.resources import open_bodies, open_checked_database, open_sealer
-from axis.services.ledger.receipts import ReceiptPage, ReceiptSource, ReceiptsRequest, receipts_sent
-from axis.services.message_types.registry import cached_types
-from axis.services.packages.intake import Ticket, submit
+from axis.services.installation.resources import open_body_store, open_checked_database, open_sealer
+from axis.services.ledger.receipts import (
+    ReceiptPage,
+    ReceiptSource,
+    ReceiptsRequest,
+    list_sender_receipts,
+)
+from axis.services.message_types.registry import create_type_cache
+from axis.services.packages.intake import SubmissionTicket, submit_package
 from axis.services.packages.ledger_health import LedgerHealth
-from axis.services.packages.results import Verdict, all_errors, load_verdicts
-from axis.services.packages.waiting import record_awaited
+from axis.services.packages.results import (
+    VerdictWithDeliveries,
+    list_envelope_errors,
+    load_verdicts,
+)
+from axis.services.packages.waiting import record_pending_packages
 from axis.settings import Settings
 
 if TYPE_CHECKING:
@@ -61,15 +70,15 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 #: Threads for calls to the database and the disk; also the number of connections.
-THREADS: Final = 8
+THREAD_POOL_SIZE: Final = 8
 #: How long startup waits for RabbitMQ before callers are asked to retry later.
-CONNECT_S: Final = 5.0
+BROKER_CONNECT_TIMEOUT_S: Final = 5.0
 #: Interval (s) of the checks for a new checkpoint while a request waits for signed receipts.
-SIGNED_S: Final = 0.025
+CHECKPOINT_POLL_INTERVAL_S: Final = 0.025
 #: Refused packages up to this size are diagnosed for all their errors.
-DIAGNOSED_BYTES: Final = 1024 * 1024
+MAX_DIAGNOSED_BYTES: Final = 1024 * 1024
 #: Maximum number of deliveries whose body digests are cached between a list and a fetch.
-CACHED_BODIES: Final = 20_000
+MAX_CACHED_BODIES: Final = 20_000
 
 P = ParamSpec("P")
 A = TypeVar("A")
@@ -77,14 +86,14 @@ R = TypeVar("R")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Submitted:
+class SubmissionHandle:
     """A submitted package's ticket and a future for its verdict."""
 
-    ticket: Ticket
-    verdict: asyncio.Future[Verdict]
+    ticket: SubmissionTicket
+    verdict: asyncio.Future[VerdictWithDeliveries]
 
 
-class Body(NamedTuple):
+class CachedBodyInfo(NamedTuple):
     """Digest and size of a delivery's body."""
 
     package_id: UUID
@@ -92,49 +101,49 @@ class Body(NamedTuple):
     size_bytes: int
 
 
-class Installation:
+class GatewayServices:
     """The services and background tasks shared by the APIs of a gateway process."""
 
     def __init__(self, settings: Settings, engine: Engine) -> None:
         self.settings = settings
         self.engine = engine
-        self.bodies = open_bodies(settings)
-        self.appends = Appends()
-        self.callers = Callers(engine, self._secret_key)
-        self.calls = Calls(engine)
-        self.connection_checks = ConnectionChecks(engine)
-        self.offices = Offices(engine)
-        self.types = cached_types(engine)
+        self.bodies = open_body_store(settings)
+        self.appends = UploadAppendTracker()
+        self.callers = CallerAuthenticator(engine, self._read_secret_key)
+        self.calls = SystemActivityRecorder(engine)
+        self.connection_checks = PendingConnectionChecks(engine)
+        self.offices = GatewayDirectoryCache(engine)
+        self.types = create_type_cache(engine)
         self.trust = open_trust_source(engine, settings)
-        self.verdicts = Verdicts(self._threaded(partial(load_verdicts, engine)))
-        self.arrivals = Arrivals(
-            self._threaded(partial(newest_waiting, engine)),
+        self.verdicts = VerdictWaiter(self._wrap_in_thread(partial(load_verdicts, engine)))
+        self.arrivals = MailboxWatcher(
+            self._wrap_in_thread(partial(get_mailbox_markers, engine)),
             every_s=settings.gateway.look_ms / 1000,
         )
         self.broker = BrokerConnection(settings, LedgerHealth(engine, settings), self._on_verdict)
-        self._body_requests: BatchExecutor[BodyRequest, DeliveryWithBody] = BatchExecutor(
-            self._threaded(partial(find_bodies, engine))
+        self._body_requests: BatchExecutor[DeliveryBodyRequest, DeliveryWithBody] = BatchExecutor(
+            self._wrap_in_thread(partial(find_delivery_bodies, engine))
         )
-        self._step_requests: BatchExecutor[StepRequest, Delivery] = BatchExecutor(
-            self._threaded(self._take_steps)
+        self._step_requests: BatchExecutor[DeliveryStepRequest, Delivery] = BatchExecutor(
+            self._wrap_in_thread(self._take_steps)
         )
-        self._list_requests: BatchExecutor[ListRequest, list[ListedDelivery]] = BatchExecutor(
-            self._threaded(partial(list_waiting, engine))
+        self._list_requests: BatchExecutor[MailboxListRequest, list[ListedDelivery]] = (
+            BatchExecutor(self._wrap_in_thread(partial(list_pending_in_batch, engine)))
         )
         self._awaited: BatchExecutor[IntakeNotice, None] = BatchExecutor(
-            self._threaded(self._record_awaited)
+            self._wrap_in_thread(self._record_awaited)
         )
         self.receipts = ReceiptSource(engine, settings)
         self._receipts_requests: BatchExecutor[ReceiptsRequest, ReceiptPage] = BatchExecutor(
-            self._threaded(partial(receipts_sent, self.receipts))
+            self._wrap_in_thread(partial(list_sender_receipts, self.receipts))
         )
         self._published: object = None
         self._published_at = float("-inf")
-        self._listed_bodies: OrderedDict[tuple[str, UUID], Body] = OrderedDict()
-        self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="gateway")
+        self._listed_bodies: OrderedDict[tuple[str, UUID], CachedBodyInfo] = OrderedDict()
+        self._threads = ThreadPoolExecutor(THREAD_POOL_SIZE, thread_name_prefix="gateway")
 
     @cached_property
-    def sealer(self) -> Sealer:
+    def sealer(self) -> EntrySealer:
         """The sealer for ledger entries.
 
         Raises:
@@ -152,14 +161,14 @@ class Installation:
         loop = asyncio.get_running_loop()
         return await loop.run_in_executor(self._threads, partial(function, *args, **kwargs))
 
-    def _threaded(self, function: Callable[[A], R]) -> Callable[[A], Awaitable[R]]:
+    def _wrap_in_thread(self, function: Callable[[A], R]) -> Callable[[A], Awaitable[R]]:
         async def call(argument: A) -> R:
             return await self.in_thread(function, argument)
 
         return call
 
     @asynccontextmanager
-    async def running(self) -> AsyncIterator[Installation]:
+    async def run_background_tasks(self) -> AsyncIterator[GatewayServices]:
         """Run the broker connection and the polling tasks for the duration of the block.
 
         RabbitMQ gets a moment to connect, so that the first callers after a restart are served.
@@ -171,7 +180,7 @@ class Installation:
         )
         tasks = [asyncio.create_task(_keep_running(work)) for work in works]
         try:
-            await self.broker.ready(timeout_s=CONNECT_S)
+            await self.broker.wait_until_ready(timeout_s=BROKER_CONNECT_TIMEOUT_S)
             yield self
         finally:
             for task in tasks:
@@ -195,9 +204,9 @@ class Installation:
         *,
         system_id: str,
         door: str,
-        admit: Callable[[Ticket], Awaitable[None]] | None = None,
+        admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
         relayed: str | None = None,
-    ) -> Submitted:
+    ) -> SubmissionHandle:
         """Submit an authenticated system's package, and return a future for its verdict.
 
         Args:
@@ -211,17 +220,17 @@ class Installation:
             IntakeBusyError, BodyStoreFullError, PublishUnconfirmedError: nothing was accepted.
         """
         publisher = self.broker.publisher
-        expected: list[asyncio.Future[Verdict]] = []
+        expected: list[asyncio.Future[VerdictWithDeliveries]] = []
         now = self.now()
 
-        async def admit_and_expect(ticket: Ticket) -> None:
+        async def admit_and_expect(ticket: SubmissionTicket) -> None:
             if admit is not None:
                 await admit(ticket)
             # Before the package is published: a verdict that arrives earlier would be missed.
             expected.append(self.verdicts.expect(ticket.package_id, since=now))
 
         try:
-            ticket = await submit(
+            ticket = await submit_package(
                 pieces,
                 system_id=system_id,
                 door=door,
@@ -237,9 +246,11 @@ class Installation:
             for future in expected:
                 future.cancel()
             raise
-        return Submitted(ticket=ticket, verdict=expected[0])
+        return SubmissionHandle(ticket=ticket, verdict=expected[0])
 
-    async def verdict_of(self, submitted: Submitted, *, timeout_s: float) -> Verdict | None:
+    async def wait_for_verdict(
+        self, submitted: SubmissionHandle, *, timeout_s: float
+    ) -> VerdictWithDeliveries | None:
         """Wait for the verdict on a submitted package, and return None on timeout.
 
         After a time-out the database records that the package has no verdict yet, so that it is
@@ -253,20 +264,20 @@ class Installation:
             await self._awaited.submit(submitted.ticket.notice)
         return verdict
 
-    def all_errors(self, package: Package) -> Sequence[Refusal]:
+    def list_all_errors(self, package: Package) -> Sequence[Refusal]:
         """Return all errors of a refused package, so that they can be corrected at once.
 
         Call it in a thread, because it reads the package.
         """
-        if package.size_bytes > DIAGNOSED_BYTES:
+        if package.size_bytes > MAX_DIAGNOSED_BYTES:
             return []
-        return all_errors(
+        return list_envelope_errors(
             package,
             lambda: self.bodies.read(package.digest),
             package_bytes=self.settings.limits.package_bytes,
         )
 
-    async def receipts_sent(self, request: ReceiptsRequest) -> ReceiptPage:
+    async def get_sender_receipts(self, request: ReceiptsRequest) -> ReceiptPage:
         """Return receipts of a package for its sender.
 
         Raises:
@@ -275,62 +286,62 @@ class Installation:
         """
         return await self._receipts_requests.submit(request)
 
-    async def receipts_signed(
+    async def wait_for_signed_receipts(
         self, request: ReceiptsRequest, since: object, *, timeout_s: float
     ) -> ReceiptPage:
         """Return a package's receipts for its sender once all are signed, or on timeout.
 
         Args:
             request: the package.
-            since: the result of :meth:`published` before the package was submitted; None: it may be
-                signed already.
+            since: the result of :meth:`get_checkpoint_marker` before the package was submitted;
+                None: it may be signed already.
             timeout_s: how long to wait, at most.
 
         Raises:
-            AxisError: see :meth:`receipts_sent`.
+            AxisError: see :meth:`get_sender_receipts`.
         """
         clock = asyncio.get_running_loop().time
         until = clock() + timeout_s
         while True:
             poll_at = min(clock() + POLL_AFTER_S, until)
-            while (mark := await self.published()) == since and clock() < poll_at:  # noqa: ASYNC110  the notary sends no event
-                await asyncio.sleep(SIGNED_S)
+            while (mark := await self.get_checkpoint_marker()) == since and clock() < poll_at:  # noqa: ASYNC110  the notary sends no event
+                await asyncio.sleep(CHECKPOINT_POLL_INTERVAL_S)
             since = mark
             page = await self._receipts_requests.submit(request)
             if all(receipt.proof for receipt in page.receipts) or clock() >= until:
                 return page
 
-    async def published(self) -> object:
+    async def get_checkpoint_marker(self) -> object:
         """Return a marker that changes with each published checkpoint.
 
         One read serves all waiting requests.
         """
         now = asyncio.get_running_loop().time()
-        if now - self._published_at >= SIGNED_S:
+        if now - self._published_at >= CHECKPOINT_POLL_INTERVAL_S:
             self._published_at = now
-            self._published = await self.in_thread(self.receipts.published)
+            self._published = await self.in_thread(self.receipts.get_checkpoint_marker)
         return self._published
 
     # --- receiving ---
 
-    async def list_waiting(self, system_id: str, *, limit: int) -> list[ListedDelivery]:
+    async def list_pending_deliveries(self, system_id: str, *, limit: int) -> list[ListedDelivery]:
         """Return a system's pending deliveries, express ones first and then by age.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
         """
-        return await self._list_requests.submit(ListRequest(system_id, limit))
+        return await self._list_requests.submit(MailboxListRequest(system_id, limit))
 
     def cache_bodies(self, system_id: str, waiting: Iterable[ListedDelivery]) -> None:
         """Cache digest and size of the bodies of deliveries that were just listed."""
         for listed in waiting:
-            self._listed_bodies[system_id, listed.delivery.id] = Body(
+            self._listed_bodies[system_id, listed.delivery.id] = CachedBodyInfo(
                 listed.delivery.package_id, listed.digest, listed.size_bytes
             )
-        while len(self._listed_bodies) > CACHED_BODIES:
+        while len(self._listed_bodies) > MAX_CACHED_BODIES:
             self._listed_bodies.popitem(last=False)
 
-    def cached_body(self, system_id: str, delivery_id: UUID) -> Body | None:
+    def get_cached_body(self, system_id: str, delivery_id: UUID) -> CachedBodyInfo | None:
         """Return the cached digest and size of a delivery's body without checking access."""
         return self._listed_bodies.get((system_id, delivery_id))
 
@@ -338,52 +349,54 @@ class Installation:
         """Check that a system may fetch a delivery, and return it with its body's digest.
 
         Raises:
-            DeliveryUnknownError, DeliveryOverError, TransitionRefusedError, AxisError: the
+            DeliveryUnknownError, DeliveryEndedError, TransitionRefusedError, AxisError: the
                 body may not be fetched.
         """
         return await self._body_requests.submit(
-            BodyRequest(delivery_id=delivery_id, system_id=system_id)
+            DeliveryBodyRequest(delivery_id=delivery_id, system_id=system_id)
         )
 
-    async def take_step(
+    async def apply_delivery_step(
         self,
         system_id: str,
         delivery_id: UUID,
-        step: Step,
+        step: DeliveryEvent,
         *,
         why: str | None = None,
     ) -> Delivery:
         """Record a system's fetch, confirmation or refusal of a delivery, idempotently.
 
         Raises:
-            DeliveryUnknownError, DeliveryOverError, TransitionRefusedError: it is not allowed.
+            DeliveryUnknownError, DeliveryEndedError, TransitionRefusedError: it is not allowed.
         """
-        request = StepRequest(delivery_id=delivery_id, system_id=system_id, step=step, why=why)
+        request = DeliveryStepRequest(
+            delivery_id=delivery_id, system_id=system_id, step=step, why=why
+        )
         delivery = await self._step_requests.submit(request)
-        self.calls.note_step(system_id, step, self.now())
+        self.calls.record_step(system_id, step, self.now())
         return delivery
 
     # --- in threads ---
 
-    def _take_steps(self, requests: Sequence[StepRequest]) -> list[Delivery | AxisError]:
-        return take_steps(self.engine, self.sealer, requests, now=self.now())
+    def _take_steps(self, requests: Sequence[DeliveryStepRequest]) -> list[Delivery | AxisError]:
+        return apply_step_requests(self.engine, self.sealer, requests, now=self.now())
 
     def _record_awaited(self, notices: Sequence[IntakeNotice]) -> list[AxisError | None]:
-        record_awaited(self.engine, notices)
+        record_pending_packages(self.engine, notices)
         return [None for _ in notices]
 
-    def _secret_key(self) -> bytes:
+    def _read_secret_key(self) -> bytes:
         return read_key_file(self.settings.path(self.settings.access.key))
 
     def _on_verdict(self, notice: VerdictNotice) -> None:
-        result = result_of(notice)
-        verdict = Verdict(package=result[0], deliveries=result[1]) if result else None
+        result = decode_result(notice)
+        verdict = VerdictWithDeliveries(package=result[0], deliveries=result[1]) if result else None
         self.verdicts.notify(notice.package_id, verdict)
         if notice.accepted:
             self.arrivals.query_now()
 
 
-def open_installation(settings: Settings) -> Installation:
+def open_gateway_services(settings: Settings) -> GatewayServices:
     """Open the installation that the settings describe.
 
     Raises:
@@ -391,8 +404,8 @@ def open_installation(settings: Settings) -> Installation:
         AxisError: ``store.unsafe``: a commit could be lost.
         AxisError: ``ledger.key-unreadable``: the salt key is missing.
     """
-    engine = open_checked_database(settings, pool_size=THREADS)
-    installation = Installation(settings, engine)
+    engine = open_checked_database(settings, pool_size=THREAD_POOL_SIZE)
+    installation = GatewayServices(settings, engine)
     assert installation.sealer  # noqa: S101  read now, so that a missing key is told at the start
     return installation
 

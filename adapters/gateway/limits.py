@@ -20,13 +20,13 @@ from axis.errors import AxisError
 from axis.settings import GatewaySettings
 
 #: Bytes are counted in units of this size, to keep the counters small.
-BYTES_UNIT: Final = 64 * 1024
-_COUNTED_AT_ONCE: Final = 16 * BYTES_UNIT
+QUOTA_UNIT_BYTES: Final = 64 * 1024
+_CHARGE_BATCH_BYTES: Final = 16 * QUOTA_UNIT_BYTES
 #: How often (s) expired counters are removed.
-SWEPT_EVERY_S: Final = 30.0
+SWEEP_INTERVAL_S: Final = 30.0
 
 
-class _Windows(NamedTuple):
+class _WindowCounts(NamedTuple):
     """The hit counts of the current and the previous rate limit window."""
 
     number: int  #: index of the current window (epoch time divided by the window length)
@@ -35,7 +35,7 @@ class _Windows(NamedTuple):
     until: float  #: the time at which both counts expire
 
 
-class _Memory(MemoryStorage):
+class _SlidingWindowStorage(MemoryStorage):
     """A lightweight in-memory storage for sliding window counters.
 
     The library's own storage takes a seventh of the gateway's time for a submission, and starts a
@@ -43,7 +43,7 @@ class _Memory(MemoryStorage):
     """
 
     def __init__(self) -> None:
-        self._windows: dict[str, _Windows] = {}
+        self._windows: dict[str, _WindowCounts] = {}
         self._turn = threading.Lock()
         self._swept_at = time.monotonic()
         super().__init__()
@@ -54,8 +54,8 @@ class _Memory(MemoryStorage):
         """Record a hit unless it would exceed the limit, and return whether it was recorded."""
         now = time.time()
         with self._turn:
-            windows = self._now(key, expiry, now)
-            weighted = windows.before * _left(expiry, now) / expiry + windows.hits
+            windows = self._get_current_windows(key, expiry, now)
+            weighted = windows.before * _seconds_left_in_window(expiry, now) / expiry + windows.hits
             if math.floor(weighted) + amount > limit:
                 return False
             self._windows[key] = windows._replace(hits=windows.hits + amount)
@@ -65,25 +65,28 @@ class _Memory(MemoryStorage):
     def get_sliding_window(self, key: str, expiry: int) -> tuple[int, float, int, float]:
         """Return the previous and current window counts, each with its remaining seconds."""
         now = time.time()
-        windows, left = self._now(key, expiry, now), _left(expiry, now)
+        windows, left = (
+            self._get_current_windows(key, expiry, now),
+            _seconds_left_in_window(expiry, now),
+        )
         return windows.before, left if windows.before else 0.0, windows.hits, left + expiry
 
-    def _now(self, key: str, expiry: int, now: float) -> _Windows:
+    def _get_current_windows(self, key: str, expiry: int, now: float) -> _WindowCounts:
         number, known = int(now // expiry), self._windows.get(key)
         if known is not None and known.number == number:
             return known
         before = known.hits if known is not None and known.number == number - 1 else 0
-        return _Windows(number, before, 0, (number + 2) * expiry)
+        return _WindowCounts(number, before, 0, (number + 2) * expiry)
 
     def _sweep(self, now: float) -> None:
-        if time.monotonic() - self._swept_at > SWEPT_EVERY_S:
+        if time.monotonic() - self._swept_at > SWEEP_INTERVAL_S:
             self._swept_at = time.monotonic()
             self._windows = {
                 key: windows for key, windows in self._windows.items() if windows.until > now
             }
 
 
-def _left(expiry: int, now: float) -> float:
+def _seconds_left_in_window(expiry: int, now: float) -> float:
     """Return the seconds remaining in the current rate limit window."""
     return expiry - now % expiry
 
@@ -101,7 +104,7 @@ def parse_rate(text: str, *, source: str) -> RateLimitItem:
         raise AxisError("settings.invalid", source=source, reason=reason) from error
 
 
-class Limits:
+class GatewayRateLimiter:
     """The rate limiter and quota counter shared by all APIs of a gateway process."""
 
     def __init__(self, settings: GatewaySettings) -> None:
@@ -115,14 +118,16 @@ class Limits:
         self._quota = parse_rate(settings.quota, source="[gateway] quota")
         try:
             in_memory = settings.limits_store == "memory://"
-            store = _Memory() if in_memory else storage_from_string(settings.limits_store)
+            store = (
+                _SlidingWindowStorage() if in_memory else storage_from_string(settings.limits_store)
+            )
         except Exception as error:  # the library raises what its stores raise
             raise AxisError("settings.invalid", source="[gateway]", reason=str(error)) from error
-        self._bytes = RateLimitItemPerDay(max(1, settings.quota_bytes // BYTES_UNIT))
+        self._bytes = RateLimitItemPerDay(max(1, settings.quota_bytes // QUOTA_UNIT_BYTES))
         self._quota_bytes = settings.quota_bytes
         self._window = SlidingWindowCounterRateLimiter(store)
 
-    def demand_rate(self, system_id: str) -> None:
+    def enforce_rate_limit(self, system_id: str) -> None:
         """Count a system's request and raise an error if its rate limit is exceeded.
 
         Raises:
@@ -132,44 +137,46 @@ class Limits:
             raise AxisError(
                 "http.rate",
                 limit=str(self._rate),
-                retry_after_s=self._after(self._rate, "rate", system_id),
+                retry_after_s=self._compute_retry_after(self._rate, "rate", system_id),
             )
 
-    def demand_anonymous(self, *names: str) -> None:
+    def record_failed_auth(self, *names: str) -> None:
         """Count a failed authentication for an address, or for an address and a system.
 
         Raises:
             AxisError: ``http.rate``: there were too many failed attempts.
         """
         if not self._window.hit(self._anonymous, "anonymous", *names):
-            after = self._after(self._anonymous, "anonymous", *names)
+            after = self._compute_retry_after(self._anonymous, "anonymous", *names)
             raise AxisError("http.rate", limit=str(self._anonymous), retry_after_s=after)
 
-    def refuse_guessing(self, *names: str) -> None:
+    def check_auth_throttle(self, *names: str) -> None:
         """Refuse a caller with too many failed authentications, before checking its secret.
 
         Raises:
             AxisError: ``http.rate``: too many failed authentications were counted for these names.
         """
         if not self._window.test(self._anonymous, "anonymous", *names):
-            after = self._after(self._anonymous, "anonymous", *names)
+            after = self._compute_retry_after(self._anonymous, "anonymous", *names)
             raise AxisError("http.rate", limit=str(self._anonymous), retry_after_s=after)
 
-    def demand_quota(self, system_id: str, size_bytes: int) -> None:
+    def enforce_quota(self, system_id: str, size_bytes: int) -> None:
         """Count a package against a system's quota, and check that its size still fits.
 
-        The bytes are counted by :meth:`charged` as they arrive.
+        The bytes are counted by :meth:`meter_chunks` as they arrive.
 
         Raises:
             AxisError: ``http.quota``: the system's quota of packages or bytes is used up.
         """
         if not self._window.hit(self._quota, "packages", system_id):
-            after = self._after(self._quota, "packages", system_id)
+            after = self._compute_retry_after(self._quota, "packages", system_id)
             raise AxisError("http.quota", limit=str(self._quota), retry_after_s=after)
-        if not self._window.test(self._bytes, "bytes", system_id, cost=_cost(size_bytes)):
-            raise self._no_bytes(system_id)
+        if not self._window.test(self._bytes, "bytes", system_id, cost=_to_quota_units(size_bytes)):
+            raise self._build_quota_error(system_id)
 
-    async def charged(self, system_id: str, pieces: AsyncIterable[bytes]) -> AsyncIterator[bytes]:
+    async def meter_chunks(
+        self, system_id: str, pieces: AsyncIterable[bytes]
+    ) -> AsyncIterator[bytes]:
         """Yield the chunks of a request body while counting them against the byte quota.
 
         Raises:
@@ -178,7 +185,7 @@ class Limits:
         uncounted = 0
         async for piece in pieces:
             uncounted += len(piece)
-            if uncounted >= _COUNTED_AT_ONCE:
+            if uncounted >= _CHARGE_BATCH_BYTES:
                 self._charge(system_id, uncounted)
                 uncounted = 0
             yield piece
@@ -186,22 +193,22 @@ class Limits:
             self._charge(system_id, uncounted)
 
     def _charge(self, system_id: str, size_bytes: int) -> None:
-        if not self._window.hit(self._bytes, "bytes", system_id, cost=_cost(size_bytes)):
-            raise self._no_bytes(system_id)
+        if not self._window.hit(self._bytes, "bytes", system_id, cost=_to_quota_units(size_bytes)):
+            raise self._build_quota_error(system_id)
 
-    def _no_bytes(self, system_id: str) -> AxisError:
-        after = self._after(self._bytes, "bytes", system_id)
+    def _build_quota_error(self, system_id: str) -> AxisError:
+        after = self._compute_retry_after(self._bytes, "bytes", system_id)
         limit = f"{self._quota_bytes} bytes per 1 day"
         return AxisError("http.quota", limit=limit, retry_after_s=after)
 
-    def count(self, item: RateLimitItem, *names: str) -> int:
+    def count_hit(self, item: RateLimitItem, *names: str) -> int:
         """Count a hit against a custom limit, and return the seconds to wait (0 if allowed)."""
-        return 0 if self._window.hit(item, *names) else self._after(item, *names)
+        return 0 if self._window.hit(item, *names) else self._compute_retry_after(item, *names)
 
-    def _after(self, item: RateLimitItem, *names: str) -> int:
+    def _compute_retry_after(self, item: RateLimitItem, *names: str) -> int:
         reset_at = self._window.get_window_stats(item, *names).reset_time
         return max(1, math.ceil(reset_at - time.time()))
 
 
-def _cost(size_bytes: int) -> int:
-    return max(1, math.ceil(size_bytes / BYTES_UNIT))
+def _to_quota_units(size_bytes: int) -> int:
+    return max(1, math.ceil(size_bytes / QUOTA_UNIT_BYTES))

@@ -5,31 +5,31 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from axis.directory.search import NameIndex
+from axis.directory.search import OfficeNameIndex
 from axis.directory.snapshot import Directory
-from axis.services.installation.cache import Cached
-from axis.services.offices.queries import ChangedOffices, changed_offices, reload_offices
+from axis.services.installation.cache import CachedValue
+from axis.services.offices.queries import OfficeChangeSet, list_changed_offices, reload_offices
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine
 
 
-class Listed(NamedTuple):
+class IndexedDirectory(NamedTuple):
     """One version of the office directory, with indexes for queries."""
 
     directory: Directory
-    names: NameIndex
+    names: OfficeNameIndex
     touched: Mapping[str, int]  #: every office, with the version that last changed it
 
 
-class Offices:
+class GatewayDirectoryCache:
     """An in-memory cache of the office directory."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
-        self._listed = Cached(self._reload)
+        self._listed = CachedValue(self._reload)
 
-    def current(self) -> Listed:
+    def current(self) -> IndexedDirectory:
         """Return the current directory, reloading it if necessary.
 
         Call this in a thread, because the first load takes seconds.
@@ -37,15 +37,15 @@ class Offices:
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
         """
-        return self._listed.current()
+        return self._listed.get_value()
 
-    def _reload(self, listed: Listed | None) -> Listed:
+    def _reload(self, listed: IndexedDirectory | None) -> IndexedDirectory:
         if listed is None:
-            return _indexed(changed_offices(self._engine))
+            return _build_indexed_directory(list_changed_offices(self._engine))
         changed = reload_offices(self._engine, listed.directory)
-        return listed if changed is None else _indexed(changed)
+        return listed if changed is None else _build_indexed_directory(changed)
 
-    def changed(self, since: int) -> tuple[Directory, Mapping[str, int]]:
+    def get_changes_since(self, since: int) -> tuple[Directory, Mapping[str, int]]:
         """Return the current directory and the offices that changed after a version.
 
         Raises:
@@ -54,9 +54,9 @@ class Offices:
         listed = self.current()
         if since == 0:
             return listed.directory, listed.touched
-        changed = changed_offices(self._engine, since=since, directory=listed.directory)
+        changed = list_changed_offices(self._engine, since=since, directory=listed.directory)
         return changed.directory, changed.versions
 
 
-def _indexed(offices: ChangedOffices) -> Listed:
-    return Listed(offices.directory, NameIndex(offices.directory), offices.versions)
+def _build_indexed_directory(offices: OfficeChangeSet) -> IndexedDirectory:
+    return IndexedDirectory(offices.directory, OfficeNameIndex(offices.directory), offices.versions)

@@ -32,21 +32,21 @@ from axis.errors import AxisError
 from axis.settings import GatewaySettings
 
 #: Bytes of chunk framing that are always allowed.
-FRAMING_FREE: Final = 64 * 1024
+FRAMING_ALLOWANCE_BYTES: Final = 64 * 1024
 #: A request body that continues after the response is read and discarded, so that the response
 #: arrives. This is the initial time (s) allowed for that.
 LINGER_S: Final = 3.0
 #: The time is extended while the body keeps this rate (bytes/s).
-LINGER_PACE: Final = 16 * 1024
+LINGER_MIN_BYTES_PER_S: Final = 16 * 1024
 #: The maximum time (s) and the maximum number of bytes for discarding a body.
-LINGER_MOST_S: Final = 600.0
-LINGER_BYTES: Final = 256 * 1024 * 1024
+MAX_LINGER_S: Final = 600.0
+MAX_LINGER_BYTES: Final = 256 * 1024 * 1024
 
 
-class GuardedProtocol(HttpToolsProtocol):
+class GuardedHttpProtocol(HttpToolsProtocol):
     """An HTTP/1.1 connection that enforces limits on header size, framing and time.
 
-    :func:`guarded` creates a subclass for given settings.
+    :func:`create_protocol_class` creates a subclass for given settings.
     """
 
     head_bytes: ClassVar[int] = 32 * 1024
@@ -75,7 +75,7 @@ class GuardedProtocol(HttpToolsProtocol):
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
         """Start the timeout for receiving the first request's headers."""
         super().connection_made(transport)
-        self._tls = _tls_extension(transport)
+        self._tls = _build_tls_extension(transport)
         self._start_head_timer()
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -104,7 +104,7 @@ class GuardedProtocol(HttpToolsProtocol):
             self._linger(self._answered_at)
         if self._in_head and self._head_fed > self.head_bytes:
             self._refuse(431, AxisError("http.head-too-long", limit=self.head_bytes))
-        elif self._body_fed - self._body_bytes > FRAMING_FREE + self._body_bytes:
+        elif self._body_fed - self._body_bytes > FRAMING_ALLOWANCE_BYTES + self._body_bytes:
             self._refuse(400, AxisError("http.malformed", reason="framing outweighs the body"))
 
     def _feed(self, data: bytes) -> None:
@@ -200,9 +200,9 @@ class GuardedProtocol(HttpToolsProtocol):
         """Wait for the rest of a request body after responding, or close the connection."""
         if self._linger_timer is not None:
             self._linger_timer.cancel()
-        granted_s = min(LINGER_S + self._discarded / LINGER_PACE, LINGER_MOST_S)
+        granted_s = min(LINGER_S + self._discarded / LINGER_MIN_BYTES_PER_S, MAX_LINGER_S)
         left_s = since + granted_s - self.loop.time()
-        if left_s <= 0 or self._discarded > LINGER_BYTES:
+        if left_s <= 0 or self._discarded > MAX_LINGER_BYTES:
             self.transport.close()
         else:
             pause_s = min(left_s, self.body_s)
@@ -250,7 +250,7 @@ class GuardedProtocol(HttpToolsProtocol):
             await app(scope, receive, send_on)
         except BaseException:
             if ends_with_connection and not cycle.response_complete:
-                _reset(cycle.transport)  # a normal close would hide the truncation
+                _reset_connection(cycle.transport)  # a normal close would hide the truncation
             raise
 
     def send_400_response(self, msg: str) -> None:
@@ -299,26 +299,26 @@ class GuardedProtocol(HttpToolsProtocol):
             self.transport.close()
 
     def _start_head_timer(self) -> None:
-        self._head_timer = self.loop.call_later(self.head_s, self._too_slow)
+        self._head_timer = self.loop.call_later(self.head_s, self._on_header_timeout)
 
     def _stop_head_timer(self) -> None:
         if self._head_timer is not None:
             self._head_timer.cancel()
             self._head_timer = None
 
-    def _too_slow(self) -> None:
+    def _on_header_timeout(self) -> None:
         self._head_timer = None
         if not self.transport.is_closing():
             self._refuse(408, AxisError("http.too-slow", limit=int(self.head_s)))
 
 
-def guarded(settings: GatewaySettings) -> type[GuardedProtocol]:
+def create_protocol_class(settings: GatewaySettings) -> type[GuardedHttpProtocol]:
     """Create an HTTP protocol class with the limits from the gateway settings."""
     bounds = {name: getattr(settings, name) for name in ("head_bytes", "head_s", "body_s")}
-    return type("Guarded", (GuardedProtocol,), bounds)
+    return type("Guarded", (GuardedHttpProtocol,), bounds)
 
 
-def _reset(transport: asyncio.Transport) -> None:
+def _reset_connection(transport: asyncio.Transport) -> None:
     """Abort a connection, so that the other side sees a failure and not a normal end."""
     known = transport.get_extra_info("socket")
     with socket.fromfd(known.fileno(), known.family, known.type) as same:
@@ -326,7 +326,7 @@ def _reset(transport: asyncio.Transport) -> None:
     transport.abort()
 
 
-def _tls_extension(transport: asyncio.Transport) -> dict[str, Any] | None:
+def _build_tls_extension(transport: asyncio.Transport) -> dict[str, Any] | None:
     """Return the data of the ASGI TLS extension, or None without TLS.
 
     The chain contains only the client's own certificate: Python 3.11 does not provide the others.

@@ -8,12 +8,12 @@ from typing import Any, Final
 
 import msgspec
 
-from axis.errors import AxisError, Fault, Lang, Refusal
+from axis.errors import AxisError, FaultCategory, Lang, Refusal
 
-MEDIA_TYPE: Final = "application/problem+json"
+PROBLEM_MEDIA_TYPE: Final = "application/problem+json"
 
 #: HTTP statuses by error code, where the kind of fault does not determine them.
-STATUS: Final[Mapping[str, int]] = {
+HTTP_STATUS_BY_CODE: Final[Mapping[str, int]] = {
     "access.denied": 401,
     "access.expired": 401,
     "access.scope": 403,
@@ -65,32 +65,36 @@ STATUS: Final[Mapping[str, int]] = {
     "part.upload-offset": 409,
 }
 
-_BY_FAULT: Final = {Fault.INPUT: 422, Fault.OUTAGE: 503, Fault.AXIS: 500}
+_HTTP_STATUS_BY_FAULT: Final = {
+    FaultCategory.INPUT: 422,
+    FaultCategory.OUTAGE: 503,
+    FaultCategory.AXIS: 500,
+}
 #: Default Retry-After in seconds, for refusals without their own.
 RETRY_AFTER_S: Final = 5
 
 
 #: Facts shown to callers for errors on our side; others would reveal hosts, files or users.
-_SHOWN_FACTS: Final = frozenset({"retry_after_s", "limit", "got", "expected"})
-_SHOWN_WHOLE: Final = frozenset({"intake.busy", "intake.set-aside"})
+_PUBLIC_FACTS: Final = frozenset({"retry_after_s", "limit", "got", "expected"})
+_UNREDACTED_CODES: Final = frozenset({"intake.busy", "intake.set-aside"})
 
 
-def shown(refusal: Refusal) -> Refusal:
+def redact_refusal(refusal: Refusal) -> Refusal:
     """Remove internal details such as hosts and paths from a refusal before sending it."""
-    if refusal.fault is Fault.INPUT or refusal.code in _SHOWN_WHOLE:
+    if refusal.fault is FaultCategory.INPUT or refusal.code in _UNREDACTED_CODES:
         return refusal
     if refusal.code.partition(".")[0] in {"http", "part"}:
         return refusal
-    facts = {name: value for name, value in refusal.facts.items() if name in _SHOWN_FACTS}
+    facts = {name: value for name, value in refusal.facts.items() if name in _PUBLIC_FACTS}
     return replace(refusal, facts=facts)
 
 
-def status_of(refusal: Refusal) -> int:
+def get_http_status(refusal: Refusal) -> int:
     """Return the HTTP status of a refusal."""
-    return STATUS.get(refusal.code) or _BY_FAULT[refusal.fault]
+    return HTTP_STATUS_BY_CODE.get(refusal.code) or _HTTP_STATUS_BY_FAULT[refusal.fault]
 
 
-def language_of(header: str | None) -> Lang:
+def parse_accept_language(header: str | None) -> Lang:
     """Choose Vietnamese or English from an Accept-Language header, defaulting to English."""
     best: tuple[float, Lang] = (0.0, "en")
     for item in (header or "").split(",")[:16]:
@@ -108,7 +112,7 @@ def language_of(header: str | None) -> Lang:
     return best[1]
 
 
-def problem(
+def encode_problem(
     refusal: Refusal,
     lang: Lang,
     *,
@@ -127,24 +131,24 @@ def problem(
         more: additional members.
         prefix: the path under which the axis is published.
     """
-    refusal = shown(refusal)
+    refusal = redact_refusal(refusal)
     members: dict[str, Any] = {
         "type": f"{prefix}/v1/errors/{refusal.code}",
         "title": refusal.text(lang),
-        "status": status_of(refusal),
-        **describe(refusal, lang),
+        "status": get_http_status(refusal),
+        **refusal_to_dict(refusal, lang),
     }
     del members["text"]
     if instance is not None:
         members["instance"] = instance
     if also:
-        members["errors"] = [describe(other_refusal, lang) for other_refusal in also]
+        members["errors"] = [refusal_to_dict(other_refusal, lang) for other_refusal in also]
     return msgspec.json.encode(members | dict(more or {}))
 
 
-def describe(refusal: Refusal, lang: Lang) -> dict[str, Any]:
+def refusal_to_dict(refusal: Refusal, lang: Lang) -> dict[str, Any]:
     """Convert a refusal to a dict with its code, fault, message, hint and location."""
-    refusal = shown(refusal)
+    refusal = redact_refusal(refusal)
     members: dict[str, Any] = {
         "code": refusal.code,
         "fault": refusal.fault.value,
@@ -161,10 +165,10 @@ def describe(refusal: Refusal, lang: Lang) -> dict[str, Any]:
     return members
 
 
-def headers_of(refusal: Refusal) -> Iterable[tuple[str, str]]:
+def iter_refusal_headers(refusal: Refusal) -> Iterable[tuple[str, str]]:
     """Yield the headers that go with a refusal."""
-    yield "content-type", MEDIA_TYPE
-    status = status_of(refusal)
+    yield "content-type", PROBLEM_MEDIA_TYPE
+    status = get_http_status(refusal)
     if status in (429, 503):
         after = refusal.facts.get("retry_after_s")
         yield "retry-after", str(after if isinstance(after, int) else RETRY_AFTER_S)

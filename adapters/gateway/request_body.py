@@ -11,18 +11,18 @@ from starlette.types import Receive, Scope
 from axis.errors import AxisError
 
 #: Small pieces are combined up to this size before they are yielded.
-GATHER: Final = 256 * 1024
+CHUNK_BYTES: Final = 256 * 1024
 #: After ``patience_s`` a body must keep at least this average rate (bytes/s).
-LEAST_PACE: Final = 256
+MIN_BYTES_PER_S: Final = 256
 
 
-def length_of(scope: Scope) -> int | None:
+def get_content_length(scope: Scope) -> int | None:
     """Return the Content-Length of a request, or None."""
     text = b", ".join(value for name, value in scope["headers"] if name == b"content-length")
     return int(text) if text.isdigit() else None
 
 
-async def read_pieces(
+async def read_body_chunks(
     scope: Scope, receive: Receive, *, limit: int, patience_s: float, must_end: bool = True
 ) -> AsyncIterator[bytes]:
     """Yield the request body in chunks of about 256 KiB, enforcing size and time limits.
@@ -39,7 +39,7 @@ async def read_pieces(
         AxisError: ``http.too-slow``: no data came for ``patience_s``, or the rate is too low.
         AxisError: ``http.cut-off``: the caller closed the connection.
     """
-    announced = length_of(scope)
+    announced = get_content_length(scope)
     if announced is not None and announced > limit:
         raise AxisError("http.body-too-large", limit=limit)
     clock = asyncio.get_running_loop().time
@@ -61,20 +61,22 @@ async def read_pieces(
         size += len(piece)
         if size > limit:
             raise AxisError("http.body-too-large", limit=limit)
-        if clock() - began > patience_s and size < LEAST_PACE * (clock() - began):
+        if clock() - began > patience_s and size < MIN_BYTES_PER_S * (clock() - began):
             raise AxisError("http.too-slow", limit=int(patience_s))
         gathered += piece
-        if len(gathered) >= GATHER:
+        if len(gathered) >= CHUNK_BYTES:
             yield bytes(gathered)
             gathered.clear()
     if gathered:
         yield bytes(gathered)
 
 
-async def read_whole(scope: Scope, receive: Receive, *, limit: int, patience_s: float) -> bytes:
+async def read_whole_body(
+    scope: Scope, receive: Receive, *, limit: int, patience_s: float
+) -> bytes:
     """Read a small request body into memory.
 
-    See :func:`read_pieces` for limits and errors.
+    See :func:`read_body_chunks` for limits and errors.
     """
-    pieces = read_pieces(scope, receive, limit=limit, patience_s=patience_s)
+    pieces = read_body_chunks(scope, receive, limit=limit, patience_s=patience_s)
     return b"".join([piece async for piece in pieces])

@@ -14,22 +14,28 @@ from urllib.parse import unquote
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
-from adapters.gateway.identity import is_among, networks_of
-from adapters.gateway.refusals import as_refusal, headers_of, language_of, problem, status_of
-from axis.errors import AxisError, Fault, Refusal
-from axis.metrics import count, observe
+from adapters.gateway.identity import is_in_networks, parse_networks
+from adapters.gateway.refusals import (
+    as_refusal,
+    encode_problem,
+    get_http_status,
+    iter_refusal_headers,
+    parse_accept_language,
+)
+from axis.errors import AxisError, FaultCategory, Refusal
+from axis.metrics import increment_counter, observe_histogram
 from axis.settings import GatewaySettings
 
 log = logging.getLogger(__name__)
 
 #: Headers sent with every response.
-ALWAYS: Final = ((b"x-content-type-options", b"nosniff"), (b"cache-control", b"no-store"))
+DEFAULT_HEADERS: Final = ((b"x-content-type-options", b"nosniff"), (b"cache-control", b"no-store"))
 #: Sent over HTTPS only (RFC 6797 §7.2).
-_STRICT: Final = (b"strict-transport-security", b"max-age=31536000")
-_UNCOMPRESSED: Final = (b"", b"identity")
+_HSTS_HEADER: Final = (b"strict-transport-security", b"max-age=31536000")
+_IDENTITY_ENCODINGS: Final = (b"", b"identity")
 
 
-class Front:
+class GatewayRouter:
     """The gateway's top-level ASGI application, which routes requests to the APIs."""
 
     def __init__(
@@ -48,7 +54,7 @@ class Front:
         self._apis = dict(apis)
         self._settings = settings
         self._connections = connections
-        self._proxies = networks_of(settings.proxies)
+        self._proxies = parse_networks(settings.proxies)
         self._prefix = settings.prefix
         self._run = secrets.token_hex(4)  #: prefix of this process's request ids
         self._numbers = itertools.count(1)
@@ -67,48 +73,48 @@ class Front:
         if self._prefix:
             scope["path"] = self._remove_prefix(scope["path"])
         client = scope.get("client")
-        state["from_proxy"] = bool(self._proxies) and is_among(
+        state["from_proxy"] = bool(self._proxies) and is_in_networks(
             client[0] if client else None, self._proxies
         )
-        response = _Answer(send, request_id, self._api_name(scope["path"]), scope)
+        response = _ResponseSender(send, request_id, self._get_api_name(scope["path"]), scope)
         try:
-            self._admit(scope)
+            self._check_request_limits(scope)
             await self._app(scope, receive, response.send)
         except asyncio.CancelledError:
             raise
         except Exception as error:
-            if isinstance(error, AxisError) and error.fault is Fault.OUTAGE:
+            if isinstance(error, AxisError) and error.fault is FaultCategory.OUTAGE:
                 # Hosts and files are logged for the operator but not sent to the caller.
                 log.warning(
                     "told to come later",
                     extra={"request": request_id, "code": error.code, "facts": dict(error.facts)},
                 )
-            elif not isinstance(error, AxisError) or error.fault is Fault.AXIS:
+            elif not isinstance(error, AxisError) or error.fault is FaultCategory.AXIS:
                 # The boundary: the log gets the traceback, the caller a request id to quote.
                 log.exception("a request failed", extra={"request": request_id})
             if response.started:
                 raise  # the server closes the connection, so the truncation is visible
-            await refuse(scope, response.send, as_refusal(error))
+            await send_problem_response(scope, response.send, as_refusal(error))
 
     def _remove_prefix(self, path: str) -> str:
         """Return a path without the public prefix, which a proxy may or may not have removed."""
         rest = path.removeprefix(unquote(self._prefix))
-        return rest if rest.startswith("/") and self._api_name(rest) != "none" else path
+        return rest if rest.startswith("/") and self._get_api_name(rest) != "none" else path
 
-    def _api_name(self, path: str) -> str:
+    def _get_api_name(self, path: str) -> str:
         """Return the API name of a path as a metric label, which the caller cannot choose."""
         mount = "/" + path[1:].partition("/")[0]
         return mount[1:] if mount in self._apis else "none"
 
-    def _admit(self, scope: Scope) -> None:
+    def _check_request_limits(self, scope: Scope) -> None:
         settings = self._settings
         if self._connections() > settings.connections:
             raise AxisError("http.too-many", retry_after_s=5)
         if scope["state"].get("head_size", 0) > settings.head_bytes:
             raise AxisError("http.head-too-long", limit=settings.head_bytes)
         for name, value in scope["headers"]:
-            if name == b"content-encoding" and value.strip().lower() not in _UNCOMPRESSED:
-                raise AxisError("http.compressed", got=_shown(value))
+            if name == b"content-encoding" and value.strip().lower() not in _IDENTITY_ENCODINGS:
+                raise AxisError("http.compressed", got=_truncate_header_value(value))
 
     async def _route(self, scope: Scope, receive: Receive, send: Send) -> None:
         path: str = scope["path"]
@@ -121,7 +127,7 @@ class Front:
         await api(inner, receive, send)
 
 
-class _Answer:
+class _ResponseSender:
     """An ASGI send wrapper that adds the standard headers and records response metrics."""
 
     def __init__(self, send: Send, request_id: str, api: str, scope: Scope) -> None:
@@ -136,11 +142,19 @@ class _Answer:
         """Forward an ASGI message."""
         if message["type"] == "http.response.start":
             self.started = True
-            count("axis_http_requests", door=self._api, status=f"{message['status'] // 100}xx")
-            observe("axis_http_seconds", time.perf_counter() - self._began, door=self._api)
+            increment_counter(
+                "axis_http_requests", door=self._api, status=f"{message['status'] // 100}xx"
+            )
+            observe_histogram(
+                "axis_http_seconds", time.perf_counter() - self._began, door=self._api
+            )
             headers = list(message.get("headers", ()))
             names = {name for name, _ in headers}
-            always = (*ALWAYS, _STRICT) if self._scope["scheme"] == "https" else ALWAYS
+            always = (
+                (*DEFAULT_HEADERS, _HSTS_HEADER)
+                if self._scope["scheme"] == "https"
+                else DEFAULT_HEADERS
+            )
             headers += [header for header in always if header[0] not in names]
             headers.append((b"request-id", self._id))
             # Headers that an API adds to all responses of this operation, including errors.
@@ -150,7 +164,7 @@ class _Answer:
         await self._send(message)
 
 
-async def refuse(
+async def send_problem_response(
     scope: Scope,
     send: Send,
     refusal: Refusal,
@@ -159,18 +173,22 @@ async def refuse(
 ) -> None:
     """Send a refusal as RFC 9457 problem details in the caller's language."""
     accepted = next((v for n, v in scope["headers"] if n == b"accept-language"), b"")
-    body = problem(
+    body = encode_problem(
         refusal,
-        language_of(accepted.decode("latin-1")),
+        parse_accept_language(accepted.decode("latin-1")),
         instance=f"urn:axis:request:{scope['state'].get('request_id', '')}",
         more=more,
         prefix=scope["state"].get("prefix", ""),
     )
-    headers = [(n.encode(), v.encode("latin-1", "replace")) for n, v in headers_of(refusal)]
+    headers = [
+        (n.encode(), v.encode("latin-1", "replace")) for n, v in iter_refusal_headers(refusal)
+    ]
     headers.append((b"content-length", str(len(body)).encode()))
-    await send({"type": "http.response.start", "status": status_of(refusal), "headers": headers})
+    await send(
+        {"type": "http.response.start", "status": get_http_status(refusal), "headers": headers}
+    )
     await send({"type": "http.response.body", "body": body})
 
 
-def _shown(value: bytes) -> str:
+def _truncate_header_value(value: bytes) -> str:
     return value.decode("latin-1")[:40]

@@ -15,29 +15,29 @@ from typing import Final
 import uvicorn
 from starlette.types import ASGIApp
 
-from adapters.gateway.apis import APIS
-from adapters.gateway.installation import Installation, open_installation
-from adapters.gateway.limits import Limits
-from adapters.gateway.protocol import guarded
-from adapters.gateway.router import Front
+from adapters.gateway.apis import API_FACTORIES
+from adapters.gateway.installation import GatewayServices, open_gateway_services
+from adapters.gateway.limits import GatewayRateLimiter
+from adapters.gateway.protocol import create_protocol_class
+from adapters.gateway.router import GatewayRouter
 from axis.errors import AxisError
 from axis.settings import GatewaySettings, Settings
 from axis.workers.process import run_until_signal
 
 log = logging.getLogger(__name__)
 
-Around = Callable[[ASGIApp], ASGIApp]
+AsgiMiddleware = Callable[[ASGIApp], ASGIApp]
 
-BACKLOG: Final = 2048
+LISTEN_BACKLOG: Final = 2048
 #: Python's thread switch interval (s). Threads here make many short calls to disk and database,
 #: and the default of 5 ms would be added to each of them.
-SWITCH_S: Final = 0.0005
+THREAD_SWITCH_INTERVAL_S: Final = 0.0005
 #: At shutdown, requests in progress have this time (s) to complete.
-GRACE_S: Final = 10
+SHUTDOWN_GRACE_S: Final = 10
 
 
-def run(
-    settings: Settings, listening: Event | None = None, *, around: Around | None = None
+def run_gateway(
+    settings: Settings, listening: Event | None = None, *, around: AsgiMiddleware | None = None
 ) -> None:
     """Run the HTTP server until SIGTERM or SIGINT.
 
@@ -50,11 +50,11 @@ def run(
         AxisError: ``gateway.address``: something else listens there.
         AxisError: ``gateway.tls``: the TLS settings cannot be used.
     """
-    sys.setswitchinterval(SWITCH_S)
-    installation = open_installation(settings)
+    sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
+    installation = open_gateway_services(settings)
 
     async def serve(stop: asyncio.Event) -> None:
-        async with serving(installation, around=around) as url:
+        async with serve_all_apis(installation, around=around) as url:
             sys.stderr.write(f"the gateway listens on {url}\n")
             sys.stderr.flush()
             if listening is not None:
@@ -68,8 +68,8 @@ def run(
 
 
 @asynccontextmanager
-async def serving(
-    installation: Installation, *, around: Around | None = None
+async def serve_all_apis(
+    installation: GatewayServices, *, around: AsgiMiddleware | None = None
 ) -> AsyncIterator[str]:
     """Serve all APIs for the duration of a ``with`` block, and yield the server's URL.
 
@@ -78,20 +78,20 @@ async def serving(
         AxisError: ``gateway.tls``: the TLS settings cannot be used.
     """
     settings = installation.settings
-    limits = Limits(settings.gateway)
-    apps = {make: make(installation, limits) for make in dict.fromkeys(APIS.values())}
+    limits = GatewayRateLimiter(settings.gateway)
+    apps = {make: make(installation, limits) for make in dict.fromkeys(API_FACTORIES.values())}
     if around is not None:
         apps = {make: around(app) for make, app in apps.items()}
-    apis = {path: apps[make] for path, make in APIS.items()}
+    apis = {path: apps[make] for path, make in API_FACTORIES.items()}
     async with (
-        installation.running(),
-        answering(settings, apis, ending=installation.arrivals.close) as url,
+        installation.run_background_tasks(),
+        serve_asgi_apps(settings, apis, ending=installation.arrivals.close) as url,
     ):
         yield url
 
 
 @asynccontextmanager
-async def answering(
+async def serve_asgi_apps(
     settings: Settings, apis: Mapping[str, ASGIApp], *, ending: Callable[[], None] | None = None
 ) -> AsyncIterator[str]:
     """Serve ASGI applications for the duration of a ``with`` block, and yield the URL.
@@ -102,12 +102,12 @@ async def answering(
         ending: called at shutdown to end long polls, so that they are answered.
 
     Raises:
-        AxisError: see :func:`serving`.
+        AxisError: see :func:`serve_all_apis`.
     """
     gateway = settings.gateway
-    front = Front(apis, gateway, lambda: len(server.server_state.connections))
-    server = _Server(_config(settings, front))
-    listening = _listen(gateway)
+    front = GatewayRouter(apis, gateway, lambda: len(server.server_state.connections))
+    server = _GatewayServer(_build_uvicorn_config(settings, front))
+    listening = _create_listen_socket(gateway)
     host, port = listening.getsockname()[:2]
     scheme = "https" if gateway.tls_certificate else "http"
     shown = f"[{host}]" if ":" in host else host
@@ -117,7 +117,7 @@ async def answering(
             await asyncio.sleep(0.01)
         yield f"{scheme}://{shown}:{port}"
     finally:
-        server.end()
+        server.request_shutdown()
         if ending is not None:
             ending()
         await running
@@ -130,10 +130,10 @@ def check_address(settings: GatewaySettings) -> None:
     Raises:
         AxisError: ``gateway.address``: something else listens there.
     """
-    _listen(settings).close()
+    _create_listen_socket(settings).close()
 
 
-def _listen(settings: GatewaySettings) -> socket.socket:
+def _create_listen_socket(settings: GatewaySettings) -> socket.socket:
     """Create the listening socket.
 
     Uvicorn's own function leaks the socket if the address is in use.
@@ -143,7 +143,7 @@ def _listen(settings: GatewaySettings) -> socket.socket:
     try:
         listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         listening.bind((settings.host, settings.port))
-        listening.listen(BACKLOG)
+        listening.listen(LISTEN_BACKLOG)
     except OSError as error:
         listening.close()
         reason = error.strerror or str(error)
@@ -153,14 +153,14 @@ def _listen(settings: GatewaySettings) -> socket.socket:
     return listening
 
 
-class _Server(uvicorn.Server):
+class _GatewayServer(uvicorn.Server):
     """A server that leaves signal handling to its process, and seldom wakes up while idle."""
 
     def __init__(self, config: uvicorn.Config) -> None:
         super().__init__(config)
         self._ends = asyncio.Event()
 
-    def end(self) -> None:
+    def request_shutdown(self) -> None:
         """Request a graceful shutdown of the server."""
         self.should_exit = True
         self._ends.set()
@@ -177,27 +177,27 @@ class _Server(uvicorn.Server):
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
-        """Install no signal handlers, because :func:`run` handles signals."""
+        """Install no signal handlers, because :func:`run_gateway` handles signals."""
         yield
 
 
-def _config(settings: Settings, app: ASGIApp) -> uvicorn.Config:
+def _build_uvicorn_config(settings: Settings, app: ASGIApp) -> uvicorn.Config:
     gateway = settings.gateway
     has_tls = bool(gateway.tls_certificate)
     config = uvicorn.Config(
         app,
         host=gateway.host,
         port=gateway.port,
-        http=guarded(gateway),
+        http=create_protocol_class(gateway),
         ws="none",
         lifespan="off",
         log_config=None,
         access_log=False,
         proxy_headers=False,  # router.py handles trusted proxies itself
         server_header=False,
-        backlog=BACKLOG,
+        backlog=LISTEN_BACKLOG,
         timeout_keep_alive=int(gateway.idle_s),
-        timeout_graceful_shutdown=GRACE_S,
+        timeout_graceful_shutdown=SHUTDOWN_GRACE_S,
         ssl_certfile=str(settings.path(gateway.tls_certificate)) if has_tls else None,
         ssl_keyfile=str(settings.path(gateway.tls_key)) if has_tls else None,
         ssl_ca_certs=str(settings.path(gateway.client_ca)) if gateway.client_ca else None,

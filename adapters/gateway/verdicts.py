@@ -13,48 +13,52 @@ from typing import Final
 from uuid import UUID
 
 from axis.errors import AxisError
-from axis.services.packages.results import Verdict
-from axis.services.packages.waiting import may_change
+from axis.services.packages.results import VerdictWithDeliveries
+from axis.services.packages.waiting import is_stale_refusal
 
 log = logging.getLogger(__name__)
 
 #: After this time (s) without a notice the verdicts are polled.
 POLL_AFTER_S: Final = 1.0
 #: Maximum number of packages in one query.
-MOST: Final = 500
+MAX_PACKAGES_PER_QUERY: Final = 500
 
 
-Load = Callable[[Collection[UUID]], Awaitable[Mapping[UUID, Verdict]]]
+VerdictLoader = Callable[[Collection[UUID]], Awaitable[Mapping[UUID, VerdictWithDeliveries]]]
 
 
-class Verdicts:
+class VerdictWaiter:
     """A registry of futures that are resolved when the verdicts on packages arrive."""
 
-    def __init__(self, load: Load) -> None:
+    def __init__(self, load: VerdictLoader) -> None:
         """Initialize the registry with the function that loads verdicts.
 
         Args:
             load: returns the verdicts that exist for the given packages.
         """
         self._load = load
-        self._waiting: dict[UUID, set[asyncio.Future[Verdict]]] = {}
-        self._since: dict[asyncio.Future[Verdict], datetime] = {}
+        self._waiting: dict[UUID, set[asyncio.Future[VerdictWithDeliveries]]] = {}
+        self._since: dict[asyncio.Future[VerdictWithDeliveries], datetime] = {}
         self._notified: set[UUID] = set()  #: packages whose notice came without the verdict
         self._has_notified = asyncio.Event()
 
-    def expect(self, package_id: UUID, *, since: datetime | None = None) -> asyncio.Future[Verdict]:
+    def expect(
+        self, package_id: UUID, *, since: datetime | None = None
+    ) -> asyncio.Future[VerdictWithDeliveries]:
         """Register a future for a package's verdict, before the package is published.
 
         A refusal from before ``since`` belongs to an earlier submission and is ignored.
         """
-        future: asyncio.Future[Verdict] = asyncio.get_running_loop().create_future()
+        future: asyncio.Future[VerdictWithDeliveries] = asyncio.get_running_loop().create_future()
         if since is not None:
             self._since[future] = since
         self._waiting.setdefault(package_id, set()).add(future)
         future.add_done_callback(lambda done: self._forget(package_id, done))
         return future
 
-    async def wait(self, future: asyncio.Future[Verdict], *, timeout_s: float) -> Verdict | None:
+    async def wait(
+        self, future: asyncio.Future[VerdictWithDeliveries], *, timeout_s: float
+    ) -> VerdictWithDeliveries | None:
         """Wait for a verdict future, and return None on timeout."""
         try:
             async with asyncio.timeout(timeout_s):
@@ -62,7 +66,7 @@ class Verdicts:
         except TimeoutError:
             return None
 
-    def notify(self, package_id: UUID, verdict: Verdict | None = None) -> None:
+    def notify(self, package_id: UUID, verdict: VerdictWithDeliveries | None = None) -> None:
         """Handle a verdict notice, scheduling a database read if it lacks the verdict itself."""
         if verdict is not None:
             self._resolve(package_id, verdict)
@@ -76,9 +80,9 @@ class Verdicts:
             try:
                 async with asyncio.timeout(POLL_AFTER_S):
                     await self._has_notified.wait()
-                wanted = notified = list(self._notified)[:MOST]
+                wanted = notified = list(self._notified)[:MAX_PACKAGES_PER_QUERY]
             except TimeoutError:
-                wanted, notified = list(self._waiting)[:MOST], []
+                wanted, notified = list(self._waiting)[:MAX_PACKAGES_PER_QUERY], []
             self._notified.difference_update(wanted)
             if not self._notified:
                 self._has_notified.clear()
@@ -92,14 +96,16 @@ class Verdicts:
             for package_id, verdict in found.items():
                 self._resolve(package_id, verdict, is_new=package_id in notified)
 
-    def _resolve(self, package_id: UUID, verdict: Verdict, *, is_new: bool = True) -> None:
+    def _resolve(
+        self, package_id: UUID, verdict: VerdictWithDeliveries, *, is_new: bool = True
+    ) -> None:
         """Resolve the futures of a package, skipping polled verdicts that may be outdated."""
         for future in list(self._waiting.get(package_id, ())):
-            is_old = not is_new and may_change(verdict.package, self._since.get(future))
+            is_old = not is_new and is_stale_refusal(verdict.package, self._since.get(future))
             if not future.done() and not is_old:
                 future.set_result(verdict)
 
-    def _forget(self, package_id: UUID, future: asyncio.Future[Verdict]) -> None:
+    def _forget(self, package_id: UUID, future: asyncio.Future[VerdictWithDeliveries]) -> None:
         self._since.pop(future, None)
         waiting = self._waiting.get(package_id)
         if waiting is not None:

@@ -7,10 +7,16 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
+from axis.commands.support.output import (
+    add_output_format_options,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
 
 if TYPE_CHECKING:
-    from axis.commands.support.session import Session
+    from axis.commands.support.session import CommandSession
 
 
 @click.command
@@ -30,7 +36,7 @@ if TYPE_CHECKING:
 @json_option
 @click.pass_obj
 def add(
-    session: Session,
+    session: CommandSession,
     system_id: str,
     url: str,
     token_file: str,
@@ -49,21 +55,21 @@ def add(
     """
     from pathlib import Path
 
-    from axis.services.accounts.os_account import account
-    from axis.services.peers.links import Peer, add_peer
+    from axis.services.accounts.os_account import get_os_account
+    from axis.services.peers.links import PeerRecord, add_peer
 
-    peer = Peer(
+    peer = PeerRecord(
         system_id=system_id,
         url=url.rstrip("/"),
         token_file=str(Path(token_file).resolve()),
         ca_file=str(Path(ca).resolve()) if ca else None,
         added_at=datetime.now(UTC),
     )
-    add_peer(session.engine, peer, name=name, by=account())
+    add_peer(session.engine, peer, name=name, by=get_os_account())
     if as_json:
-        show_object({"system_id": system_id, "url": peer.url})
+        print_json_object({"system_id": system_id, "url": peer.url})
         return
-    say(
+    print_message(
         "{system_id}: {url}; assign it its offices: axis system assign {system_id} CODE…",
         system_id=system_id,
         url=peer.url,
@@ -71,9 +77,9 @@ def add(
 
 
 @click.command("list")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, as_json: bool) -> None:
+def list_(session: CommandSession, as_json: bool) -> None:
     """List the other axes.
 
     \b
@@ -88,11 +94,11 @@ def list_(session: Session, as_json: bool) -> None:
         {name: getattr(peer, name) for name in (*columns, "added_at")}
         for peer in list_peers(session.engine)
     ]
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
 
 
 @click.command
-@rows_option
+@add_output_format_options
 @click.pass_context
 def status(context: click.Context, as_json: bool) -> None:
     """Show whether each link works, and what is on its way; exit 1 where one is down.
@@ -102,10 +108,10 @@ def status(context: click.Context, as_json: bool) -> None:
       axis peer status
       axis peer status --json
     """
-    from axis.services.peers.links import list_links
+    from axis.services.peers.links import list_peer_links
 
-    session: Session = context.obj
-    links = list_links(session.engine)
+    session: CommandSession = context.obj
+    links = list_peer_links(session.engine)
     rows = [
         {
             "system_id": peer.system_id,
@@ -120,14 +126,14 @@ def status(context: click.Context, as_json: bool) -> None:
         for peer, backlog in links
     ]
     columns = ("system_id", "link", "since", "waiting", "refused", "oldest", "under_way", "failure")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
     if any(peer.failed_at for peer, _ in links):
         context.exit(1)
 
 
 @click.command
 @click.pass_obj
-def run(session: Session) -> None:
+def run(session: CommandSession) -> None:
     """Keep the links to the other axes until told to stop; `axis serve` does it too.
 
     \b
@@ -135,8 +141,8 @@ def run(session: Session) -> None:
       axis peer run
       AXIS_HOME=var/axis axis peer run
     """
-    from adapters.peer.process import work
-    from axis.workers.serve.startup import begin
+    from adapters.peer.process import run_peer_links
+    from axis.workers.serve.startup import initialize_process
 
-    begin(session.settings, "peers")
-    work(session.settings)
+    initialize_process(session.settings, "peers")
+    run_peer_links(session.settings)

@@ -16,50 +16,50 @@ from typing import TYPE_CHECKING, Final
 from uuid import UUID
 
 from adapters.client.asynchronous import AsyncClient
-from adapters.client.digests import measure
-from adapters.client.flows import log_name, step_of, submit
+from adapters.client.digests import hash_content
+from adapters.client.flows import fetch_log_name, find_ledger_entry, submit_package
 from adapters.client.values import Submission
-from adapters.peer.refusals import is_final, refusal_of
+from adapters.peer.refusals import is_permanent_peer_refusal, to_peer_refusal
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.ledger.events import Event
+from axis.ledger.entry import EntrySealer
+from axis.ledger.events import LedgerEvent
 from axis.services.peers.forwarding import (
-    Outgoing,
+    OutgoingPeerPackage,
     begin_forwarding,
-    body_file,
-    postpone,
-    record_acceptance,
-    refuse,
-    waiting_packages,
+    list_packages_to_forward,
+    open_body_as_file,
+    postpone_forwarding,
+    record_peer_acceptance,
+    record_peer_refusal,
 )
 from axis.services.peers.links import DatabaseUnavailableError
 
 if TYPE_CHECKING:
     import sqlalchemy as sa
 
-    from axis.store.bodies import Bodies
-    from axis.store.peers import Bundle
+    from axis.store.bodies import BodyStore
+    from axis.store.peers import ForwardingBundle
 
 log = logging.getLogger(__name__)
 
 #: How long (s) to wait for the other axis's verdict before sending the same bytes again.
-VERDICT_S: Final = 30.0
+VERDICT_TIMEOUT_S: Final = 30.0
 #: Packages sent to one axis at the same time.
-AT_ONCE: Final = 8
+MAX_CONCURRENT_FORWARDS: Final = 8
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Onward:
+class PeerForwarder:
     """A worker that forwards packages to one peer axis."""
 
     engine: sa.Engine
-    bodies: Bodies
-    sealer: Sealer
+    bodies: BodyStore
+    sealer: EntrySealer
     system_id: str
     origin_of: Callable[[int], str]  #: returns the name of our log of a year
     clock: Callable[[], datetime]
 
-    async def round(self, client: AsyncClient) -> int:
+    async def run_once(self, client: AsyncClient) -> int:
         """Forward the pending packages, and return how many deliveries the peer decided on.
 
         Raises:
@@ -67,19 +67,19 @@ class Onward:
             DatabaseUnavailableError: our database cannot be reached.
         """
         waiting = await asyncio.to_thread(
-            waiting_packages, self.engine, self.system_id, now=self.clock()
+            list_packages_to_forward, self.engine, self.system_id, now=self.clock()
         )
         if not waiting:
             return 0
-        their_origin = await client.run(log_name())
-        semaphore, link_errors = asyncio.Semaphore(AT_ONCE), list[AxisError]()
+        their_origin = await client.run(fetch_log_name())
+        semaphore, link_errors = asyncio.Semaphore(MAX_CONCURRENT_FORWARDS), list[AxisError]()
 
-        async def send_on(bundle: Bundle) -> int:
+        async def send_on(bundle: ForwardingBundle) -> int:
             async with semaphore:
                 if link_errors:
                     return 0
                 try:
-                    return await self._send_or_record_why(client, bundle, their_origin)
+                    return await self._send_or_record_error(client, bundle, their_origin)
                 except AxisError as error:
                     link_errors.append(error)
                     return 0
@@ -89,8 +89,8 @@ class Onward:
             raise link_errors[0]
         return sum(answered)
 
-    async def _send_or_record_why(
-        self, client: AsyncClient, bundle: Bundle, their_origin: str
+    async def _send_or_record_error(
+        self, client: AsyncClient, bundle: ForwardingBundle, their_origin: str
     ) -> int:
         """Forward one package, recording any package-specific error instead of raising it.
 
@@ -102,26 +102,37 @@ class Onward:
         except DatabaseUnavailableError:
             raise
         except Exception as error:
-            refusal, now = refusal_of(error), self.clock()
-            if is_final(error):
+            refusal, now = to_peer_refusal(error), self.clock()
+            if is_permanent_peer_refusal(error):
                 log.error(
                     "another axis refused a package",
                     extra={"peer": self.system_id, "code": refusal.code, "text": refusal.title},
                 )
                 why = f"{refusal.code}: {refusal.title}"
                 await asyncio.to_thread(
-                    refuse, self.engine, self.sealer, self.system_id, bundle, why, now=now
+                    record_peer_refusal,
+                    self.engine,
+                    self.sealer,
+                    self.system_id,
+                    bundle,
+                    why,
+                    now=now,
                 )
                 return len(bundle.deliveries)
             await client.me()  # if this fails too, the link is down
             if not isinstance(error, AxisError):
                 log.exception("a package was not forwarded", extra={"peer": self.system_id})
             await asyncio.to_thread(
-                postpone, self.engine, self.system_id, bundle.package_id, refusal, now=now
+                postpone_forwarding,
+                self.engine,
+                self.system_id,
+                bundle.package_id,
+                refusal,
+                now=now,
             )
             return 0
 
-    async def send(self, client: AsyncClient, bundle: Bundle, their_origin: str) -> int:
+    async def send(self, client: AsyncClient, bundle: ForwardingBundle, their_origin: str) -> int:
         """Forward one package, for all its deliveries to offices of that axis.
 
         Raises:
@@ -136,28 +147,40 @@ class Onward:
             return 0
         # 2. Send the detached attachments, then the package. Repeating this is idempotent.
         for digest in outgoing.parts:
-            async with body_file(self.bodies, digest) as part:
+            async with open_body_as_file(self.bodies, digest) as part:
                 await client.bring(part)
         submission = await self._submit(client, outgoing)
         if submission.state != "accepted":
             raise AxisError("peer.not-judged")
         # 3. Record the ledger entry by which the other axis accepted.
-        entry = await self._entry(client, submission.package_id, their_origin)
+        entry = await self._fetch_acceptance_entry(client, submission.package_id, their_origin)
         now = self.clock()
         await asyncio.to_thread(
-            record_acceptance, self.engine, self.sealer, outgoing, submission.package_id, entry, now=now
+            record_peer_acceptance,
+            self.engine,
+            self.sealer,
+            outgoing,
+            submission.package_id,
+            entry,
+            now=now,
         )
         return len(outgoing.bundle.deliveries)
 
-    async def _submit(self, client: AsyncClient, outgoing: Outgoing) -> Submission:
+    async def _submit(self, client: AsyncClient, outgoing: OutgoingPeerPackage) -> Submission:
         headers = {"Axis-Relayed": f"{self.origin_of(outgoing.log)} {outgoing.acceptance}"}
-        async with body_file(self.bodies, outgoing.bundle.digest) as package:
-            body = await asyncio.to_thread(measure, package)
-            return await client.run(submit(body, key=None, wait_s=VERDICT_S, headers=headers))
+        async with open_body_as_file(self.bodies, outgoing.bundle.digest) as package:
+            body = await asyncio.to_thread(hash_content, package)
+            return await client.run(
+                submit_package(body, key=None, wait_s=VERDICT_TIMEOUT_S, headers=headers)
+            )
 
-    async def _entry(self, client: AsyncClient, package_id: UUID, their_origin: str) -> str:
+    async def _fetch_acceptance_entry(
+        self, client: AsyncClient, package_id: UUID, their_origin: str
+    ) -> str:
         """Return the peer's acceptance entry as its log name and entry id, space-separated."""
-        step = await client.run(step_of(package_id, Event.SUBMISSION_ACCEPTANCE.value))
+        step = await client.run(
+            find_ledger_entry(package_id, LedgerEvent.SUBMISSION_ACCEPTANCE.value)
+        )
         if step is None or step.entry_id is None:
             raise AxisError(
                 "client.answer-unreadable", call=f"receipts of {package_id}", reason="no acceptance"

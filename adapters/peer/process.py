@@ -17,45 +17,45 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from adapters.client.asynchronous import AsyncClient
-from adapters.client.setup import Words
-from adapters.peer.forwarding import Onward
-from adapters.peer.progress import Back
-from axis.broker.outage import pause
+from adapters.client.setup import ClientOptions
+from adapters.peer.forwarding import PeerForwarder
+from adapters.peer.progress import PeerProgressPoller
+from axis.broker.outage import sleep_unless_stopped
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
-from axis.ledger.entry import Sealer
-from axis.services.installation.resources import open_bodies, open_database, open_sealer
-from axis.services.ledger.signing import origin_of
-from axis.services.peers.links import DatabaseUnavailableError, list_peers, record_contact
+from axis.ledger.entry import EntrySealer
+from axis.services.installation.resources import open_body_store, open_database, open_sealer
+from axis.services.ledger.signing import get_log_origin
+from axis.services.peers.links import DatabaseUnavailableError, list_peers, record_link_status
 from axis.settings import Settings
 from axis.workers.process import run_until_signal
 
 if TYPE_CHECKING:
     import sqlalchemy as sa
 
-    from axis.store.peers import Peer
+    from axis.store.peers import PeerRecord
 
 log = logging.getLogger(__name__)
 
-PAUSE_S: Final = 1.0  #: pause between two rounds of an idle link
-LOOK_S: Final = 5.0  #: how often the list of peers is reloaded
+IDLE_PAUSE_S: Final = 1.0  #: pause between two rounds of an idle link
+PEER_REFRESH_INTERVAL_S: Final = 5.0  #: how often the list of peers is reloaded
 
 
-class Way(StrEnum):
+class LinkDirection(StrEnum):
     """The two independent directions of a link."""
 
     ONWARD = "onward"  #: forwards waiting packages
     BACK = "back"  #: queries their progress
 
 
-class Links:
+class PeerLinkManager:
     """The manager of the links from this axis to all its peers."""
 
     def __init__(
         self,
         engine: sa.Engine,
         settings: Settings,
-        sealer: Sealer,
+        sealer: EntrySealer,
         *,
         clock: Callable[[], datetime] = lambda: datetime.now(UTC),
     ) -> None:
@@ -63,12 +63,12 @@ class Links:
         self._settings = settings
         self._sealer = sealer
         self._clock = clock
-        self._bodies = open_bodies(settings)
-        self._failures: dict[str, dict[Way, str]] = {}  #: by system id
+        self._bodies = open_body_store(settings)
+        self._failures: dict[str, dict[LinkDirection, str]] = {}  #: by system id
 
     async def run(self, stop: asyncio.Event) -> None:
         """Keep a link to every other axis until ``stop`` is set."""
-        running: dict[tuple[Peer, Way], asyncio.Task[None]] = {}
+        running: dict[tuple[PeerRecord, LinkDirection], asyncio.Task[None]] = {}
         try:
             while not stop.is_set():
                 try:
@@ -76,54 +76,58 @@ class Links:
                 except DatabaseUnavailableError as error:
                     log.warning("waiting for the database", extra={"facts": dict(error.facts)})
                 else:
-                    known = {(_without_state(peer), way) for peer in peers for way in Way}
+                    known = {
+                        (_strip_link_state(peer), way) for peer in peers for way in LinkDirection
+                    }
                     for link in running.keys() - known:
                         running.pop(link).cancel()
                     for link in known - running.keys():
-                        running[link] = asyncio.create_task(self._keep(*link, stop))
-                await pause(stop, LOOK_S)
+                        running[link] = asyncio.create_task(self._run_direction(*link, stop))
+                await sleep_unless_stopped(stop, PEER_REFRESH_INTERVAL_S)
         finally:
             for task in running.values():
                 task.cancel()
             await asyncio.gather(*running.values(), return_exceptions=True)
 
-    async def round(self, peer: Peer) -> int:
+    async def run_once(self, peer: PeerRecord) -> int:
         """Run one pass in both directions of a link, and return how many deliveries advanced.
 
         Raises:
             AxisError: the link is down or another error occurred; it has been recorded.
         """
         progressed = await asyncio.gather(
-            *(self._round(peer, way) for way in Way), return_exceptions=True
+            *(self._run_direction_once(peer, way) for way in LinkDirection), return_exceptions=True
         )
         for result in progressed:
             if isinstance(result, BaseException):
                 raise result
         return sum(result for result in progressed if isinstance(result, int))
 
-    async def _round(self, peer: Peer, way: Way) -> int:
+    async def _run_direction_once(self, peer: PeerRecord, way: LinkDirection) -> int:
         now = self._clock()
         try:
-            async with self.client(peer) as client:
-                if way is Way.BACK:
-                    progressed = await self._back(peer).round(client)
+            async with self.create_client(peer) as client:
+                if way is LinkDirection.BACK:
+                    progressed = await self._create_progress_poller(peer).run_once(client)
                 else:
-                    progressed = await self.onward(peer).round(client)
+                    progressed = await self.create_forwarder(peer).run_once(client)
                     if not progressed:
                         await client.me()  # checks the link even when it is idle
         except DatabaseUnavailableError:
             raise
         except AxisError as error:
-            await self._note(peer, way, str(error), now)
+            await self._record_link_state(peer, way, str(error), now)
             raise
-        await self._note(peer, way, None, now)
+        await self._record_link_state(peer, way, None, now)
         return progressed
 
-    async def _keep(self, peer: Peer, way: Way, stop: asyncio.Event) -> None:
-        pause_s = PAUSE_S
+    async def _run_direction(
+        self, peer: PeerRecord, way: LinkDirection, stop: asyncio.Event
+    ) -> None:
+        pause_s = IDLE_PAUSE_S
         while not stop.is_set():
             try:
-                progressed = await self._round(peer, way)
+                progressed = await self._run_direction_once(peer, way)
             except Exception as error:
                 pause_s = min(pause_s * 2, self._settings.peer.retry_most_s)
                 log.warning(
@@ -132,11 +136,13 @@ class Links:
                     exc_info=None if isinstance(error, AxisError) else error,
                 )
             else:
-                pause_s = 0.0 if progressed else PAUSE_S
-            await pause(stop, pause_s)
-            pause_s = pause_s or PAUSE_S
+                pause_s = 0.0 if progressed else IDLE_PAUSE_S
+            await sleep_unless_stopped(stop, pause_s)
+            pause_s = pause_s or IDLE_PAUSE_S
 
-    async def _note(self, peer: Peer, way: Way, failure: str | None, at: datetime) -> None:
+    async def _record_link_state(
+        self, peer: PeerRecord, way: LinkDirection, failure: str | None, at: datetime
+    ) -> None:
         """Record the state of one direction of a link, which is up only if both directions are."""
         failures = self._failures.setdefault(peer.system_id, {})
         if failure is None:
@@ -144,9 +150,9 @@ class Links:
         else:
             failures[way] = failure
         reason = next(iter(failures.values()), None)
-        await asyncio.to_thread(record_contact, self._engine, peer.system_id, reason, at)
+        await asyncio.to_thread(record_link_status, self._engine, peer.system_id, reason, at)
 
-    def client(self, peer: Peer) -> AsyncClient:
+    def create_client(self, peer: PeerRecord) -> AsyncClient:
         """Return a client for another axis.
 
         Raises:
@@ -159,37 +165,37 @@ class Links:
             raise AxisError(
                 "peer.token-unreadable", system_id=peer.system_id, path=str(path), reason=str(error)
             ) from error
-        options: Words = {"token": token, "patience_s": self._settings.peer.patience_s}
+        options: ClientOptions = {"token": token, "patience_s": self._settings.peer.patience_s}
         if peer.ca_file:
             options["ca"] = Path(peer.ca_file)
         return AsyncClient(peer.url, **options)
 
-    def onward(self, peer: Peer) -> Onward:
+    def create_forwarder(self, peer: PeerRecord) -> PeerForwarder:
         """Return the forwarder for another axis."""
-        return Onward(
+        return PeerForwarder(
             engine=self._engine,
             bodies=self._bodies,
             sealer=self._sealer,
             system_id=peer.system_id,
-            origin_of=partial(origin_of, self._settings),
+            origin_of=partial(get_log_origin, self._settings),
             clock=self._clock,
         )
 
-    def _back(self, peer: Peer) -> Back:
-        return Back(
+    def _create_progress_poller(self, peer: PeerRecord) -> PeerProgressPoller:
+        return PeerProgressPoller(
             engine=self._engine, sealer=self._sealer, system_id=peer.system_id, clock=self._clock
         )
 
 
-def _without_state(peer: Peer) -> Peer:
+def _strip_link_state(peer: PeerRecord) -> PeerRecord:
     """Return a copy of a peer without its frequently changing link state."""
     return replace(peer, answered_at=None, failed_at=None, failure=None)
 
 
-def work(settings: Settings) -> None:
+def run_peer_links(settings: Settings) -> None:
     """Maintain the links to peer axes in this process until SIGTERM or SIGINT."""
     engine = open_database(settings.database_url)
     try:
-        run_until_signal(Links(engine, settings, open_sealer(settings)).run)
+        run_until_signal(PeerLinkManager(engine, settings, open_sealer(settings)).run)
     finally:
         engine.dispose()

@@ -11,11 +11,16 @@ from typing import TYPE_CHECKING, Final
 
 from adapters.client.asynchronous import AsyncClient
 from adapters.client.errors import ProblemError
-from adapters.client.values import Recipient
-from adapters.peer.refusals import UNKNOWN, refusal_of
-from axis.delivery.states import State
-from axis.ledger.entry import Sealer
-from axis.services.peers.forwarding import ask_later, due_progress, forward_again, record_progress
+from adapters.client.values import RecipientStatus
+from adapters.peer.refusals import PACKAGE_UNKNOWN_CODE, to_peer_refusal
+from axis.delivery.states import DeliveryState
+from axis.ledger.entry import EntrySealer
+from axis.services.peers.forwarding import (
+    list_due_status_polls,
+    record_peer_progress,
+    reschedule_status_poll,
+    schedule_reforwarding,
+)
 
 if TYPE_CHECKING:
     import sqlalchemy as sa
@@ -23,19 +28,19 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 #: Statuses that concern our access and not the package.
-_ABOUT_US: Final = frozenset({401, 403, 429, 502, 503, 504})
+_LINK_ERROR_STATUSES: Final = frozenset({401, 403, 429, 502, 503, 504})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Back:
+class PeerProgressPoller:
     """A worker that polls one peer axis for the progress of forwarded deliveries."""
 
     engine: sa.Engine
-    sealer: Sealer
+    sealer: EntrySealer
     system_id: str
     clock: Callable[[], datetime]
 
-    async def round(self, client: AsyncClient) -> int:
+    async def run_once(self, client: AsyncClient) -> int:
         """Poll the deliveries that are due, and return how many have ended at the peer.
 
         If one package's state cannot be read, it is queried again later; the others continue.
@@ -45,32 +50,41 @@ class Back:
             DatabaseUnavailableError: our database cannot be reached.
         """
         ended, now = 0, self.clock()
-        due = await asyncio.to_thread(due_progress, self.engine, self.system_id, now=now)
+        due = await asyncio.to_thread(list_due_status_polls, self.engine, self.system_id, now=now)
         for package_id, deliveries in due.items():
             try:
-                peer_states = _states((await client.verdict(package_id)).recipients)
+                peer_states = _resolve_final_states((await client.verdict(package_id)).recipients)
             except ProblemError as error:
-                if error.problem.status in _ABOUT_US:
+                if error.problem.status in _LINK_ERROR_STATUSES:
                     raise
-                if error.problem.code == UNKNOWN:
-                    refusal = refusal_of(error)
+                if error.problem.code == PACKAGE_UNKNOWN_CODE:
+                    refusal = to_peer_refusal(error)
                     await asyncio.to_thread(
-                        forward_again, self.engine, deliveries, refusal, now=self.clock()
+                        schedule_reforwarding, self.engine, deliveries, refusal, now=self.clock()
                     )
                     continue
                 log.warning(
                     "another axis does not say what became of a package",
                     extra={"peer": self.system_id, "package": str(package_id), "why": str(error)},
                 )
-                await asyncio.to_thread(ask_later, self.engine, deliveries, now=self.clock())
+                await asyncio.to_thread(
+                    reschedule_status_poll, self.engine, deliveries, now=self.clock()
+                )
             else:
                 ended += await asyncio.to_thread(
-                    record_progress, self.engine, self.sealer, deliveries, peer_states, now=self.clock()
+                    record_peer_progress,
+                    self.engine,
+                    self.sealer,
+                    deliveries,
+                    peer_states,
+                    now=self.clock(),
                 )
         return ended
 
 
-def _states(recipients: Sequence[Recipient]) -> Mapping[str, tuple[str, str | None]]:
+def _resolve_final_states(
+    recipients: Sequence[RecipientStatus],
+) -> Mapping[str, tuple[str, str | None]]:
     """Map each address to its delivery state and hold reason at the peer.
 
     After a redirection, the state of the final recipient is used.
@@ -80,7 +94,7 @@ def _states(recipients: Sequence[Recipient]) -> Mapping[str, tuple[str, str | No
     for recipient in reversed(recipients):
         final = recipient
         for _ in recipients:  # bounded, in case the response contains a cycle
-            if final.state != State.REDIRECTED or final.delivery_id not in successors:
+            if final.state != DeliveryState.REDIRECTED or final.delivery_id not in successors:
                 break
             final = successors[final.delivery_id]
         states[recipient.address] = final.state, final.held_reason

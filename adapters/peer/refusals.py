@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import Final
 
-from adapters.client.errors import ProblemError, words
+from adapters.client.errors import ProblemError, get_message_and_hint
 from axis.errors import AxisError
 from axis.services.peers.forwarding import PeerRefusal
 
 #: The only response that proves that the peer no longer has a package. A 404 without an axis error
 #: code comes from a proxy and proves nothing.
-UNKNOWN: Final = "package.unknown"
+PACKAGE_UNKNOWN_CODE: Final = "package.unknown"
 #: Refusals caused by the bytes themselves, by code or by prefix of codes. All others depend on
 #: something that can be corrected: the directory, the certificate registry, trust, policy, a
 #: setting, the time, an earlier package, a separate attachment.
-_FINAL: Final = frozenset(
+_PERMANENT_CODES: Final = frozenset(
     {
         "attachment",
         "business",
@@ -38,30 +38,33 @@ _FINAL: Final = frozenset(
     }
 )
 #: Codes under those prefixes that are not caused by the bytes.
-_MENDABLE: Final = frozenset({"attachment.missing", "signature.verifiers-disagree"})
+_RETRYABLE_CODES: Final = frozenset({"attachment.missing", "signature.verifiers-disagree"})
 
 
-def is_final(error: Exception) -> bool:
+def is_permanent_peer_refusal(error: Exception) -> bool:
     """Return whether the peer axis has permanently refused a package's content.
 
     A response without an axis error code, such as a proxy's page, proves nothing.
     """
-    return isinstance(error, ProblemError) and is_about_bytes(error.problem.code)
+    return isinstance(error, ProblemError) and is_permanent_refusal_code(error.problem.code)
 
 
-def is_about_bytes(code: str) -> bool:
+def is_permanent_refusal_code(code: str) -> bool:
     """Return whether a refusal code is permanent because the package content causes it."""
-    return code not in _MENDABLE and (code in _FINAL or code.partition(".")[0] in _FINAL)
+    return code not in _RETRYABLE_CODES and (
+        code in _PERMANENT_CODES or code.partition(".")[0] in _PERMANENT_CODES
+    )
 
 
-def refusal_of(error: Exception) -> PeerRefusal:
+def to_peer_refusal(error: Exception) -> PeerRefusal:
     """Convert a forwarding error to a refusal, using the peer's own texts if available.
 
     Only an axis's error code proves that the other axis does not have the package.
     """
     known = error if isinstance(error, AxisError) else AxisError()
-    title, hint = words(known, "en")
+    title, hint = get_message_and_hint(known, "en")
     absent = isinstance(error, ProblemError) and (
-        error.problem.code == UNKNOWN or (error.problem.status == 422 and error.problem.code != "")
+        error.problem.code == PACKAGE_UNKNOWN_CODE
+        or (error.problem.status == 422 and error.problem.code != "")
     )
     return PeerRefusal(code=known.code, title=title, hint=hint, absent=absent)

@@ -5,15 +5,15 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
-from adapters.rest.operation import Content, Operation
-from adapters.rest.request import Call
-from adapters.rest.response import Answer, as_json
-from adapters.rest.schemas import Shape
+from adapters.rest.operation import ApiContent, ApiOperation
+from adapters.rest.request import RestRequest
+from adapters.rest.response import ApiResponse, make_json_response
+from adapters.rest.schemas import ApiSchema
 from axis import __version__
-from axis.errors import AxisError, catalogue
+from axis.errors import AxisError, load_error_catalogue
 
 
-class Me(Shape, frozen=True):
+class Me(ApiSchema, frozen=True):
     """Who the caller is, and what it may."""
 
     system_id: str
@@ -31,7 +31,7 @@ class Me(Shape, frozen=True):
     expires_at: datetime | None = None  #: when the credential ends
 
 
-class Explained(Shape, frozen=True):
+class Explained(ApiSchema, frozen=True):
     """What a code means, in both languages."""
 
     code: str
@@ -43,11 +43,11 @@ class Explained(Shape, frozen=True):
     hint_vi: str
 
 
-async def me(call: Call) -> Answer:
+async def get_caller_info(call: RestRequest) -> ApiResponse:
     """Return the caller's identity and limits."""
     settings, caller = call.installation.settings, call.caller
     gateway = settings.gateway
-    return as_json(
+    return make_json_response(
         Me(
             system_id=caller.system_id,
             proof=caller.proof.value,
@@ -66,14 +66,14 @@ async def me(call: Call) -> Answer:
     )
 
 
-async def explain(call: Call) -> Answer:
+async def explain_error_code(call: RestRequest) -> ApiResponse:
     """Explain an error code."""
-    code = call.word("code")
-    known = await call.installation.in_thread(catalogue)
+    code = call.get_path_text("code")
+    known = await call.installation.in_thread(load_error_catalogue)
     refusal = known.get(code)
     if refusal is None:
         raise AxisError("http.not-found")
-    return as_json(
+    return make_json_response(
         Explained(
             code=code,
             fault=refusal.fault.value,
@@ -87,24 +87,24 @@ async def explain(call: Call) -> Answer:
 
 
 OPERATIONS: Final = (
-    Operation(
+    ApiOperation(
         method="GET",
         path="/me",
         name="showMe",
         group="About",
         summary="Tell who the caller is, and its bounds",
-        handler=me,
-        answers={200: Content(meaning="The caller", shape=Me)},
+        handler=get_caller_info,
+        answers={200: ApiContent(meaning="The caller", shape=Me)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/errors/{code}",
         name="explainError",
         group="About",
         summary="Explain a code in English and Vietnamese",
-        handler=explain,
+        handler=explain_error_code,
         public=True,
         path_examples={"code": "http.digest-mismatch"},
-        answers={200: Content(meaning="What it means", shape=Explained)},
+        answers={200: ApiContent(meaning="What it means", shape=Explained)},
     ),
 )

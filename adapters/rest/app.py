@@ -14,12 +14,13 @@ import msgspec
 from starlette.routing import Route, Router, compile_path
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from adapters.gateway.identity import client_address, identify
-from adapters.gateway.installation import Installation
-from adapters.gateway.limits import Limits
+from adapters.gateway.identity import authenticate_request, get_client_address
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.limits import GatewayRateLimiter
 from adapters.rest import (
     about,
     attachments,
+    detached_attachments,
     offices,
     proofs,
     receiving,
@@ -29,25 +30,24 @@ from adapters.rest import (
     types,
     uploads,
 )
-from adapters.rest import detached_attachments as parts
-from adapters.rest.deprecation import Deprecations, going
-from adapters.rest.openapi import document
-from adapters.rest.operation import LIST_PATH, Content, Operation
-from adapters.rest.request import Call
-from adapters.rest.response import Answer, as_json
-from adapters.rest.sending import Submissions
+from adapters.rest.deprecation import Deprecations, list_deprecations
+from adapters.rest.openapi import build_openapi_document
+from adapters.rest.operation import DEPRECATIONS_PATH, ApiContent, ApiOperation
+from adapters.rest.request import RestRequest
+from adapters.rest.response import ApiResponse, make_json_response
+from adapters.rest.sending import RestSubmissionHandler
 from axis.errors import AxisError
 
 #: Path of the OpenAPI description.
-DESCRIPTION: Final = "/openapi.json"
+OPENAPI_PATH: Final = "/openapi.json"
 
 
-def make_app(installation: Installation, limits: Limits) -> ASGIApp:
+def make_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:
     """Create the ASGI application of the REST API."""
     return RestApp(installation, limits)
 
 
-def all_operations(*, submitting: int = 1, prefix: str = "") -> tuple[Operation, ...]:
+def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[ApiOperation, ...]:
     """Return the table of operations.
 
     Args:
@@ -55,8 +55,8 @@ def all_operations(*, submitting: int = 1, prefix: str = "") -> tuple[Operation,
         prefix: the path under which the axis is published.
     """
     table = (
-        *sending_table.operations(Submissions(submitting)),
-        *parts.OPERATIONS,
+        *sending_table.build_sending_operations(RestSubmissionHandler(submitting)),
+        *detached_attachments.OPERATIONS,
         *attachments.OPERATIONS,
         *uploads.OPERATIONS,
         *receiving.OPERATIONS,
@@ -68,54 +68,54 @@ def all_operations(*, submitting: int = 1, prefix: str = "") -> tuple[Operation,
         *about.OPERATIONS,
     )
 
-    async def describe(call: Call) -> Answer:
-        return Answer(body=described, headers={"content-type": "application/json"})
+    async def describe(call: RestRequest) -> ApiResponse:
+        return ApiResponse(body=described, headers={"content-type": "application/json"})
 
-    description = Operation(
+    description = ApiOperation(
         method="GET",
-        path=DESCRIPTION,
+        path=OPENAPI_PATH,
         name="describe",
         group="About",
         summary="This description",
         handler=describe,
         public=True,
-        answers={200: Content(meaning="OpenAPI 3.1")},
+        answers={200: ApiContent(meaning="OpenAPI 3.1")},
     )
 
-    async def list_going(call: Call) -> Answer:
-        return as_json(deprecations)
+    async def list_going(call: RestRequest) -> ApiResponse:
+        return make_json_response(deprecations)
 
-    listing = Operation(
+    listing = ApiOperation(
         method="GET",
-        path=LIST_PATH,
+        path=DEPRECATIONS_PATH,
         name="listDeprecations",
         group="About",
         summary="List what goes, when, and what takes its place",
         handler=list_going,
         public=True,
-        answers={200: Content(meaning="What goes; empty: nothing does", shape=Deprecations)},
+        answers={200: ApiContent(meaning="What goes; empty: nothing does", shape=Deprecations)},
     )
-    deprecations = going(table)
+    deprecations = list_deprecations(table)
     everything = (*table, listing, description)
-    described = msgspec.json.encode(document(everything, prefix))
+    described = msgspec.json.encode(build_openapi_document(everything, prefix))
     return everything
 
 
 class RestApp:
     """The ASGI application of the REST API in one gateway process."""
 
-    def __init__(self, installation: Installation, limits: Limits) -> None:
+    def __init__(self, installation: GatewayServices, limits: GatewayRateLimiter) -> None:
         self._installation = installation
         self._limits = limits
         gateway = installation.settings.gateway
-        table = all_operations(submitting=gateway.submitting, prefix=gateway.prefix)
+        table = build_operation_table(submitting=gateway.submitting, prefix=gateway.prefix)
         self._public = [compile_path(operation.path)[0] for operation in table if operation.public]
         self._router = Router(
             routes=[
-                Route(path, _Path(methods, installation, limits))
-                for path, methods in _by_path(table)
+                Route(path, _PathEndpoint(methods, installation, limits))
+                for path, methods in _group_by_path(table)
             ],
-            default=_nothing_here,
+            default=_raise_not_found,
             redirect_slashes=False,
         )
 
@@ -126,17 +126,22 @@ class RestApp:
         """
         path = scope["path"].removeprefix(scope.get("root_path", ""))
         if _is_public(self._public, path):
-            self._limits.demand_rate(f"address {client_address(scope)}")
+            self._limits.enforce_rate_limit(f"address {get_client_address(scope)}")
         else:
-            scope["axis.caller"] = await identify(scope, self._installation, self._limits)
+            scope["axis.caller"] = await authenticate_request(
+                scope, self._installation, self._limits
+            )
         await self._router(scope, receive, send)
 
 
-class _Path:
+class _PathEndpoint:
     """An ASGI endpoint that dispatches requests for one path by HTTP method."""
 
     def __init__(
-        self, methods: dict[str, Operation], installation: Installation, limits: Limits
+        self,
+        methods: dict[str, ApiOperation],
+        installation: GatewayServices,
+        limits: GatewayRateLimiter,
     ) -> None:
         self._methods = methods
         self._installation = installation
@@ -145,7 +150,7 @@ class _Path:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Check the caller's scope and run the operation's handler for one request."""
-        method = _method_of(scope)
+        method = _get_request_method(scope)
         operation = self._methods.get("GET" if method == "HEAD" else method)
         if operation is None:
             raise AxisError("http.method", expected=self._allowed, got=method[:20])
@@ -156,7 +161,7 @@ class _Path:
         caller = scope.get("axis.caller")
         if operation.scope is not None and caller is not None:
             caller.demand(operation.scope)
-        request = Call(
+        request = RestRequest(
             scope=scope,
             receive=receive,
             installation=self._installation,
@@ -172,15 +177,15 @@ class _Path:
         )
 
 
-def _by_path(table: Iterable[Operation]) -> list[tuple[str, dict[str, Operation]]]:
+def _group_by_path(table: Iterable[ApiOperation]) -> list[tuple[str, dict[str, ApiOperation]]]:
     """Group operations by path and method, listing paths without parameters first."""
-    paths: dict[str, dict[str, Operation]] = defaultdict(dict)
+    paths: dict[str, dict[str, ApiOperation]] = defaultdict(dict)
     for operation in table:
         paths[operation.path][operation.method] = operation
     return sorted(paths.items(), key=lambda item: item[0].count("{"))
 
 
-def _method_of(scope: Scope) -> str:
+def _get_request_method(scope: Scope) -> str:
     """Return the HTTP method, honouring X-HTTP-Method-Override for tus 1.0 uploads."""
     headers: dict[bytes, bytes] = dict(scope["headers"])
     named = headers.get(b"x-http-method-override", b"").decode("latin-1").upper()
@@ -193,5 +198,5 @@ def _is_public(patterns: Iterable[re.Pattern[str]], path: str) -> bool:
     return any(pattern.match(path) for pattern in patterns)
 
 
-async def _nothing_here(_scope: Scope, _receive: Receive, _send: Send) -> None:
+async def _raise_not_found(_scope: Scope, _receive: Receive, _send: Send) -> None:
     raise AxisError("http.not-found")

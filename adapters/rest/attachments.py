@@ -5,68 +5,68 @@ from __future__ import annotations
 from typing import Final
 from uuid import UUID
 
-from adapters.rest.operation import Content, Operation
-from adapters.rest.receiving import own_delivery
-from adapters.rest.request import Call
-from adapters.rest.response import Answer, as_json
-from adapters.rest.schemas import Shape
-from adapters.rest.sending import own_package
+from adapters.rest.operation import ApiContent, ApiOperation
+from adapters.rest.receiving import load_own_delivery
+from adapters.rest.request import RestRequest
+from adapters.rest.response import ApiResponse, make_json_response
+from adapters.rest.schemas import ApiSchema
+from adapters.rest.sending import load_own_package
 from axis.services.attachments.inspection.reports import list_attachment_reports
-from axis.trust.access.values import Scope
+from axis.trust.access.values import AccessScope
 from axis.trust.attachments import AttachmentReport
 
 
-class AttachmentReports(Shape, frozen=True):
+class AttachmentReports(ApiSchema, frozen=True):
     """The attachments of a package: the inline ones first, then the detached ones."""
 
     items: list[AttachmentReport]
 
 
-async def list_sent(call: Call) -> Answer:
+async def list_sent_attachments(call: RestRequest) -> ApiResponse:
     """Return the attachment reports of a package that the caller sent."""
-    return await _list_reports(call, (await own_package(call)).package.id)
+    return await _list_reports(call, (await load_own_package(call)).package.id)
 
 
-async def list_received(call: Call) -> Answer:
+async def list_received_attachments(call: RestRequest) -> ApiResponse:
     """Return the attachment reports of a delivery to the caller."""
-    return await _list_reports(call, (await own_delivery(call)).delivery.package_id)
+    return await _list_reports(call, (await load_own_delivery(call)).delivery.package_id)
 
 
-async def _list_reports(call: Call, package_id: UUID) -> Answer:
+async def _list_reports(call: RestRequest, package_id: UUID) -> ApiResponse:
     installation = call.installation
     found = await installation.in_thread(list_attachment_reports, installation.engine, [package_id])
-    return as_json(AttachmentReports(items=list(found.get(package_id, ()))))
+    return make_json_response(AttachmentReports(items=list(found.get(package_id, ()))))
 
 
 _DESCRIPTION: Final = (
     "The signatures of PDF files are checked in the background, so `status` is `pending` for the "
     "first seconds. `finding` is set if the content may be harmful."
 )
-_ANSWERS: Final = {200: Content(meaning="The attachments", shape=AttachmentReports)}
+_RESPONSES: Final = {200: ApiContent(meaning="The attachments", shape=AttachmentReports)}
 
 OPERATIONS: Final = (
-    Operation(
+    ApiOperation(
         method="GET",
         path="/packages/{package_id}/attachments",
         name="listSentAttachments",
         group="Sending",
         summary="List the attachments of a package with their signature reports",
         description=_DESCRIPTION,
-        handler=list_sent,
-        scope=Scope.SEND,
+        handler=list_sent_attachments,
+        scope=AccessScope.SEND,
         path_examples={"package_id": "5d0c4f5e-0f0a-5d0e-9a44-1c7d0b5e2f10"},
-        answers=_ANSWERS,
+        answers=_RESPONSES,
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/deliveries/{delivery_id}/attachments",
         name="listReceivedAttachments",
         group="Receiving",
         summary="List the attachments of a delivery with their signature reports",
         description=_DESCRIPTION,
-        handler=list_received,
-        scope=Scope.RECEIVE,
+        handler=list_received_attachments,
+        scope=AccessScope.RECEIVE,
         path_examples={"delivery_id": "77b1f0de-52c1-5c39-8f0e-2a1f4d3c9b10"},
-        answers=_ANSWERS,
+        answers=_RESPONSES,
     ),
 )

@@ -11,79 +11,85 @@ from uuid import UUID
 
 import msgspec
 
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 
 T = TypeVar("T")
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND: Final = timedelta(microseconds=1)
-_LATEST: Final = 253_402_300_800_000_000  # the year 10000
+_MAX_MICROS: Final = 253_402_300_800_000_000  # the year 10000
 
 
-class _Place(msgspec.Struct, array_like=True, frozen=True):
+class _ListPosition(msgspec.Struct, array_like=True, frozen=True):
     at: int  #: microseconds since 1970
     id: UUID
 
 
-class _Seen(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class _MailboxCursor(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     since: int  #: when the first page was read, microseconds since 1970
-    lanes: dict[Lane, _Place] = {}
+    lanes: dict[PriorityLane, _ListPosition] = {}
 
 
-def encode_place(at: datetime, identifier: UUID) -> str:
+def encode_list_cursor(at: datetime, identifier: UUID) -> str:
     """Encode the position of the last item on a page as a pagination cursor."""
-    return _encode(_Place(_micros(at), identifier))
+    return _encode_cursor(_ListPosition(_to_micros(at), identifier))
 
 
-def decode_place(text: str) -> tuple[datetime, UUID]:
+def decode_list_cursor(text: str) -> tuple[datetime, UUID]:
     """Decode a pagination cursor into the timestamp and id of the last item.
 
     Raises:
         AxisError: ``http.parameter``: the cursor is invalid.
     """
-    place = _decode(text, _Place)
-    return _moment(place.at), place.id
+    place = _decode_cursor(text, _ListPosition)
+    return _from_micros(place.at), place.id
 
 
-def encode_seen(since: datetime, lanes: Mapping[Lane, tuple[datetime, UUID]]) -> str:
+def encode_mailbox_cursor(
+    since: datetime, lanes: Mapping[PriorityLane, tuple[datetime, UUID]]
+) -> str:
     """Encode a mailbox cursor from the first read time and the position in each lane."""
-    places = {lane: _Place(_micros(at), identifier) for lane, (at, identifier) in lanes.items()}
-    return _encode(_Seen(_micros(since), places))
+    places = {
+        lane: _ListPosition(_to_micros(at), identifier) for lane, (at, identifier) in lanes.items()
+    }
+    return _encode_cursor(_MailboxCursor(_to_micros(since), places))
 
 
-def decode_seen(text: str) -> tuple[datetime, dict[Lane, tuple[datetime, UUID]]]:
+def decode_mailbox_cursor(text: str) -> tuple[datetime, dict[PriorityLane, tuple[datetime, UUID]]]:
     """Decode a mailbox cursor into the first read time and the position in each lane.
 
     Raises:
         AxisError: ``http.parameter``: the cursor is invalid.
     """
-    seen = _decode(text, _Seen)
-    return _moment(seen.since), {
-        lane: (_moment(place.at), place.id) for lane, place in seen.lanes.items()
+    seen = _decode_cursor(text, _MailboxCursor)
+    return _from_micros(seen.since), {
+        lane: (_from_micros(place.at), place.id) for lane, place in seen.lanes.items()
     }
 
 
-def _encode(value: _Place | _Seen) -> str:
+def _encode_cursor(value: _ListPosition | _MailboxCursor) -> str:
     return base64.urlsafe_b64encode(msgspec.json.encode(value)).rstrip(b"=").decode()
 
 
-def _decode(text: str, kind: type[T]) -> T:
+def _decode_cursor(text: str, kind: type[T]) -> T:
     try:
         padded = text.encode("ascii") + b"=" * (-len(text) % 4)
-        return msgspec.json.decode(base64.b64decode(padded, b"-_", validate=True), type=ready(kind))
+        return msgspec.json.decode(
+            base64.b64decode(padded, b"-_", validate=True), type=prepare_struct_type(kind)
+        )
     except (msgspec.MsgspecError, binascii.Error, UnicodeError, ValueError) as error:
         raise AxisError(
             "http.parameter", name="cursor", reason="one that an answer gave"
         ) from error
 
 
-def _micros(at: datetime) -> int:
+def _to_micros(at: datetime) -> int:
     return (at - _EPOCH) // _MICROSECOND
 
 
-def _moment(micros: int) -> datetime:
-    if not 0 <= micros < _LATEST:
+def _from_micros(micros: int) -> datetime:
+    if not 0 <= micros < _MAX_MICROS:
         raise AxisError("http.parameter", name="cursor", reason="one that an answer gave")
     return _EPOCH + micros * _MICROSECOND

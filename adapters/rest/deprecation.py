@@ -12,16 +12,16 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import Final
 
-from adapters.rest.operation import Operation, _instant
-from adapters.rest.schemas import Shape
+from adapters.rest.operation import ApiOperation, _to_utc_midnight
+from adapters.rest.schemas import ApiSchema
 
-POLICY: Final = (
+DEPRECATION_POLICY: Final = (
     "Nothing is taken away from /v1 for two years after its answers first carried Deprecation "
     "(RFC 9745) and Sunset (RFC 8594). Fields and paths are added at any time."
 )
 
 
-class Going(Shape, frozen=True):
+class Going(ApiSchema, frozen=True):
     """An operation that goes."""
 
     operation: str  #: its operationId
@@ -32,14 +32,14 @@ class Going(Shape, frozen=True):
     instead: str  #: the path of what takes its place
 
 
-class Deprecations(Shape, frozen=True):
+class Deprecations(ApiSchema, frozen=True):
     """What goes, and the policy."""
 
     policy: str
     items: list[Going]
 
 
-def going(operations: Iterable[Operation]) -> Deprecations:
+def list_deprecations(operations: Iterable[ApiOperation]) -> Deprecations:
     """Return the deprecated operations of a table, the earliest removal first."""
     marked = [
         (operation, operation.deprecated)
@@ -47,14 +47,14 @@ def going(operations: Iterable[Operation]) -> Deprecations:
         if operation.deprecated is not None
     ]
     return Deprecations(
-        policy=POLICY,
+        policy=DEPRECATION_POLICY,
         items=[
             Going(
                 operation=operation.name,
                 method=operation.method,
                 path=f"/v1{operation.path}",
-                deprecated_at=_instant(deprecation.since),
-                sunset_at=_instant(deprecation.sunset),
+                deprecated_at=_to_utc_midnight(deprecation.since),
+                sunset_at=_to_utc_midnight(deprecation.sunset),
                 instead=f"/v1{deprecation.instead}",
             )
             for operation, deprecation in sorted(

@@ -4,22 +4,33 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from adapters.rest.operation import BYTES, Content, Operation
-from adapters.rest.request import Call
-from adapters.rest.response import Answer, as_body, as_json, etag_of, is_known
-from adapters.rest.schemas import Shape
-from adapters.rest.sending_table import BODY_ANSWERS
-from adapters.rest.uploads import ALSO, Part, also_of, stored_part
+from adapters.rest.operation import BINARY_MEDIA_TYPE, ApiContent, ApiOperation
+from adapters.rest.request import RestRequest
+from adapters.rest.response import (
+    ApiResponse,
+    format_etag,
+    has_matching_etag,
+    make_body_response,
+    make_json_response,
+)
+from adapters.rest.schemas import ApiSchema
+from adapters.rest.sending_table import BODY_RESPONSES
+from adapters.rest.uploads import (
+    EXTRA_DIGESTS_PARAMETER,
+    Part,
+    get_extra_digest_names,
+    make_attachment_response,
+)
 from axis.errors import AxisError
-from axis.services.attachments import find_part, store_part
-from axis.services.deliveries.detached_attachments import parts
-from axis.trust.access.values import Scope
+from axis.services.attachments import find_attachment, store_attachment
+from axis.services.deliveries.detached_attachments import list_delivery_attachments
+from axis.trust.access.values import AccessScope
 
 if TYPE_CHECKING:
-    from axis.store.detached_attachments import PackagePart
+    from axis.store.detached_attachments import PackageAttachmentRecord
 
 
-class DeliveredPart(Shape, frozen=True):
+class DeliveredPart(ApiSchema, frozen=True):
     """An attachment of a delivery that came apart from the envelope."""
 
     content_id: str
@@ -30,19 +41,19 @@ class DeliveredPart(Shape, frozen=True):
     href: str
 
 
-class DeliveredParts(Shape, frozen=True):
+class DeliveredParts(ApiSchema, frozen=True):
     """The attachments of a delivery that came apart, in the order of the manifest."""
 
     items: list[DeliveredPart]
 
 
-async def put(call: Call) -> Answer:
+async def put_attachment(call: RestRequest) -> ApiResponse:
     """Store an attachment sent in one request."""
     installation = call.installation
-    digest = call.digest("sha256")
-    call.demand_media(BYTES)
-    stored = await store_part(
-        call.submitted(limit=installation.settings.parts.part_bytes),
+    digest = call.get_path_digest("sha256")
+    call.require_media_type(BINARY_MEDIA_TYPE)
+    stored = await store_attachment(
+        call.iter_metered_body(limit=installation.settings.parts.part_bytes),
         system_id=call.caller.system_id,
         engine=installation.engine,
         bodies=installation.bodies,
@@ -50,29 +61,29 @@ async def put(call: Call) -> Answer:
         now=call.now,
         size_bytes=call.length,
         expected=digest,
-        also=also_of(call),
+        also=get_extra_digest_names(call),
     )
-    return stored_part(stored, 201)
+    return make_attachment_response(stored, 201)
 
 
-async def show_part(call: Call) -> Answer:
+async def get_uploaded_attachment(call: RestRequest) -> ApiResponse:
     """Return whether the system has uploaded an attachment."""
-    digest = call.digest("sha256")
+    digest = call.get_path_digest("sha256")
     installation = call.installation
     part = await installation.in_thread(
-        find_part, installation.engine, call.caller.system_id, digest
+        find_attachment, installation.engine, call.caller.system_id, digest
     )
     if part is None:
         raise AxisError("part.not-brought", sha256=digest.hex())
-    return as_json(Part(sha256=digest.hex(), size_bytes=part.size_bytes))
+    return make_json_response(Part(sha256=digest.hex(), size_bytes=part.size_bytes))
 
 
-async def delivered(call: Call) -> Answer:
+async def list_detached_attachments(call: RestRequest) -> ApiResponse:
     """List the detached attachments of a delivery."""
-    delivery_id = call.identifier("delivery_id")
-    listed = await _parts_of(call)
-    here = call.url(f"/v1/deliveries/{delivery_id}/parts")
-    return as_json(
+    delivery_id = call.get_path_uuid("delivery_id")
+    listed = await _load_attachments(call)
+    here = call.build_url(f"/v1/deliveries/{delivery_id}/parts")
+    return make_json_response(
         DeliveredParts(
             items=[
                 DeliveredPart(
@@ -89,76 +100,81 @@ async def delivered(call: Call) -> Answer:
     )
 
 
-async def take(call: Call) -> Answer:
+async def download_attachment(call: RestRequest) -> ApiResponse:
     """Return one detached attachment of a delivery without changing the delivery's state."""
-    delivery_id, content_id = call.identifier("delivery_id"), call.word("content_id")
+    delivery_id, content_id = call.get_path_uuid("delivery_id"), call.get_path_text("content_id")
     # As with the body: not available after a recall, refusal or purge.
     await call.installation.find_body(call.caller.system_id, delivery_id)
-    for part in await _parts_of(call):
+    for part in await _load_attachments(call):
         if part.content_id == content_id:
-            if is_known(call, etag_of(part.digest)):
-                return Answer(status=304, headers={"etag": etag_of(part.digest)})
-            return await as_body(call, part.digest, part.size_bytes, media_type=BYTES)
+            if has_matching_etag(call, format_etag(part.digest)):
+                return ApiResponse(status=304, headers={"etag": format_etag(part.digest)})
+            return await make_body_response(
+                call, part.digest, part.size_bytes, media_type=BINARY_MEDIA_TYPE
+            )
     raise AxisError("part.unknown", delivery_id=str(delivery_id), content_id=content_id)
 
 
-async def _parts_of(call: Call) -> list[PackagePart]:
+async def _load_attachments(call: RestRequest) -> list[PackageAttachmentRecord]:
     return await call.installation.in_thread(
-        parts,
+        list_delivery_attachments,
         call.installation.engine,
-        delivery_id=call.identifier("delivery_id"),
+        delivery_id=call.get_path_uuid("delivery_id"),
         system_id=call.caller.system_id,
     )
 
 
-_SHA: Final = {"sha256": "9f" * 32}
-_PART: Final = {"delivery_id": "77b1f0de-52c1-5c39-8f0e-2a1f4d3c9b10", "content_id": "1"}
+_SHA256_EXAMPLE: Final = {"sha256": "9f" * 32}
+_ATTACHMENT_EXAMPLE: Final = {
+    "delivery_id": "77b1f0de-52c1-5c39-8f0e-2a1f4d3c9b10",
+    "content_id": "1",
+}
 
 OPERATIONS: Final = (
-    Operation(
+    ApiOperation(
         method="PUT",
         path="/parts/{sha256}",
         name="bringPart",
         group="Large attachments",
         summary="Bring a whole attachment, which packages of this system may then name",
-        handler=put,
-        scope=Scope.SEND,
-        path_examples=_SHA,
-        query=(ALSO,),
-        body=Content(meaning="The attachment's bytes", media=(BYTES,)),
-        answers={201: Content(meaning="Kept", shape=Part)},
+        handler=put_attachment,
+        scope=AccessScope.SEND,
+        path_examples=_SHA256_EXAMPLE,
+        query=(EXTRA_DIGESTS_PARAMETER,),
+        body=ApiContent(meaning="The attachment's bytes", media=(BINARY_MEDIA_TYPE,)),
+        answers={201: ApiContent(meaning="Kept", shape=Part)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/parts/{sha256}",
         name="showPart",
         group="Large attachments",
         summary="Ask whether this system has brought a part",
-        handler=show_part,
-        scope=Scope.SEND,
-        path_examples=_SHA,
-        answers={200: Content(meaning="It has", shape=Part)},
+        handler=get_uploaded_attachment,
+        scope=AccessScope.SEND,
+        path_examples=_SHA256_EXAMPLE,
+        answers={200: ApiContent(meaning="It has", shape=Part)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/deliveries/{delivery_id}/parts",
         name="listParts",
         group="Receiving",
         summary="List the attachments of a delivery that came apart",
-        handler=delivered,
-        scope=Scope.RECEIVE,
-        path_examples=_PART,
-        answers={200: Content(meaning="The parts", shape=DeliveredParts)},
+        handler=list_detached_attachments,
+        scope=AccessScope.RECEIVE,
+        path_examples=_ATTACHMENT_EXAMPLE,
+        answers={200: ApiContent(meaning="The parts", shape=DeliveredParts)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/deliveries/{delivery_id}/parts/{content_id:path}",
         name="fetchPart",
         group="Receiving",
         summary="Take one attachment of a delivery that came apart",
-        handler=take,
-        scope=Scope.RECEIVE,
-        path_examples=_PART,
-        answers=BODY_ANSWERS,
+        handler=download_attachment,
+        scope=AccessScope.RECEIVE,
+        path_examples=_ATTACHMENT_EXAMPLE,
+        answers=BODY_RESPONSES,
     ),
 )

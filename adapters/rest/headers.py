@@ -8,24 +8,26 @@ import hashlib
 import re
 from typing import Final
 
-from adapters.rest.request import Call
+from adapters.rest.request import RestRequest
 from axis.errors import AxisError
 
-_KEY: Final = re.compile(r'[\x21\x23-\x7e]{1,255}|"[\x20\x21\x23-\x7e]{1,253}"', re.ASCII)
-_RELAYED: Final = re.compile(r"[A-Za-z0-9._/-]{1,200} [0-9a-f-]{36}", re.ASCII)
-_DIGEST: Final = re.compile(r"(sha-256|sha-512)=:([A-Za-z0-9+/=]{1,100}):", re.ASCII)
+_IDEMPOTENCY_KEY_PATTERN: Final = re.compile(
+    r'[\x21\x23-\x7e]{1,255}|"[\x20\x21\x23-\x7e]{1,253}"', re.ASCII
+)
+_RELAYED_PATTERN: Final = re.compile(r"[A-Za-z0-9._/-]{1,200} [0-9a-f-]{36}", re.ASCII)
+_DIGEST_PATTERN: Final = re.compile(r"(sha-256|sha-512)=:([A-Za-z0-9+/=]{1,100}):", re.ASCII)
 
 
-def verdict_wait_s(call: Call) -> float:
+def get_verdict_wait_s(call: RestRequest) -> float:
     """Return how many seconds the caller wants to wait for a verdict (Prefer, RFC 7240).
 
     Raises:
         AxisError: ``http.header``: the header cannot be read.
     """
     max_wait_s = call.installation.settings.gateway.wait_s
-    if call.prefers("respond-async") is not None:
+    if call.get_preference("respond-async") is not None:
         return 0.0
-    wanted = call.prefers("wait")
+    wanted = call.get_preference("wait")
     if wanted is None:
         return max_wait_s
     if not re.fullmatch(r"[0-9]{1,6}", wanted, re.ASCII):
@@ -33,44 +35,44 @@ def verdict_wait_s(call: Call) -> float:
     return min(float(wanted), max_wait_s)
 
 
-def idempotency_key_of(call: Call) -> str | None:
+def get_idempotency_key(call: RestRequest) -> str | None:
     """Return the submission's idempotency key, or None.
 
     Raises:
         AxisError: ``http.header``: it is too long or has characters that are not visible ASCII.
     """
-    value = call.header("idempotency-key")
-    if value is not None and not _KEY.fullmatch(value):
+    value = call.get_header("idempotency-key")
+    if value is not None and not _IDEMPOTENCY_KEY_PATTERN.fullmatch(value):
         raise AxisError(
             "http.header", name="Idempotency-Key", reason="1 to 255 visible ASCII characters"
         )
     return value
 
 
-def relayed_of(call: Call) -> str | None:
+def get_relayed_entry(call: RestRequest) -> str | None:
     """Return the Axis-Relayed header, which names a forwarding peer's ledger entry.
 
     Raises:
         AxisError: ``http.header``: it is not a log's origin and an entry's id.
     """
-    value = call.header("axis-relayed")
-    if value is not None and not _RELAYED.fullmatch(value):
+    value = call.get_header("axis-relayed")
+    if value is not None and not _RELAYED_PATTERN.fullmatch(value):
         raise AxisError(
             "http.header", name="Axis-Relayed", reason="origin of a log, a blank, id of an entry"
         )
     return value
 
 
-class ContentDigest:
+class ContentDigestVerifier:
     """A verifier of a request body against its optional Content-Digest header (RFC 9530)."""
 
-    def __init__(self, call: Call) -> None:
+    def __init__(self, call: RestRequest) -> None:
         """Parse the Content-Digest header of a request.
 
         Raises:
             AxisError: ``http.header``: it has no supported digest.
         """
-        self._announced = _announced_digest(call)
+        self._announced = _parse_content_digest(call)
         is_sha512 = self._announced is not None and self._announced[0] == "sha-512"
         self._sha512 = hashlib.sha512() if is_sha512 else None
 
@@ -100,13 +102,13 @@ class ContentDigest:
             )
 
 
-def _announced_digest(call: Call) -> tuple[str, bytes] | None:
+def _parse_content_digest(call: RestRequest) -> tuple[str, bytes] | None:
     """Parse the first supported digest in the Content-Digest header."""
-    header = call.header("content-digest")
+    header = call.get_header("content-digest")
     if header is None:
         return None
     for item in header.split(","):
-        found = _DIGEST.fullmatch(item.strip())
+        found = _DIGEST_PATTERN.fullmatch(item.strip())
         if found is None:
             continue
         try:

@@ -10,28 +10,35 @@ from typing import Final
 
 import msgspec
 
-from adapters.gateway.offices import Listed
-from adapters.rest.operation import BYTES, Content, Operation, Parameter, flag, integer
-from adapters.rest.request import Call
-from adapters.rest.response import Answer, as_json, is_known
-from adapters.rest.schemas import Shape
-from adapters.rest.types import accepts
+from adapters.gateway.offices import IndexedDirectory
+from adapters.rest.operation import (
+    BINARY_MEDIA_TYPE,
+    ApiContent,
+    ApiOperation,
+    ApiParameter,
+    make_boolean_parameter,
+    make_integer_parameter,
+)
+from adapters.rest.request import RestRequest
+from adapters.rest.response import ApiResponse, has_matching_etag, make_json_response
+from adapters.rest.schemas import ApiSchema
+from adapters.rest.types import list_accepted_types
 from axis.directory.errors import OfficeUnknownError, RecipientNotYetError, RecipientUnknownError
-from axis.directory.listing import Entry, entry_of, page_of
+from axis.directory.listing import Entry, build_listing_entry, build_listing_page
 from axis.directory.snapshot import Directory
-from axis.directory.values import Held, Served
+from axis.directory.values import HeldAddress, ResolvedAddress
 from axis.errors import AxisError
-from axis.services.offices.signed_list import sign_list
-from axis.trust.access.values import Scope
+from axis.services.offices.signed_list import sign_office_list
+from axis.trust.access.values import AccessScope
 
-LINES: Final = "application/jsonl"
+JSONL_MEDIA_TYPE: Final = "application/jsonl"
 #: Entries built in one thread pool call, so that other requests are served in between.
-AT_ONCE: Final = 1000
+STREAM_BATCH_SIZE: Final = 1000
 #: A signed copy is renewed after this time even without changes, because it expires.
-COPY_FOR: Final = timedelta(hours=1)
+SNAPSHOT_MAX_AGE: Final = timedelta(hours=1)
 
 
-class OfficeList(Shape, frozen=True):
+class OfficeList(ApiSchema, frozen=True):
     """A page of the list, or of what changed."""
 
     items: list[Entry]
@@ -39,13 +46,13 @@ class OfficeList(Shape, frozen=True):
     next: str | None  #: give it as ``after``, with the same ``since``
 
 
-class Found(Shape, frozen=True):
+class Found(ApiSchema, frozen=True):
     """Offices that fit, the best first."""
 
     items: list[Entry]
 
 
-class Way(Shape, frozen=True, omit_defaults=True):
+class Way(ApiSchema, frozen=True, omit_defaults=True):
     """Who is served for a letter to a code now, or why a person must decide."""
 
     served: Entry | None = None
@@ -53,7 +60,7 @@ class Way(Shape, frozen=True, omit_defaults=True):
     candidates: list[Entry] = msgspec.field(default_factory=list)
 
 
-class Lookup(Shape, frozen=True):
+class Lookup(ApiSchema, frozen=True):
     """The office that has or had a code."""
 
     at: datetime
@@ -62,124 +69,133 @@ class Lookup(Shape, frozen=True):
     accepts: list[str]  #: the message types that who is served takes now, such as ``dossier/1``
 
 
-async def changes(call: Call) -> Answer:
+async def list_offices(call: RestRequest) -> ApiResponse:
     """Return a page of all offices, or of those changed since a version."""
-    since = call.integer("since", 0, most=2**53)
-    limit = call.integer("limit", 1000, least=1, most=10_000)
-    after = call.text("after")
+    since = call.get_query_int("since", 0, most=2**53)
+    limit = call.get_query_int("limit", 1000, least=1, most=10_000)
+    after = call.get_query_text("after")
     if after is not None and not after.partition(".")[0].isdecimal():
         raise AxisError("http.parameter", name="after", reason="`next` of the page before")
 
     def read() -> tuple[OfficeList, str]:
-        directory, touched = call.installation.offices.changed(since)
-        page = page_of(directory, touched, at=call.now, limit=limit, after=after)
+        directory, touched = call.installation.offices.get_changes_since(since)
+        page = build_listing_page(directory, touched, at=call.now, limit=limit, after=after)
         return OfficeList(items=list(page.entries), version=page.version, next=page.next), page.etag
 
     page, etag = await call.installation.in_thread(read)
-    if is_known(call, etag):
-        return Answer(status=304, headers={"etag": etag})
-    return as_json(page, headers={"etag": etag, "cache-control": "private, no-cache"})
+    if has_matching_etag(call, etag):
+        return ApiResponse(status=304, headers={"etag": etag})
+    return make_json_response(page, headers={"etag": etag, "cache-control": "private, no-cache"})
 
 
-async def lines(call: Call) -> Answer:
+async def stream_offices(call: RestRequest) -> ApiResponse:
     """Stream all offices as JSON Lines."""
     installation, now = call.installation, call.now
     listed = await installation.in_thread(installation.offices.current)
-    tag = f"{listed.directory.version}.{listed.directory.period(now)}"
+    tag = f"{listed.directory.version}.{listed.directory.get_period_index(now)}"
     headers = {
         "etag": f'"{hashlib.sha256(tag.encode()).hexdigest()[:32]}"',
-        "content-type": LINES,
+        "content-type": JSONL_MEDIA_TYPE,
         "cache-control": "private, no-cache",
         "axis-directory-version": str(listed.directory.version),
     }
-    if is_known(call, headers["etag"]):
-        return Answer(status=304, headers=headers)
-    return Answer(headers=headers, body=_lines(call, listed, now))
+    if has_matching_etag(call, headers["etag"]):
+        return ApiResponse(status=304, headers=headers)
+    return ApiResponse(headers=headers, body=_stream_json_lines(call, listed, now))
 
 
-async def search(call: Call) -> Answer:
+async def search_offices(call: RestRequest) -> ApiResponse:
     """Return the offices that match a text."""
-    text = call.text("q", most=200)
-    limit = call.integer("limit", 20, least=1, most=200)
-    at, closed = call.instant("at") or call.now, call.flag("closed")
+    text = call.get_query_text("q", most=200)
+    limit = call.get_query_int("limit", 20, least=1, most=200)
+    at, closed = call.get_query_time("at") or call.now, call.get_query_flag("closed")
     if text is None or not text.strip():
         raise AxisError("http.parameter", name="q", reason="words of a name, or a code")
 
     def read() -> Found:
         listed = call.installation.offices.current()
         offices = listed.names.search(text, at, limit=limit, closed=closed)
-        return Found(items=[_entry(listed, office.office_id, at) for office in offices])
+        return Found(items=[_build_entry(listed, office.office_id, at) for office in offices])
 
-    return as_json(await call.installation.in_thread(read))
+    return make_json_response(await call.installation.in_thread(read))
 
 
-async def lookup(call: Call) -> Answer:
+async def look_up_office(call: RestRequest) -> ApiResponse:
     """Return the office that has or had a code, and who receives for it now."""
-    code, at, now = call.word("code", most=64), call.instant("at") or call.now, call.now
+    code, at, now = (
+        call.get_path_text("code", most=64),
+        call.get_query_time("at") or call.now,
+        call.now,
+    )
 
     def read() -> Lookup:
         listed = call.installation.offices.current()
         directory = listed.directory
         office = directory.find(code, at)
-        office_id = office.office_id if office else _last_holder(directory, code, at)
-        registry = call.installation.types.current()
-        routing = _way(listed, code, now)
+        office_id = office.office_id if office else _find_last_code_holder(directory, code, at)
+        registry = call.installation.types.get_value()
+        routing = _resolve_recipient(listed, code, now)
         return Lookup(
             at=at,
-            office=_entry(listed, office_id, at),
+            office=_build_entry(listed, office_id, at),
             now=routing,
-            accepts=accepts(registry, directory, routing.served.office_id, call) if routing.served else [],
+            accepts=list_accepted_types(registry, directory, routing.served.office_id, call)
+            if routing.served
+            else [],
         )
 
-    return as_json(await call.installation.in_thread(read))
+    return make_json_response(await call.installation.in_thread(read))
 
 
-async def snapshot(call: Call) -> Answer:
+async def download_snapshot(call: RestRequest) -> ApiResponse:
     """Return a signed snapshot of the office directory, which can be verified offline."""
-    path, version = await call.installation.in_thread(_copy, call)
+    path, version = await call.installation.in_thread(_ensure_snapshot, call)
     etag = f'"{path.name}"'
     headers = {
         "etag": etag,
         "content-type": "application/octet-stream",
         "content-disposition": f'attachment; filename="directory-{version}.axis"',
     }
-    if is_known(call, etag):
-        return Answer(status=304, headers=headers)
+    if has_matching_etag(call, etag):
+        return ApiResponse(status=304, headers=headers)
     size = path.stat().st_size
-    return Answer(headers=headers, body=_file(call, path), length=size)
+    return ApiResponse(headers=headers, body=_stream_file(call, path), length=size)
 
 
-async def _lines(call: Call, listed: Listed, now: datetime) -> AsyncIterator[bytes]:
+async def _stream_json_lines(
+    call: RestRequest, listed: IndexedDirectory, now: datetime
+) -> AsyncIterator[bytes]:
     ids = list(listed.touched.items())
 
     def piece(start: int) -> bytes:
         return b"".join(
-            msgspec.json.encode(entry_of(listed.directory, office_id, version, now)) + b"\n"
-            for office_id, version in ids[start : start + AT_ONCE]
+            msgspec.json.encode(build_listing_entry(listed.directory, office_id, version, now))
+            + b"\n"
+            for office_id, version in ids[start : start + STREAM_BATCH_SIZE]
         )
 
-    for start in range(0, len(ids), AT_ONCE):
+    for start in range(0, len(ids), STREAM_BATCH_SIZE):
         yield await call.installation.in_thread(piece, start)
 
 
-async def _file(call: Call, path: Path) -> AsyncIterator[bytes]:
+async def _stream_file(call: RestRequest, path: Path) -> AsyncIterator[bytes]:
     file = await call.installation.in_thread(path.open, "rb")
     with file:
         while piece := await call.installation.in_thread(file.read, 256 * 1024):
             yield piece
 
 
-def _copy(call: Call) -> tuple[Path, int]:
+def _ensure_snapshot(call: RestRequest) -> tuple[Path, int]:
     """Return the path and version of the signed directory snapshot, renewing it if old."""
     settings, now = call.installation.settings, call.now.replace(microsecond=0)
     listed = call.installation.offices.current()
     version = listed.directory.version
     folder = settings.path("gateway")
     folder.mkdir(parents=True, exist_ok=True)
-    hour = int(now.timestamp()) // int(COPY_FOR.total_seconds())
-    path = folder / f"directory-{version}-{listed.directory.period(now)}-{hour}.axis"
+    hour = int(now.timestamp()) // int(SNAPSHOT_MAX_AGE.total_seconds())
+    path = folder / f"directory-{version}-{listed.directory.get_period_index(now)}-{hour}.axis"
     if not path.exists():
-        signed = sign_list(settings, listed.directory, listed.touched, now=now)
+        signed = sign_office_list(settings, listed.directory, listed.touched, now=now)
         fresh = path.with_suffix(".new")
         fresh.write_bytes(signed.data)
         fresh.replace(path)
@@ -189,11 +205,11 @@ def _copy(call: Call) -> tuple[Path, int]:
     return path, version
 
 
-def _entry(listed: Listed, office_id: str, at: datetime) -> Entry:
-    return entry_of(listed.directory, office_id, listed.touched.get(office_id, 0), at)
+def _build_entry(listed: IndexedDirectory, office_id: str, at: datetime) -> Entry:
+    return build_listing_entry(listed.directory, office_id, listed.touched.get(office_id, 0), at)
 
 
-def _last_holder(directory: Directory, code: str, at: datetime) -> str:
+def _find_last_code_holder(directory: Directory, code: str, at: datetime) -> str:
     """Return the id of the office that last had a code before a given time."""
     try:
         return directory.resolve(code, at).written_office_id
@@ -201,92 +217,98 @@ def _last_holder(directory: Directory, code: str, at: datetime) -> str:
         raise OfficeUnknownError(code=code, at=at.isoformat()) from error
 
 
-def _way(listed: Listed, code: str, now: datetime) -> Way:
+def _resolve_recipient(listed: IndexedDirectory, code: str, now: datetime) -> Way:
     try:
-        found: Served | Held = listed.directory.resolve(code, now)
+        found: ResolvedAddress | HeldAddress = listed.directory.resolve(code, now)
     except (RecipientUnknownError, RecipientNotYetError) as error:
         return Way(held=error.code)
-    if isinstance(found, Served):
-        return Way(served=_entry(listed, found.office_id, now))
+    if isinstance(found, ResolvedAddress):
+        return Way(served=_build_entry(listed, found.office_id, now))
     return Way(
         held=found.reason.value,
-        candidates=[_entry(listed, office, now) for office in found.candidates],
+        candidates=[_build_entry(listed, office, now) for office in found.candidates],
     )
 
 
-_AT: Final = Parameter(name="at", meaning="A day or an instant; default: now", example="2025-06-30")
+_AT_PARAMETER: Final = ApiParameter(
+    name="at", meaning="A day or an instant; default: now", example="2025-06-30"
+)
 
 OPERATIONS: Final = (
-    Operation(
+    ApiOperation(
         method="GET",
         path="/offices",
         name="listOffices",
         group="Directory",
         summary="List all offices, or those that changed since a version",
-        handler=changes,
-        scope=Scope.DIRECTORY,
+        handler=list_offices,
+        scope=AccessScope.DIRECTORY,
         query=(
-            integer("since", "`version` of the last answer; 0: all", most=2**53, default=0),
-            Parameter(name="after", meaning="`next` of the page before"),
-            integer("limit", "Offices on a page", least=1, most=10_000, default=1000),
+            make_integer_parameter(
+                "since", "`version` of the last answer; 0: all", most=2**53, default=0
+            ),
+            ApiParameter(name="after", meaning="`next` of the page before"),
+            make_integer_parameter(
+                "limit", "Offices on a page", least=1, most=10_000, default=1000
+            ),
         ),
         answers={
-            200: Content(meaning="A page", shape=OfficeList),
-            304: Content(meaning="Nothing changed", media=()),
+            200: ApiContent(meaning="A page", shape=OfficeList),
+            304: ApiContent(meaning="Nothing changed", media=()),
         },
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/offices.jsonl",
         name="streamOffices",
         group="Directory",
         summary="Give all offices in one answer, a line for each",
-        handler=lines,
-        scope=Scope.DIRECTORY,
+        handler=stream_offices,
+        scope=AccessScope.DIRECTORY,
         answers={
-            200: Content(meaning="JSON Lines", media=(LINES,)),
-            304: Content(meaning="Nothing changed", media=()),
+            200: ApiContent(meaning="JSON Lines", media=(JSONL_MEDIA_TYPE,)),
+            304: ApiContent(meaning="Nothing changed", media=()),
         },
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/offices/search",
         name="searchOffices",
         group="Directory",
         summary="Find offices by words of a name, with or without diacritics, or by any code",
-        handler=search,
-        scope=Scope.DIRECTORY,
+        handler=search_offices,
+        scope=AccessScope.DIRECTORY,
         query=(
-            Parameter(name="q", meaning="The text", required=True, example="xa hoa tien"),
-            integer("limit", "Offices at most", least=1, most=200, default=20),
-            flag("closed", "Offices that have ended, too"),
-            _AT,
+            ApiParameter(name="q", meaning="The text", required=True, example="xa hoa tien"),
+            make_integer_parameter("limit", "Offices at most", least=1, most=200, default=20),
+            make_boolean_parameter("closed", "Offices that have ended, too"),
+            _AT_PARAMETER,
         ),
-        answers={200: Content(meaning="The best first", shape=Found)},
+        answers={200: ApiContent(meaning="The best first", shape=Found)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/offices/snapshot",
         name="takeDirectory",
         group="Directory",
         summary="Take the signed list of all offices, to be relied on off line for a while",
-        handler=snapshot,
-        scope=Scope.DIRECTORY,
+        handler=download_snapshot,
+        scope=AccessScope.DIRECTORY,
         answers={
-            200: Content(meaning="A signed note, then JSON Lines", media=(BYTES,)),
-            304: Content(meaning="The caller has it already", media=()),
+            200: ApiContent(meaning="A signed note, then JSON Lines", media=(BINARY_MEDIA_TYPE,)),
+            304: ApiContent(meaning="The caller has it already", media=()),
         },
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/offices/{code}",
         name="lookUpOffice",
         group="Directory",
         summary="Tell whose a code is or was, and who is served for it now",
-        handler=lookup,
-        scope=Scope.DIRECTORY,
+        handler=look_up_office,
+        scope=AccessScope.DIRECTORY,
         path_examples={"code": "H41"},
-        query=(_AT,),
-        answers={200: Content(meaning="The office", shape=Lookup)},
+        query=(_AT_PARAMETER,),
+        answers={200: ApiContent(meaning="The office", shape=Lookup)},
     ),
 )

@@ -8,20 +8,20 @@ from typing import Any, Final
 
 import msgspec
 
-from adapters.gateway.refusals import MEDIA_TYPE
-from adapters.rest.operation import Content, Operation, Parameter
+from adapters.gateway.refusals import PROBLEM_MEDIA_TYPE
+from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
 from adapters.rest.schemas import Problem
 from axis import __version__
 
-_NAME: Final = re.compile(r"\{(\w+)(?::path)?\}")
-_REFERENCE: Final = "#/components/schemas/{name}"
-_IDENTIFIERS: Final = {"package_id", "delivery_id", "entry_id", "upload_id"}
-_GOING: Final = {
+_PATH_PARAMETER_PATTERN: Final = re.compile(r"\{(\w+)(?::path)?\}")
+_SCHEMA_REF_TEMPLATE: Final = "#/components/schemas/{name}"
+_UUID_PARAMETERS: Final = {"package_id", "delivery_id", "entry_id", "upload_id"}
+_DEPRECATION_HEADERS: Final = {
     "Deprecation": "since when it is deprecated (RFC 9745)",
     "Sunset": "from when on it may be gone (RFC 8594)",
     "Link": "`deprecation`: the policy; `successor-version`: what takes its place",
 }
-_GROUPS: Final = {
+_TAG_DESCRIPTIONS: Final = {
     "Sending": "Submitting packages, and following what was sent",
     "Large attachments": "Attachments that travel apart from their envelope",
     "Receiving": "The mailbox of a system",
@@ -32,16 +32,18 @@ _GROUPS: Final = {
 }
 
 
-def document(operations: Iterable[Operation], prefix: str = "") -> dict[str, Any]:
+def build_openapi_document(operations: Iterable[ApiOperation], prefix: str = "") -> dict[str, Any]:
     """Build the OpenAPI document for the given operations and public path prefix."""
     table = list(operations)
-    shapes = _shapes(table)
-    schemas, components = msgspec.json.schema_components(shapes, ref_template=_REFERENCE)
+    shapes = _collect_schema_types(table)
+    schemas, components = msgspec.json.schema_components(shapes, ref_template=_SCHEMA_REF_TEMPLATE)
     schema_of = dict(zip(map(id, shapes), schemas, strict=True))
     paths: dict[str, Any] = {}
     for operation in table:
-        path = _NAME.sub(r"{\1}", operation.path)
-        paths.setdefault(path, {})[operation.method.lower()] = _described(operation, schema_of)
+        path = _PATH_PARAMETER_PATTERN.sub(r"{\1}", operation.path)
+        paths.setdefault(path, {})[operation.method.lower()] = _describe_operation(
+            operation, schema_of
+        )
     return {
         "openapi": "3.1.0",
         "info": {
@@ -56,7 +58,7 @@ def document(operations: Iterable[Operation], prefix: str = "") -> dict[str, Any
         },
         "servers": [{"url": f"{prefix}/v1"}],
         "security": [{"bearer": []}, {"certificate": []}],
-        "tags": [{"name": name, "description": text} for name, text in _GROUPS.items()],
+        "tags": [{"name": name, "description": text} for name, text in _TAG_DESCRIPTIONS.items()],
         "paths": paths,
         "components": {
             "schemas": components,
@@ -68,7 +70,7 @@ def document(operations: Iterable[Operation], prefix: str = "") -> dict[str, Any
     }
 
 
-def _shapes(table: Iterable[Operation]) -> list[Any]:
+def _collect_schema_types(table: Iterable[ApiOperation]) -> list[Any]:
     found: dict[int, Any] = {id(Problem): Problem}
     for operation in table:
         for content in (*operation.answers.values(), operation.body):
@@ -77,26 +79,31 @@ def _shapes(table: Iterable[Operation]) -> list[Any]:
     return list(found.values())
 
 
-def _described(operation: Operation, schema_of: Mapping[int, Any]) -> dict[str, Any]:
+def _describe_operation(operation: ApiOperation, schema_of: Mapping[int, Any]) -> dict[str, Any]:
     described: dict[str, Any] = {
         "operationId": operation.name,
         "tags": [operation.group],
         "summary": operation.summary,
         "parameters": [
-            *(_in_path(name, operation) for name in _NAME.findall(operation.path)),
-            *(_parameter(parameter, "query") for parameter in operation.query),
-            *(_parameter(parameter, "header") for parameter in operation.headers),
+            *(
+                _describe_path_parameter(name, operation)
+                for name in _PATH_PARAMETER_PATTERN.findall(operation.path)
+            ),
+            *(_describe_parameter(parameter, "query") for parameter in operation.query),
+            *(_describe_parameter(parameter, "header") for parameter in operation.headers),
         ],
         "responses": {
-            str(status): _content(content, schema_of, going=operation.deprecated is not None)
+            str(status): _describe_content(
+                content, schema_of, going=operation.deprecated is not None
+            )
             for status, content in operation.answers.items()
         }
-        | {"default": _problem(schema_of)},
+        | {"default": _describe_error_response(schema_of)},
     }
     sentences = [operation.description] if operation.description else []
     if operation.deprecated is not None:
         described["deprecated"] = True
-        sentences.append(operation.deprecated.words)
+        sentences.append(operation.deprecated.notice_text)
     if operation.public:
         described["security"] = []
     elif operation.scope is not None:
@@ -104,13 +111,13 @@ def _described(operation: Operation, schema_of: Mapping[int, Any]) -> dict[str, 
     if sentences:
         described["description"] = " ".join(sentences)
     if operation.body is not None:
-        described["requestBody"] = _content(operation.body, schema_of) | {"required": True}
+        described["requestBody"] = _describe_content(operation.body, schema_of) | {"required": True}
     return described
 
 
-def _in_path(name: str, operation: Operation) -> dict[str, Any]:
+def _describe_path_parameter(name: str, operation: ApiOperation) -> dict[str, Any]:
     schema: dict[str, Any] = {"type": "string", "minLength": 1}
-    if name in _IDENTIFIERS:
+    if name in _UUID_PARAMETERS:
         schema = {"type": "string", "format": "uuid"}
     elif name == "sha256":
         schema = {"type": "string", "pattern": "^[0-9a-fA-F]{64}$"}
@@ -120,7 +127,7 @@ def _in_path(name: str, operation: Operation) -> dict[str, Any]:
     return described
 
 
-def _parameter(parameter: Parameter, where: str) -> dict[str, Any]:
+def _describe_parameter(parameter: ApiParameter, where: str) -> dict[str, Any]:
     described: dict[str, Any] = {
         "name": parameter.name,
         "in": where,
@@ -133,11 +140,11 @@ def _parameter(parameter: Parameter, where: str) -> dict[str, Any]:
     return described
 
 
-def _content(
-    content: Content, schema_of: Mapping[int, Any], *, going: bool = False
+def _describe_content(
+    content: ApiContent, schema_of: Mapping[int, Any], *, going: bool = False
 ) -> dict[str, Any]:
     described: dict[str, Any] = {"description": content.meaning}
-    headers = {**content.headers, **(_GOING if going else {})}
+    headers = {**content.headers, **(_DEPRECATION_HEADERS if going else {})}
     if headers:
         described["headers"] = {
             name: {"description": meaning, "schema": {"type": "string"}}
@@ -153,8 +160,8 @@ def _content(
     return described
 
 
-def _problem(schema_of: Mapping[int, Any]) -> dict[str, Any]:
+def _describe_error_response(schema_of: Mapping[int, Any]) -> dict[str, Any]:
     return {
         "description": "Refused",
-        "content": {MEDIA_TYPE: {"schema": schema_of[id(Problem)]}},
+        "content": {PROBLEM_MEDIA_TYPE: {"schema": schema_of[id(Problem)]}},
     }

@@ -8,13 +8,13 @@ from datetime import UTC, date, datetime, time, timedelta
 from email.utils import format_datetime
 from typing import Any, Final
 
-from adapters.rest.request import Call
-from adapters.rest.response import Answer
-from axis.trust.access.values import Scope
+from adapters.rest.request import RestRequest
+from adapters.rest.response import ApiResponse
+from axis.trust.access.values import AccessScope
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Parameter:
+class ApiParameter:
     """The description of a query parameter or header of a REST operation."""
 
     name: str
@@ -25,7 +25,7 @@ class Parameter:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Content:
+class ApiContent:
     """The description of a request or response body of a REST operation."""
 
     meaning: str
@@ -36,7 +36,7 @@ class Content:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Operation:
+class ApiOperation:
     """A REST operation with its method, path, handler and OpenAPI documentation."""
 
     method: str
@@ -44,42 +44,44 @@ class Operation:
     name: str  #: its operationId
     group: str
     summary: str
-    handler: Callable[[Call], Awaitable[Answer]]
-    answers: Mapping[int, Content]
-    scope: Scope | None = None  #: the scope that the credential needs; None: any credential
+    handler: Callable[[RestRequest], Awaitable[ApiResponse]]
+    answers: Mapping[int, ApiContent]
+    scope: AccessScope | None = None  #: the scope that the credential needs; None: any credential
     public: bool = False  #: no authentication
-    query: tuple[Parameter, ...] = ()
-    headers: tuple[Parameter, ...] = ()
+    query: tuple[ApiParameter, ...] = ()
+    headers: tuple[ApiParameter, ...] = ()
     path_examples: Mapping[str, Any] = field(default_factory=dict)
-    body: Content | None = None
+    body: ApiContent | None = None
     description: str = ""
-    deprecated: Deprecation | None = None  #: when it will be removed
+    deprecated: ApiDeprecation | None = None  #: when it will be removed
 
 
-def integer(name: str, meaning: str, *, least: int = 0, most: int, default: int) -> Parameter:
+def make_integer_parameter(
+    name: str, meaning: str, *, least: int = 0, most: int, default: int
+) -> ApiParameter:
     """Describe an integer query parameter with its range and default."""
     schema = {"type": "integer", "minimum": least, "maximum": most, "default": default}
-    return Parameter(name=name, meaning=meaning, schema=schema)
+    return ApiParameter(name=name, meaning=meaning, schema=schema)
 
 
-def flag(name: str, meaning: str) -> Parameter:
+def make_boolean_parameter(name: str, meaning: str) -> ApiParameter:
     """Describe a boolean query parameter that defaults to false."""
-    return Parameter(name=name, meaning=meaning, schema={"type": "boolean", "default": False})
+    return ApiParameter(name=name, meaning=meaning, schema={"type": "boolean", "default": False})
 
 
-BYTES = "application/octet-stream"
-XML = "application/xml"
-EDXML = "application/vnd.edxml+xml"
+BINARY_MEDIA_TYPE = "application/octet-stream"
+XML_MEDIA_TYPE = "application/xml"
+EDXML_MEDIA_TYPE = "application/vnd.edxml+xml"
 
 #: The shortest time between the first announcement and the removal.
-STAYS: Final = timedelta(days=2 * 365)
+MIN_DEPRECATION_PERIOD: Final = timedelta(days=2 * 365)
 
 #: Paths of the policy and of the list, below the API's prefix.
-LIST_PATH: Final = "/deprecations"
+DEPRECATIONS_PATH: Final = "/deprecations"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Deprecation:
+class ApiDeprecation:
     """The announcement that an operation will be removed."""
 
     since: date  #: since when it is announced
@@ -92,26 +94,26 @@ class Deprecation:
         Raises:
             ValueError: it would be removed too early.
         """
-        if self.sunset - self.since < STAYS:
+        if self.sunset - self.since < MIN_DEPRECATION_PERIOD:
             raise ValueError(f"gone on {self.sunset}, less than two years after {self.since}")
 
     def build_headers(self, prefix: str) -> dict[str, str]:
         """Build the Deprecation, Sunset and Link headers for the operation's responses."""
         links = (
-            f'<{prefix}/v1{LIST_PATH}>; rel="deprecation"; type="application/json"',
+            f'<{prefix}/v1{DEPRECATIONS_PATH}>; rel="deprecation"; type="application/json"',
             f'<{prefix}/v1{self.instead}>; rel="successor-version"',
         )
         return {
-            "deprecation": f"@{int(_instant(self.since).timestamp())}",
-            "sunset": format_datetime(_instant(self.sunset), usegmt=True),
+            "deprecation": f"@{int(_to_utc_midnight(self.since).timestamp())}",
+            "sunset": format_datetime(_to_utc_midnight(self.sunset), usegmt=True),
             "link": ", ".join(links),
         }
 
     @property
-    def words(self) -> str:
+    def notice_text(self) -> str:
         """The deprecation notice for the OpenAPI description."""
         return f"Deprecated since {self.since}; gone from {self.sunset}. Use {self.instead}."
 
 
-def _instant(day: date) -> datetime:
+def _to_utc_midnight(day: date) -> datetime:
     return datetime.combine(day, time(), UTC)

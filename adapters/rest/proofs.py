@@ -7,26 +7,34 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from adapters.rest.operation import Content, Operation, integer
-from adapters.rest.receiving import own_delivery
-from adapters.rest.request import Call
-from adapters.rest.response import Answer, as_json, as_text
-from adapters.rest.schemas import Shape, Steps, steps_of
-from adapters.rest.sending import own_package
+from adapters.rest.operation import ApiContent, ApiOperation, make_integer_parameter
+from adapters.rest.receiving import load_own_delivery
+from adapters.rest.request import RestRequest
+from adapters.rest.response import ApiResponse, make_json_response, make_text_response
+from adapters.rest.schemas import ApiSchema, Steps, to_api_receipts
+from adapters.rest.sending import load_own_package
 from axis.errors import AxisError
-from axis.ledger.merkle import consistency_proof
+from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.tiles import TileNodes
-from axis.services.ledger.checkpoints import newest_checkpoint, newest_log, newest_note
-from axis.services.ledger.receipts import ReceiptsRequest, receipt_of_entry, receipts_received
-from axis.services.ledger.signing import folder_of, signer_of
-from axis.services.search.trace.history import gather_package
-from axis.services.search.trace.timeline import tell
-from axis.trust.access.values import Scope
+from axis.services.ledger.checkpoints import (
+    get_latest_checkpoint,
+    get_latest_checkpoint_note,
+    get_latest_log,
+)
+from axis.services.ledger.receipts import (
+    ReceiptsRequest,
+    get_entry_receipt,
+    list_recipient_receipts,
+)
+from axis.services.ledger.signing import get_tile_folder, load_log_signer
+from axis.services.search.trace.history import load_package_history
+from axis.services.search.trace.timeline import build_timelines
+from axis.trust.access.values import AccessScope
 
-TEXT: Final = "text/plain"
+TEXT_MEDIA_TYPE: Final = "text/plain"
 
 
-class Told(Shape, frozen=True):
+class Told(ApiSchema, frozen=True):
     """One thing that happened, as a sentence."""
 
     at: datetime
@@ -36,14 +44,14 @@ class Told(Shape, frozen=True):
     delivery_id: UUID | None
 
 
-class History(Shape, frozen=True):
+class History(ApiSchema, frozen=True):
     """What happened to a package, in the order of time."""
 
     title: str
     items: list[Told]
 
 
-class Growth(Shape, frozen=True):
+class Growth(ApiSchema, frozen=True):
     """A proof that the log only grew (RFC 9162 §2.1.4)."""
 
     log: int
@@ -52,36 +60,36 @@ class Growth(Shape, frozen=True):
     path: list[str]  #: hashes in Base64
 
 
-async def package_receipts(call: Call) -> Answer:
+async def list_package_receipts(call: RestRequest) -> ApiResponse:
     """Return the ledger entries of a package that the caller sent."""
-    skip, limit = _page_of(call)
+    skip, limit = _parse_page_parameters(call)
     request = ReceiptsRequest(
-        package_id=call.identifier("package_id"),
+        package_id=call.get_path_uuid("package_id"),
         system_id=call.caller.system_id,
         skip=skip,
         limit=limit,
     )
-    return as_json(steps_of(await call.installation.receipts_sent(request)))
+    return make_json_response(to_api_receipts(await call.installation.get_sender_receipts(request)))
 
 
-async def delivery_receipts(call: Call) -> Answer:
+async def list_delivery_receipts(call: RestRequest) -> ApiResponse:
     """Return the ledger entries of a delivery to the caller, and its package's acceptance."""
-    skip, limit = _page_of(call)
-    delivery = (await own_delivery(call)).delivery
+    skip, limit = _parse_page_parameters(call)
+    delivery = (await load_own_delivery(call)).delivery
     installation = call.installation
     page = await installation.in_thread(
-        receipts_received, installation.receipts, delivery, skip=skip, limit=limit
+        list_recipient_receipts, installation.receipts, delivery, skip=skip, limit=limit
     )
-    return as_json(steps_of(page))
+    return make_json_response(to_api_receipts(page))
 
 
-async def history(call: Call) -> Answer:
+async def get_package_history(call: RestRequest) -> ApiResponse:
     """Return the history of a package."""
-    verdict, lang = await own_package(call), call.lang
+    verdict, lang = await load_own_package(call), call.lang
 
     def read() -> History:
-        found = gather_package(call.installation.engine, verdict.package, verdict.deliveries)
-        (chapter,) = tell(found, lang=lang, name_of=lambda code: code)
+        found = load_package_history(call.installation.engine, verdict.package, verdict.deliveries)
+        (chapter,) = build_timelines(found, lang=lang, name_of=lambda code: code)
         return History(
             title=chapter.title,
             items=[
@@ -96,52 +104,57 @@ async def history(call: Call) -> Answer:
             ],
         )
 
-    return as_json(await call.installation.in_thread(read))
+    return make_json_response(await call.installation.in_thread(read))
 
 
-async def receipt(call: Call) -> Answer:
+async def get_receipt(call: RestRequest) -> ApiResponse:
     """Return one receipt, if the caller is a party to its entry."""
-    entry_id, system_id = call.identifier("entry_id"), call.caller.system_id
+    entry_id, system_id = call.get_path_uuid("entry_id"), call.caller.system_id
     installation = call.installation
 
     def read() -> str:
-        return str(receipt_of_entry(installation.receipts, entry_id, system_id=system_id).proof)
+        return str(get_entry_receipt(installation.receipts, entry_id, system_id=system_id).proof)
 
-    return as_text(await installation.in_thread(read))
+    return make_text_response(await installation.in_thread(read))
 
 
-async def checkpoint(call: Call) -> Answer:
+async def get_checkpoint(call: RestRequest) -> ApiResponse:
     """Return the newest checkpoint, with cosignatures if enough witnesses have signed."""
     installation = call.installation
-    note = await installation.in_thread(newest_note, installation.engine, installation.settings)
-    return as_text(note)
+    note = await installation.in_thread(
+        get_latest_checkpoint_note, installation.engine, installation.settings
+    )
+    return make_text_response(note)
 
 
-async def key(call: Call) -> Answer:
+async def get_verifier_key(call: RestRequest) -> ApiResponse:
     """Return the key that verifies checkpoints."""
     installation = call.installation
 
     def read() -> str:
-        return f"{signer_of(installation.settings, newest_log(installation.engine)).verifier}\n"
+        log = get_latest_log(installation.engine)
+        return f"{load_log_signer(installation.settings, log).verifier}\n"
 
-    return as_text(await installation.in_thread(read))
+    return make_text_response(await installation.in_thread(read))
 
 
-async def consistency(call: Call) -> Answer:
+async def get_consistency_proof(call: RestRequest) -> ApiResponse:
     """Return a consistency proof between two sizes of the ledger log."""
-    old = call.integer("old", 0, most=2**53)
-    new = call.integer("new", 0, most=2**53)
-    log = call.integer("log", 0, most=9999) if call.text("log") is not None else None
+    old = call.get_query_int("old", 0, most=2**53)
+    new = call.get_query_int("new", 0, most=2**53)
+    log = (
+        call.get_query_int("log", 0, most=9999) if call.get_query_text("log") is not None else None
+    )
 
     def read() -> Growth:
-        signed = newest_checkpoint(call.installation.engine, log)
+        signed = get_latest_checkpoint(call.installation.engine, log)
         size = new or signed.size
         if not 0 < old <= size <= signed.size:
             raise AxisError(
                 "http.parameter", name="old", reason=f"1 to {size}, which is at most {signed.size}"
             )
-        tiles = folder_of(call.installation.settings, signed.log)
-        path = consistency_proof(TileNodes(tiles.read, size), old, size)
+        tiles = get_tile_folder(call.installation.settings, signed.log)
+        path = build_consistency_proof(TileNodes(tiles.read, size), old, size)
         return Growth(
             log=signed.log,
             old=old,
@@ -149,102 +162,108 @@ async def consistency(call: Call) -> Answer:
             path=[base64.b64encode(node).decode() for node in path],
         )
 
-    return as_json(await call.installation.in_thread(read))
+    return make_json_response(await call.installation.in_thread(read))
 
 
-def _page_of(call: Call) -> tuple[int, int]:
-    skip = call.integer("skip", 0, most=10**6)
-    return skip, call.integer("limit", 200, least=1, most=500)
+def _parse_page_parameters(call: RestRequest) -> tuple[int, int]:
+    skip = call.get_query_int("skip", 0, most=10**6)
+    return skip, call.get_query_int("limit", 200, least=1, most=500)
 
 
-_PACKAGE: Final = {"package_id": "5d0c4f5e-0f0a-5d0e-9a44-1c7d0b5e2f10"}
-_DELIVERY: Final = {"delivery_id": "77b1f0de-52c1-5c39-8f0e-2a1f4d3c9b10"}
-_ENTRY: Final = {"entry_id": "1e1d6c5a-33b2-5d7c-8f00-6d2f7a9b4c55"}
+_PACKAGE_EXAMPLE: Final = {"package_id": "5d0c4f5e-0f0a-5d0e-9a44-1c7d0b5e2f10"}
+_DELIVERY_EXAMPLE: Final = {"delivery_id": "77b1f0de-52c1-5c39-8f0e-2a1f4d3c9b10"}
+_ENTRY_EXAMPLE: Final = {"entry_id": "1e1d6c5a-33b2-5d7c-8f00-6d2f7a9b4c55"}
 
-_PAGE: Final = (
-    integer("skip", "Steps to leave out", most=10**6, default=0),
-    integer("limit", "Steps in an answer", least=1, most=500, default=200),
+_PAGE_PARAMETERS: Final = (
+    make_integer_parameter("skip", "Steps to leave out", most=10**6, default=0),
+    make_integer_parameter("limit", "Steps in an answer", least=1, most=500, default=200),
 )
 
 OPERATIONS: Final = (
-    Operation(
+    ApiOperation(
         method="GET",
         path="/packages/{package_id}/receipts",
         name="listPackageReceipts",
         group="Sending",
         summary="List the steps of a package, each with its receipt once it is signed for",
-        handler=package_receipts,
-        scope=Scope.SEND,
-        path_examples=_PACKAGE,
-        query=_PAGE,
-        answers={200: Content(meaning="The steps", shape=Steps)},
+        handler=list_package_receipts,
+        scope=AccessScope.SEND,
+        path_examples=_PACKAGE_EXAMPLE,
+        query=_PAGE_PARAMETERS,
+        answers={200: ApiContent(meaning="The steps", shape=Steps)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/packages/{package_id}/history",
         name="tellPackage",
         group="Sending",
         summary="Tell what happened to a package, in sentences",
-        handler=history,
-        scope=Scope.SEND,
-        path_examples=_PACKAGE,
-        answers={200: Content(meaning="The story", shape=History)},
+        handler=get_package_history,
+        scope=AccessScope.SEND,
+        path_examples=_PACKAGE_EXAMPLE,
+        answers={200: ApiContent(meaning="The story", shape=History)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/deliveries/{delivery_id}/receipts",
         name="listDeliveryReceipts",
         group="Receiving",
         summary="List the steps of a delivery, each with its receipt once it is signed for",
-        handler=delivery_receipts,
-        scope=Scope.RECEIVE,
-        path_examples=_DELIVERY,
-        query=_PAGE,
-        answers={200: Content(meaning="The steps", shape=Steps)},
+        handler=list_delivery_receipts,
+        scope=AccessScope.RECEIVE,
+        path_examples=_DELIVERY_EXAMPLE,
+        query=_PAGE_PARAMETERS,
+        answers={200: ApiContent(meaning="The steps", shape=Steps)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/ledger/entries/{entry_id}/receipt",
         name="takeReceipt",
         group="Ledger",
         summary="Take one receipt, where the caller is a party to it",
-        handler=receipt,
-        path_examples=_ENTRY,
-        answers={200: Content(meaning="C2SP tlog-proof", media=(TEXT,))},
+        handler=get_receipt,
+        path_examples=_ENTRY_EXAMPLE,
+        answers={200: ApiContent(meaning="C2SP tlog-proof", media=(TEXT_MEDIA_TYPE,))},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/ledger/checkpoint",
         name="showCheckpoint",
         group="Ledger",
         summary="Take the newest signed checkpoint",
-        handler=checkpoint,
+        handler=get_checkpoint,
         public=True,
-        answers={200: Content(meaning="C2SP tlog-checkpoint", media=(TEXT,))},
+        answers={200: ApiContent(meaning="C2SP tlog-checkpoint", media=(TEXT_MEDIA_TYPE,))},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/ledger/key",
         name="showKey",
         group="Ledger",
         summary="Take the key that checkpoints are verified with",
-        handler=key,
+        handler=get_verifier_key,
         public=True,
-        answers={200: Content(meaning="A verifier key in one line", media=(TEXT,))},
+        answers={200: ApiContent(meaning="A verifier key in one line", media=(TEXT_MEDIA_TYPE,))},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/ledger/consistency",
         name="proveGrowth",
         group="Ledger",
         summary="Prove that the log only grew from one size to another",
-        handler=consistency,
+        handler=get_consistency_proof,
         public=True,
         query=(
-            integer("old", "Size of the checkpoint kept", least=1, most=2**53, default=1),
-            integer("new", "Size of the newer one; 0: the newest", most=2**53, default=0),
-            integer("log", "Year of the log; default: the newest", most=9999, default=0),
+            make_integer_parameter(
+                "old", "Size of the checkpoint kept", least=1, most=2**53, default=1
+            ),
+            make_integer_parameter(
+                "new", "Size of the newer one; 0: the newest", most=2**53, default=0
+            ),
+            make_integer_parameter(
+                "log", "Year of the log; default: the newest", most=9999, default=0
+            ),
         ),
-        answers={200: Content(meaning="The proof", shape=Growth)},
+        answers={200: ApiContent(meaning="The proof", shape=Growth)},
     ),
 )

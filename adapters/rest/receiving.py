@@ -9,11 +9,23 @@ from datetime import datetime, timedelta
 from typing import Final
 from uuid import UUID
 
-from adapters.gateway.installation import Body
-from adapters.rest.cursor import decode_seen, encode_seen
-from adapters.rest.operation import EDXML, Content, Operation, Parameter, integer
-from adapters.rest.request import Call
-from adapters.rest.response import Answer, as_body, as_json, etag_of, is_known
+from adapters.gateway.installation import CachedBodyInfo
+from adapters.rest.cursor import decode_mailbox_cursor, encode_mailbox_cursor
+from adapters.rest.operation import (
+    EDXML_MEDIA_TYPE,
+    ApiContent,
+    ApiOperation,
+    ApiParameter,
+    make_integer_parameter,
+)
+from adapters.rest.request import RestRequest
+from adapters.rest.response import (
+    ApiResponse,
+    format_etag,
+    has_matching_etag,
+    make_body_response,
+    make_json_response,
+)
 from adapters.rest.schemas import (
     Confirming,
     Delivery,
@@ -22,133 +34,134 @@ from adapters.rest.schemas import (
     Refusing,
     Stepped,
     SteppedList,
-    delivery_of,
-    item_of,
+    to_api_delivery,
+    to_mailbox_item,
 )
-from adapters.rest.sending import fault_of
-from adapters.rest.sending_table import BODY_ANSWERS
-from axis.delivery.lanes import Lane
-from axis.delivery.reach import CONNECTION_CHECK, check_id, is_check_id
-from axis.delivery.states import Event as Step
-from axis.delivery.states import State
+from adapters.rest.sending import to_api_error
+from adapters.rest.sending_table import BODY_RESPONSES
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.reach import CONNECTION_CHECK, derive_connection_check_id, is_connection_check_id
+from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.values import DeliveryWithBody, ListedDelivery
-from axis.directory.records import code_at
-from axis.directory.values import micros
+from axis.directory.records import get_code_at
+from axis.directory.values import to_micros
 from axis.errors import AxisError
 from axis.services.deliveries import BodyMissingError
-from axis.services.deliveries.mailbox import show_delivery, waiting_after
-from axis.trust.access.values import Scope
+from axis.services.deliveries.mailbox import get_delivery, list_pending_page
+from axis.trust.access.values import AccessScope
 
 #: Maximum number of deliveries confirmed by one request.
-CONFIRMED_AT_ONCE: Final = 500
-WHY_MOST: Final = 500
+MAX_BATCH_CONFIRMATIONS: Final = 500
+MAX_REASON_LENGTH: Final = 500
 
-Places = Mapping[Lane, tuple[datetime, UUID]]
+LanePositions = Mapping[PriorityLane, tuple[datetime, UUID]]
 
 
-async def mailbox(call: Call) -> Answer:
+async def list_mailbox(call: RestRequest) -> ApiResponse:
     """List the caller's pending deliveries, long-polling if there are none."""
     installation = call.installation
     gateway = installation.settings.gateway
-    limit = call.integer("limit", 100, least=1, most=500)
-    wait_s = call.wait_s(gateway.poll_s)
-    office = call.text("office")
-    office_id = await installation.in_thread(_office_id, call, office) if office else None
-    since, seen = _begin(call, timedelta(seconds=gateway.again_s))
+    limit = call.get_query_int("limit", 100, least=1, most=500)
+    wait_s = call.get_wait_s(gateway.poll_s)
+    office = call.get_query_text("office")
+    office_id = await installation.in_thread(_resolve_office_id, call, office) if office else None
+    since, seen = _read_mailbox_cursor(call, timedelta(seconds=gateway.again_s))
     clock = asyncio.get_running_loop().time
     until = clock() + wait_s
-    answers_checks = CONNECTION_CHECK in (call.text("takes") or "").split(",")
-    installation.calls.note_mailbox(call.caller.system_id, answers_checks=answers_checks)
-    found = await _list(call, seen, office_id, limit)
-    if not found and answers_checks and (check := _check(call)) is not None:
-        return as_json(Mailbox(items=[check], cursor=encode_seen(since, seen), more=False))
+    answers_checks = CONNECTION_CHECK in (call.get_query_text("takes") or "").split(",")
+    installation.calls.record_mailbox_poll(call.caller.system_id, answers_checks=answers_checks)
+    found = await _list_pending(call, seen, office_id, limit)
+    if not found and answers_checks and (check := _build_connection_check(call)) is not None:
+        return make_json_response(
+            Mailbox(items=[check], cursor=encode_mailbox_cursor(since, seen), more=False)
+        )
     while not found and clock() < until:
-        if not await _arrival_or_end(call, until - clock()):
+        if not await _wait_for_delivery(call, until - clock()):
             break
-        found = await _list(call, seen, office_id, limit)
+        found = await _list_pending(call, seen, office_id, limit)
     shown = found[:limit]
     installation.cache_bodies(call.caller.system_id, shown)
-    offices = await installation.in_thread(_receiving_offices, call, shown) if shown else []
+    offices = await installation.in_thread(_list_receiving_codes, call, shown) if shown else []
     for waiting in shown:
         delivery = waiting.delivery
         seen[delivery.lane] = (delivery.routed_at, delivery.id)
-    return as_json(
+    return make_json_response(
         Mailbox(
-            items=[item_of(*pair) for pair in zip(shown, offices, strict=True)],
-            cursor=encode_seen(since, seen),
+            items=[to_mailbox_item(*pair) for pair in zip(shown, offices, strict=True)],
+            cursor=encode_mailbox_cursor(since, seen),
             more=len(found) > limit,
         )
     )
 
 
-async def show(call: Call) -> Answer:
+async def get_delivery_status(call: RestRequest) -> ApiResponse:
     """Return the state of a delivery."""
-    found = await own_delivery(call)
-    return as_json(delivery_of(found.delivery, found.digest, found.size_bytes))
+    found = await load_own_delivery(call)
+    return make_json_response(to_api_delivery(found.delivery, found.digest, found.size_bytes))
 
 
-async def body(call: Call) -> Answer:
+async def download_delivery_body(call: RestRequest) -> ApiResponse:
     """Return the exact bytes of a delivery, and record that they were fetched."""
-    delivery_id = call.identifier("delivery_id")
+    delivery_id = call.get_path_uuid("delivery_id")
     system_id = call.caller.system_id
     # 1. Find the bytes. Whether they may be fetched is checked by the step below; if that is not
     #    executed (HEAD, or the caller has the bytes), ``find_body`` checks it.
-    known = call.installation.cached_body(system_id, delivery_id)
-    if known is None or call.scope["method"] == "HEAD" or call.header("if-none-match"):
+    known = call.installation.get_cached_body(system_id, delivery_id)
+    if known is None or call.scope["method"] == "HEAD" or call.get_header("if-none-match"):
         found = await call.installation.find_body(system_id, delivery_id)
-        known = Body(found.delivery.package_id, found.digest, found.size_bytes)
+        known = CachedBodyInfo(found.delivery.package_id, found.digest, found.size_bytes)
     headers = {
         "axis-delivery-id": str(delivery_id),
         "axis-package-id": str(known.package_id),
         "content-disposition": f'attachment; filename="{delivery_id}.edxml"',
     }
-    if is_known(call, etag_of(known.digest)):
-        return Answer(status=304, headers=headers | {"etag": etag_of(known.digest)})
+    if has_matching_etag(call, format_etag(known.digest)):
+        return ApiResponse(status=304, headers=headers | {"etag": format_etag(known.digest)})
     # 2. Compare the bytes with their digest, before recording that they were fetched.
     try:
-        response = await as_body(
-            call, known.digest, known.size_bytes, media_type=EDXML, headers=headers
+        response = await make_body_response(
+            call, known.digest, known.size_bytes, media_type=EDXML_MEDIA_TYPE, headers=headers
         )
     except BodyMissingError:
         await call.installation.find_body(system_id, delivery_id)  # raises if they were purged
         raise
     # 3. Record the fetch. If the response is lost after this, the system fetches again.
     if call.scope["method"] != "HEAD" and response.status in (200, 206):
-        await call.installation.take_step(system_id, delivery_id, Step.FETCH)
+        await call.installation.apply_delivery_step(system_id, delivery_id, DeliveryEvent.FETCH)
     return response
 
 
-async def confirm(call: Call) -> Answer:
+async def confirm_delivery(call: RestRequest) -> ApiResponse:
     """Record that a system has stored a delivery."""
-    return as_json(await _confirm(call, call.identifier("delivery_id")))
+    return make_json_response(await _confirm(call, call.get_path_uuid("delivery_id")))
 
 
-async def confirm_many(call: Call) -> Answer:
+async def confirm_deliveries(call: RestRequest) -> ApiResponse:
     """Confirm several deliveries, and return a separate result or error for each."""
-    request = await call.json(Confirming)
-    if not 1 <= len(request.delivery_ids) <= CONFIRMED_AT_ONCE:
+    request = await call.read_json(Confirming)
+    if not 1 <= len(request.delivery_ids) <= MAX_BATCH_CONFIRMATIONS:
         raise AxisError(
-            "http.parameter", name="delivery_ids", reason=f"1 to {CONFIRMED_AT_ONCE} of them"
+            "http.parameter", name="delivery_ids", reason=f"1 to {MAX_BATCH_CONFIRMATIONS} of them"
         )
     items = await asyncio.gather(
         *(_confirm_one(call, delivery_id) for delivery_id in request.delivery_ids)
     )
-    return as_json(SteppedList(items=list(items)))
+    return make_json_response(SteppedList(items=list(items)))
 
 
-async def refuse(call: Call) -> Answer:
+async def refuse_delivery(call: RestRequest) -> ApiResponse:
     """Record that a system cannot store a delivery."""
-    request = await call.json(Refusing)
+    request = await call.read_json(Refusing)
     why = request.why.strip()
-    if not 1 <= len(why) <= WHY_MOST or "\x00" in why:
-        raise AxisError("http.parameter", name="why", reason=f"1 to {WHY_MOST} characters")
-    delivery = await call.installation.take_step(
-        call.caller.system_id, call.identifier("delivery_id"), Step.REFUSE, why=why
+    if not 1 <= len(why) <= MAX_REASON_LENGTH or "\x00" in why:
+        raise AxisError("http.parameter", name="why", reason=f"1 to {MAX_REASON_LENGTH} characters")
+    delivery = await call.installation.apply_delivery_step(
+        call.caller.system_id, call.get_path_uuid("delivery_id"), DeliveryEvent.REFUSE, why=why
     )
-    return as_json(Stepped(delivery_id=delivery.id, state=delivery.state.value))
+    return make_json_response(Stepped(delivery_id=delivery.id, state=delivery.state.value))
 
 
-async def own_delivery(call: Call) -> DeliveryWithBody:
+async def load_own_delivery(call: RestRequest) -> DeliveryWithBody:
     """Load the delivery named in the request path, which must belong to the caller.
 
     The delivery may be in any state.
@@ -157,39 +170,41 @@ async def own_delivery(call: Call) -> DeliveryWithBody:
         DeliveryUnknownError: there is none, or it belongs to another system.
     """
     return await call.installation.in_thread(
-        show_delivery,
+        get_delivery,
         call.installation.engine,
-        delivery_id=call.identifier("delivery_id"),
+        delivery_id=call.get_path_uuid("delivery_id"),
         system_id=call.caller.system_id,
     )
 
 
-async def _confirm_one(call: Call, delivery_id: UUID) -> Stepped:
+async def _confirm_one(call: RestRequest, delivery_id: UUID) -> Stepped:
     try:
         return await _confirm(call, delivery_id)
     except AxisError as error:
-        return Stepped(delivery_id=delivery_id, refusal=fault_of(error.refusal, call.lang))
+        return Stepped(delivery_id=delivery_id, refusal=to_api_error(error.refusal, call.lang))
 
 
-async def _confirm(call: Call, delivery_id: UUID) -> Stepped:
+async def _confirm(call: RestRequest, delivery_id: UUID) -> Stepped:
     installation, system_id = call.installation, call.caller.system_id
-    if is_check_id(delivery_id):
+    if is_connection_check_id(delivery_id):
         now = call.now
-        installation.calls.note_answer(system_id, now)
-        return Stepped(delivery_id=delivery_id, state=State.CONFIRMED.value, confirmed_at=now)
-    delivery = await installation.take_step(system_id, delivery_id, Step.CONFIRM)
+        installation.calls.record_check_response(system_id, now)
+        return Stepped(
+            delivery_id=delivery_id, state=DeliveryState.CONFIRMED.value, confirmed_at=now
+        )
+    delivery = await installation.apply_delivery_step(system_id, delivery_id, DeliveryEvent.CONFIRM)
     return Stepped(
         delivery_id=delivery.id, state=delivery.state.value, confirmed_at=delivery.confirmed_at
     )
 
 
-def _check(call: Call) -> Item | None:
+def _build_connection_check(call: RestRequest) -> Item | None:
     """Return the caller's pending connection check as a mailbox item, or None."""
     system_id = call.caller.system_id
     sent_at = call.installation.connection_checks.offer(system_id, call.now)
     if sent_at is None:
         return None
-    item_id = check_id(system_id, sent_at)
+    item_id = derive_connection_check_id(system_id, sent_at)
     return Item(
         delivery_id=item_id,
         package_id=item_id,
@@ -202,8 +217,8 @@ def _check(call: Call) -> Item | None:
         sign=None,
         subject=None,
         status_code=None,
-        lane=Lane.NORMAL.value,
-        state=State.ROUTED.value,
+        lane=PriorityLane.NORMAL.value,
+        state=DeliveryState.ROUTED.value,
         sha256=hashlib.sha256().hexdigest(),
         size_bytes=0,
         routed_at=sent_at,
@@ -212,28 +227,30 @@ def _check(call: Call) -> Item | None:
     )
 
 
-def _begin(call: Call, again: timedelta) -> tuple[datetime, dict[Lane, tuple[datetime, UUID]]]:
+def _read_mailbox_cursor(
+    call: RestRequest, again: timedelta
+) -> tuple[datetime, dict[PriorityLane, tuple[datetime, UUID]]]:
     """Return the start time and lane positions from the mailbox cursor, unless it expired.
 
     An expired cursor restarts the listing. That offers unconfirmed deliveries again, as well as
     deliveries that were recorded late.
     """
-    cursor = call.text("cursor", most=1000)
+    cursor = call.get_query_text("cursor", most=1000)
     if cursor is not None:
-        since, seen = decode_seen(cursor)
+        since, seen = decode_mailbox_cursor(cursor)
         if since <= call.now < since + again:
             return since, seen
     return call.now, {}
 
 
-async def _list(
-    call: Call, seen: Places, office_id: str | None, limit: int
+async def _list_pending(
+    call: RestRequest, seen: LanePositions, office_id: str | None, limit: int
 ) -> list[ListedDelivery]:
     installation, system_id = call.installation, call.caller.system_id
     if not seen and office_id is None:
-        return await installation.list_waiting(system_id, limit=limit + 1)
+        return await installation.list_pending_deliveries(system_id, limit=limit + 1)
     return await installation.in_thread(
-        waiting_after,
+        list_pending_page,
         installation.engine,
         system_id,
         seen,
@@ -242,12 +259,12 @@ async def _list(
     )
 
 
-async def _arrival_or_end(call: Call, timeout_s: float) -> bool:
+async def _wait_for_delivery(call: RestRequest, timeout_s: float) -> bool:
     """Wait for a new delivery, and return False on timeout or if the caller disconnects."""
     arrival = asyncio.ensure_future(
         call.installation.arrivals.wait(call.caller.system_id, timeout_s=timeout_s)
     )
-    disconnected = asyncio.ensure_future(_disconnect(call))
+    disconnected = asyncio.ensure_future(_wait_for_disconnect(call))
     try:
         await asyncio.wait((arrival, disconnected), return_when=asyncio.FIRST_COMPLETED)
         return arrival.done() and arrival.result()
@@ -256,16 +273,16 @@ async def _arrival_or_end(call: Call, timeout_s: float) -> bool:
         disconnected.cancel()
 
 
-async def _disconnect(call: Call) -> None:
+async def _wait_for_disconnect(call: RestRequest) -> None:
     while (await call.receive())["type"] != "http.disconnect":
         pass
 
 
-def _office_id(call: Call, code: str) -> str:
-    return call.installation.offices.current().directory.office_with(code, call.now).office_id
+def _resolve_office_id(call: RestRequest, code: str) -> str:
+    return call.installation.offices.current().directory.require_office(code, call.now).office_id
 
 
-def _receiving_offices(call: Call, shown: Sequence[ListedDelivery]) -> list[str]:
+def _list_receiving_codes(call: RestRequest, shown: Sequence[ListedDelivery]) -> list[str]:
     """Return for each delivery the code that the receiving office has now.
 
     It is the address as the sender wrote it, unless that is the code of a closed office.
@@ -274,18 +291,18 @@ def _receiving_offices(call: Call, shown: Sequence[ListedDelivery]) -> list[str]
     codes = []
     for delivery in (waiting.delivery for waiting in shown):
         addressed = directory.find(delivery.address, now)
-        record = directory.record(delivery.office_id)
+        record = directory.get_record(delivery.office_id)
         if record is None or (addressed and addressed.office_id == record.office_id):
             codes.append(delivery.address)
         else:
-            codes.append(code_at(record, micros(now)))
+            codes.append(get_code_at(record, to_micros(now)))
     return codes
 
 
-_ID: Final = {"delivery_id": "77b1f0de-52c1-5c39-8f0e-2a1f4d3c9b10"}
+_DELIVERY_EXAMPLE: Final = {"delivery_id": "77b1f0de-52c1-5c39-8f0e-2a1f4d3c9b10"}
 
 OPERATIONS: Final = (
-    Operation(
+    ApiOperation(
         method="GET",
         path="/mailbox",
         name="listMailbox",
@@ -296,14 +313,18 @@ OPERATIONS: Final = (
             "until something comes. With the `cursor` of the answer before, only what came since "
             "is listed; after some minutes a cursor starts over."
         ),
-        handler=mailbox,
-        scope=Scope.RECEIVE,
+        handler=list_mailbox,
+        scope=AccessScope.RECEIVE,
         query=(
-            integer("limit", "Deliveries in an answer", least=1, most=500, default=100),
-            integer("wait", "Seconds to wait where nothing is there", most=3600, default=0),
-            Parameter(name="cursor", meaning="`cursor` of the answer before"),
-            Parameter(name="office", meaning="Only what is for the office with this code"),
-            Parameter(
+            make_integer_parameter(
+                "limit", "Deliveries in an answer", least=1, most=500, default=100
+            ),
+            make_integer_parameter(
+                "wait", "Seconds to wait where nothing is there", most=3600, default=0
+            ),
+            ApiParameter(name="cursor", meaning="`cursor` of the answer before"),
+            ApiParameter(name="office", meaning="Only what is for the office with this code"),
+            ApiParameter(
                 name="takes",
                 meaning=(
                     "`connection-check`: the system answers connection checks. Where nothing else "
@@ -311,71 +332,71 @@ OPERATIONS: Final = (
                 ),
             ),
         ),
-        answers={200: Content(meaning="What waits", shape=Mailbox)},
+        answers={200: ApiContent(meaning="What waits", shape=Mailbox)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/deliveries/{delivery_id}",
         name="showDelivery",
         group="Receiving",
         summary="Show one delivery",
-        handler=show,
-        scope=Scope.RECEIVE,
-        path_examples=_ID,
-        answers={200: Content(meaning="The delivery", shape=Delivery)},
+        handler=get_delivery_status,
+        scope=AccessScope.RECEIVE,
+        path_examples=_DELIVERY_EXAMPLE,
+        answers={200: ApiContent(meaning="The delivery", shape=Delivery)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/deliveries/{delivery_id}/body",
         name="fetchBody",
         group="Receiving",
         summary="Take the exact bytes that the sender signed",
-        handler=body,
-        scope=Scope.RECEIVE,
-        path_examples=_ID,
+        handler=download_delivery_body,
+        scope=AccessScope.RECEIVE,
+        path_examples=_DELIVERY_EXAMPLE,
         headers=(
-            Parameter(name="Range", meaning="One range, such as `bytes=1000000-`"),
-            Parameter(name="If-None-Match", meaning="The ETag of bytes that are there already"),
+            ApiParameter(name="Range", meaning="One range, such as `bytes=1000000-`"),
+            ApiParameter(name="If-None-Match", meaning="The ETag of bytes that are there already"),
         ),
-        answers=BODY_ANSWERS,
+        answers=BODY_RESPONSES,
     ),
-    Operation(
+    ApiOperation(
         method="POST",
         path="/deliveries/{delivery_id}/confirm",
         name="confirmDelivery",
         group="Receiving",
         summary="Confirm that the system keeps what it fetched; again is no news",
-        handler=confirm,
-        scope=Scope.RECEIVE,
-        path_examples=_ID,
-        answers={200: Content(meaning="Confirmed", shape=Stepped)},
+        handler=confirm_delivery,
+        scope=AccessScope.RECEIVE,
+        path_examples=_DELIVERY_EXAMPLE,
+        answers={200: ApiContent(meaning="Confirmed", shape=Stepped)},
     ),
-    Operation(
+    ApiOperation(
         method="POST",
         path="/deliveries/{delivery_id}/refuse",
         name="refuseDelivery",
         group="Receiving",
         summary="Say that the system cannot take a delivery",
         description="What a clerk refuses is told with status 02 instead, a package of its own.",
-        handler=refuse,
-        scope=Scope.RECEIVE,
-        path_examples=_ID,
-        body=Content(meaning="Why", shape=Refusing, example={"why": "không mở được tệp"}),
-        answers={200: Content(meaning="Refused", shape=Stepped)},
+        handler=refuse_delivery,
+        scope=AccessScope.RECEIVE,
+        path_examples=_DELIVERY_EXAMPLE,
+        body=ApiContent(meaning="Why", shape=Refusing, example={"why": "không mở được tệp"}),
+        answers={200: ApiContent(meaning="Refused", shape=Stepped)},
     ),
-    Operation(
+    ApiOperation(
         method="POST",
         path="/deliveries/confirm",
         name="confirmDeliveries",
         group="Receiving",
         summary="Confirm many deliveries at once, each with its own answer",
-        handler=confirm_many,
-        scope=Scope.RECEIVE,
-        body=Content(
+        handler=confirm_deliveries,
+        scope=AccessScope.RECEIVE,
+        body=ApiContent(
             meaning="Which",
             shape=Confirming,
-            example={"delivery_ids": [_ID["delivery_id"]]},
+            example={"delivery_ids": [_DELIVERY_EXAMPLE["delivery_id"]]},
         ),
-        answers={200: Content(meaning="The deliveries, in the order asked", shape=SteppedList)},
+        answers={200: ApiContent(meaning="The deliveries, in the order asked", shape=SteppedList)},
     ),
 )

@@ -13,40 +13,40 @@ from uuid import UUID
 import msgspec
 from starlette.types import Receive, Scope
 
-from adapters.gateway.installation import Installation
-from adapters.gateway.limits import Limits
-from adapters.gateway.refusals import language_of
-from adapters.gateway.request_body import length_of, read_pieces
-from axis.directory.values import parse_moment
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.limits import GatewayRateLimiter
+from adapters.gateway.refusals import parse_accept_language
+from adapters.gateway.request_body import get_content_length, read_body_chunks
+from axis.directory.values import parse_timestamp
 from axis.errors import AxisError, Lang
-from axis.structs import describe_json_error, ready
-from axis.trust.access.values import Caller
+from axis.structs import describe_json_error, prepare_struct_type
+from axis.trust.access.values import AuthenticatedCaller
 
 #: The largest JSON body.
-JSON_BYTES: Final = 256 * 1024
+MAX_JSON_BYTES: Final = 256 * 1024
 
-_CONTROL: Final = re.compile(r"[\x00-\x1f\x7f]")
-_UUID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", re.ASCII)
+_CONTROL_CHARACTERS: Final = re.compile(r"[\x00-\x1f\x7f]")
+_UUID_PATTERN: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", re.ASCII)
 
 T = TypeVar("T")
 
 
 @dataclass(slots=True)
-class Call:
+class RestRequest:
     """A request to the REST API, with an authenticated caller unless the path is public."""
 
     scope: Scope
     receive: Receive
-    installation: Installation
-    limits: Limits
+    installation: GatewayServices
+    limits: GatewayRateLimiter
     path: Mapping[str, str]
-    _caller: Caller | None = None
+    _caller: AuthenticatedCaller | None = None
     _query: dict[str, str] | None = None
 
     # --- caller and headers ---
 
     @property
-    def caller(self) -> Caller:
+    def caller(self) -> AuthenticatedCaller:
         """The authenticated caller, which is not available in public operations."""
         assert self._caller is not None  # noqa: S101  operations that are not public always have a caller
         return self._caller
@@ -54,21 +54,23 @@ class Call:
     @property
     def lang(self) -> Lang:
         """The response language chosen by the Accept-Language header."""
-        return language_of(self.header("accept-language"))
+        return parse_accept_language(self.get_header("accept-language"))
 
-    def header(self, name: str) -> str | None:
+    def get_header(self, name: str) -> str | None:
         """Return a header's value, joining repeated headers with commas."""
         key = name.encode()
         values = [value for found, value in self.scope["headers"] if found == key]
         return b", ".join(values).decode("latin-1") if values else None
 
-    def url(self, path: str) -> str:
+    def build_url(self, path: str) -> str:
         """Return the URL of a path of this API."""
         return f"{self.installation.settings.gateway.url.rstrip('/')}{path}"
 
     # --- parameters ---
 
-    def text(self, name: str, default: str | None = None, *, most: int = 255) -> str | None:
+    def get_query_text(
+        self, name: str, default: str | None = None, *, most: int = 255
+    ) -> str | None:
         """Return a string query parameter, or the default if it is absent.
 
         Raises:
@@ -82,15 +84,15 @@ class Call:
                 raise AxisError("http.parameter", name="query", reason="not readable") from error
             self._query = dict(pairs)
         value = self._query.get(name)
-        return default if value is None else _plain(name, value, most)
+        return default if value is None else _validate_text(name, value, most)
 
-    def integer(self, name: str, default: int, *, least: int = 0, most: int) -> int:
+    def get_query_int(self, name: str, default: int, *, least: int = 0, most: int) -> int:
         """Return an integer query parameter, checked against its allowed range.
 
         Raises:
             AxisError: ``http.parameter``: it is not a whole number, or out of range.
         """
-        text = self.text(name)
+        text = self.get_query_text(name)
         if text is None:
             return default
         if not re.fullmatch(r"[0-9]{1,18}", text, re.ASCII) or not least <= int(text) <= most:
@@ -99,67 +101,67 @@ class Call:
             )
         return int(text)
 
-    def flag(self, name: str) -> bool:
+    def get_query_flag(self, name: str) -> bool:
         """Return a boolean query parameter, which defaults to false.
 
         Raises:
             AxisError: ``http.parameter``: it is neither ``true`` nor ``false``.
         """
-        text = self.text(name, "false")
+        text = self.get_query_text(name, "false")
         if text not in ("true", "false"):
             raise AxisError("http.parameter", name=name, reason="true or false")
         return text == "true"
 
-    def instant(self, name: str) -> datetime | None:
+    def get_query_time(self, name: str) -> datetime | None:
         """Parse a query parameter as a timestamp, or as a date meaning midnight in Vietnam.
 
         Raises:
             AxisError: ``http.parameter``: it is neither.
         """
-        text = self.text(name)
+        text = self.get_query_text(name)
         if text is None:
             return None
         try:
-            return parse_moment(text.replace(" ", "+"))  # a plus that the caller did not encode
+            return parse_timestamp(text.replace(" ", "+"))  # a plus that the caller did not encode
         except (ValueError, OverflowError) as error:
             raise AxisError(
                 "http.parameter", name=name, reason="a day such as 2025-06-30, or an instant"
             ) from error
 
-    def identifier(self, name: str) -> UUID:
+    def get_path_uuid(self, name: str) -> UUID:
         """Parse a path parameter as a UUID.
 
         Raises:
             AxisError: ``http.parameter``: it is invalid.
         """
         text = self.path[name]
-        if not _UUID.fullmatch(text):
+        if not _UUID_PATTERN.fullmatch(text):
             raise AxisError("http.parameter", name=name, reason="a UUID")
         return UUID(text)
 
-    def digest(self, name: str) -> bytes:
+    def get_path_digest(self, name: str) -> bytes:
         """Parse a path parameter as a hex SHA-256 digest.
 
         Raises:
             AxisError: ``http.parameter``: it is invalid.
         """
-        return digest_of(name, self.path[name])
+        return parse_sha256_parameter(name, self.path[name])
 
-    def word(self, name: str, *, most: int = 255) -> str:
+    def get_path_text(self, name: str, *, most: int = 255) -> str:
         """Return a string path parameter, checked for length and control characters.
 
         Raises:
             AxisError: ``http.parameter``: it is too long or has control characters.
         """
-        return _plain(name, self.path[name], most)
+        return _validate_text(name, self.path[name], most)
 
-    def wait_s(self, most: float) -> float:
+    def get_wait_s(self, most: float) -> float:
         """Return how many seconds the caller wants to wait, from the query parameter ``wait``.
 
         Raises:
             AxisError: ``http.parameter``: it is not a whole number.
         """
-        return float(min(self.integer("wait", 0, most=3600), int(most)))
+        return float(min(self.get_query_int("wait", 0, most=3600), int(most)))
 
     @property
     def now(self) -> datetime:
@@ -171,15 +173,15 @@ class Call:
     @property
     def length(self) -> int | None:
         """The body's announced length in bytes, or None."""
-        return length_of(self.scope)
+        return get_content_length(self.scope)
 
-    def demand_media(self, *expected: str) -> None:
+    def require_media_type(self, *expected: str) -> None:
         """Check that the body has one of these media types.
 
         Raises:
             AxisError: ``http.media-type``: it has another type.
         """
-        media_type = (self.header("content-type") or "").partition(";")[0].strip().lower()
+        media_type = (self.get_header("content-type") or "").partition(";")[0].strip().lower()
         if media_type not in expected:
             raise AxisError(
                 "http.media-type",
@@ -187,7 +189,7 @@ class Call:
                 got=(media_type or "nothing")[:60],
             )
 
-    async def pieces(self, *, limit: int, must_end: bool = True) -> AsyncIterator[bytes]:
+    async def iter_body(self, *, limit: int, must_end: bool = True) -> AsyncIterator[bytes]:
         """Yield the request body in chunks of about 256 KiB, using constant memory.
 
         Args:
@@ -201,45 +203,45 @@ class Call:
             AxisError: ``http.cut-off``: the caller closed the connection.
         """
         patience = self.installation.settings.gateway.body_s
-        reading = read_pieces(
+        reading = read_body_chunks(
             self.scope, self.receive, limit=limit, patience_s=patience, must_end=must_end
         )
         async for piece in reading:
             yield piece
 
-    def submitted(self, *, limit: int, must_end: bool = True) -> AsyncIterator[bytes]:
+    def iter_metered_body(self, *, limit: int, must_end: bool = True) -> AsyncIterator[bytes]:
         """Yield the request body in chunks, counting it against the system's daily quota.
 
         Raises:
             AxisError: ``http.quota``: the quota of bytes is used up.
         """
-        pieces = self.pieces(limit=limit, must_end=must_end)
-        return self.limits.charged(self.caller.system_id, pieces)
+        pieces = self.iter_body(limit=limit, must_end=must_end)
+        return self.limits.meter_chunks(self.caller.system_id, pieces)
 
-    async def body(self, *, limit: int) -> bytes:
+    async def read_body(self, *, limit: int) -> bytes:
         """Read a small request body into memory.
 
         Raises:
-            AxisError: see :meth:`pieces`.
+            AxisError: see :meth:`iter_body`.
         """
-        return b"".join([piece async for piece in self.pieces(limit=limit)])
+        return b"".join([piece async for piece in self.iter_body(limit=limit)])
 
-    async def json(self, kind: type[T]) -> T:
+    async def read_json(self, kind: type[T]) -> T:
         """Decode the JSON request body as the given type.
 
         Raises:
             AxisError: it is not JSON of that type.
         """
-        self.demand_media("application/json")
-        content = await self.body(limit=JSON_BYTES)
+        self.require_media_type("application/json")
+        content = await self.read_body(limit=MAX_JSON_BYTES)
         try:
-            return msgspec.json.decode(content, type=ready(kind))
+            return msgspec.json.decode(content, type=prepare_struct_type(kind))
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
             raise AxisError(
                 "http.parameter", name="body", reason=describe_json_error(error)
             ) from error
 
-    def prefers(self, name: str) -> str | None:
+    def get_preference(self, name: str) -> str | None:
         """Return a preference from the Prefer header (RFC 7240), or None if it is absent.
 
         A preference without a value is returned as ``""``.
@@ -247,7 +249,7 @@ class Call:
         Raises:
             AxisError: ``http.header``: the header Prefer is too long.
         """
-        header = self.header("prefer") or ""
+        header = self.get_header("prefer") or ""
         if len(header) > 1000:
             raise AxisError("http.header", name="Prefer", reason="too long")
         for item in header.split(","):
@@ -257,7 +259,7 @@ class Call:
         return None
 
 
-def digest_of(name: str, text: str) -> bytes:
+def parse_sha256_parameter(name: str, text: str) -> bytes:
     """Parse a SHA-256 in hex.
 
     Raises:
@@ -268,9 +270,9 @@ def digest_of(name: str, text: str) -> bytes:
     return bytes.fromhex(text)
 
 
-def _plain(name: str, value: str, most: int) -> str:
+def _validate_text(name: str, value: str, most: int) -> str:
     if len(value) > most:
         raise AxisError("http.parameter", name=name, reason=f"at most {most} characters")
-    if _CONTROL.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
+    if _CONTROL_CHARACTERS.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
         raise AxisError("http.parameter", name=name, reason="no control characters")
     return value

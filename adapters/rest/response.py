@@ -15,18 +15,18 @@ from typing import Final
 import msgspec
 from starlette.types import Send
 
-from adapters.rest.request import Call
+from adapters.rest.request import RestRequest
 from axis.errors import AxisError
 
-_RANGE: Final = re.compile(r"bytes=([0-9]{0,18})-([0-9]{0,18})", re.ASCII)
+_RANGE_PATTERN: Final = re.compile(r"bytes=([0-9]{0,18})-([0-9]{0,18})", re.ASCII)
 _encoder = msgspec.json.Encoder()
 
 #: Bodies up to this size (bytes) are read and verified in memory as one piece.
-SMALL: Final = 256 * 1024
+MAX_BUFFERED_BYTES: Final = 256 * 1024
 
 
 @dataclass(slots=True, kw_only=True)
-class Answer:
+class ApiResponse:
     """An HTTP response whose body is bytes or a stream of chunks."""
 
     status: int = 200
@@ -61,39 +61,41 @@ class Answer:
         await send({"type": "http.response.body", "body": b""})
 
 
-def as_json(value: object, status: int = 200, headers: Mapping[str, str] | None = None) -> Answer:
+def make_json_response(
+    value: object, status: int = 200, headers: Mapping[str, str] | None = None
+) -> ApiResponse:
     """Build a JSON response from a value."""
-    return Answer(
+    return ApiResponse(
         status=status,
         body=_encoder.encode(value),
         headers={"content-type": "application/json"} | dict(headers or {}),
     )
 
 
-def as_text(text: str) -> Answer:
+def make_text_response(text: str) -> ApiResponse:
     """Build a plain text response."""
-    return Answer(body=text.encode(), headers={"content-type": "text/plain; charset=utf-8"})
+    return ApiResponse(body=text.encode(), headers={"content-type": "text/plain; charset=utf-8"})
 
 
-def is_known(call: Call, etag: str) -> bool:
+def has_matching_etag(call: RestRequest, etag: str) -> bool:
     """Return whether the request's If-None-Match header matches an ETag."""
-    known = call.header("if-none-match")
+    known = call.get_header("if-none-match")
     if known is None:
         return False
     tags = [tag.strip().removeprefix("W/") for tag in known.split(",")]
     return "*" in tags or etag in tags
 
 
-def span_of(call: Call, etag: str, size: int) -> tuple[int, int] | bool | None:
+def parse_range_header(call: RestRequest, etag: str, size: int) -> tuple[int, int] | bool | None:
     """Parse the Range header of a request into ``(first, end)`` byte offsets.
 
     The result is None for the whole body, and False if the range is not satisfiable. Multiple or
     malformed ranges select the whole body, as RFC 9110 allows.
     """
-    header = call.header("range")
-    if header is None or (call.header("if-range") or etag) != etag:
+    header = call.get_header("range")
+    if header is None or (call.get_header("if-range") or etag) != etag:
         return None
-    found = _RANGE.fullmatch(header.strip())
+    found = _RANGE_PATTERN.fullmatch(header.strip())
     if found is None or (not found[1] and not found[2]):
         return None
     if not found[1]:
@@ -106,14 +108,14 @@ def span_of(call: Call, etag: str, size: int) -> tuple[int, int] | bool | None:
     return (first, min(last + 1, size)) if first < size else False
 
 
-async def as_body(
-    call: Call,
+async def make_body_response(
+    call: RestRequest,
     digest: bytes,
     size: int,
     *,
     media_type: str,
     headers: Mapping[str, str] | None = None,
-) -> Answer:
+) -> ApiResponse:
     """Build a streaming response for a stored body or the requested range of it.
 
     The bytes are first read through and compared with their digest, so that damaged ones are not
@@ -123,46 +125,48 @@ async def as_body(
         BodyMissingError, BodyCorruptError: the stored bytes are missing or damaged.
     """
     installation = call.installation
-    etag = etag_of(digest)
+    etag = format_etag(digest)
     fields = {
         "content-type": media_type,
         "etag": etag,
         "accept-ranges": "bytes",
-        "repr-digest": digest_field(digest),
+        "repr-digest": format_digest_header(digest),
         "content-disposition": "attachment",
     } | dict(headers or {})
-    span = span_of(call, etag, size)
+    span = parse_range_header(call, etag, size)
     if span is False:
-        return Answer(status=416, headers=fields | {"content-range": f"bytes */{size}"})
+        return ApiResponse(status=416, headers=fields | {"content-range": f"bytes */{size}"})
     first, end = span if isinstance(span, tuple) else (0, size)
     if span is None:
         fields["content-digest"] = fields["repr-digest"]
     else:
         fields["content-range"] = f"bytes {first}-{end - 1}/{size}"
     status = 206 if span is not None else 200
-    if size <= SMALL:
+    if size <= MAX_BUFFERED_BYTES:
         body = await installation.in_thread(installation.bodies.read, digest)
-        return Answer(status=status, body=body[first:end], headers=fields)
+        return ApiResponse(status=status, body=body[first:end], headers=fields)
     await installation.in_thread(installation.bodies.check, digest)
-    return Answer(
+    return ApiResponse(
         status=status,
-        body=_pieces(call, digest, first, end - first),
+        body=_stream_range(call, digest, first, end - first),
         length=end - first,
         headers=fields,
     )
 
 
-def etag_of(digest: bytes) -> str:
+def format_etag(digest: bytes) -> str:
     """Return the entity tag for a digest."""
     return f'"{digest.hex()}"'
 
 
-def digest_field(digest: bytes) -> str:
+def format_digest_header(digest: bytes) -> str:
     """Return a SHA-256 in the format of RFC 9530."""
     return f"sha-256=:{base64.b64encode(digest).decode()}:"
 
 
-async def _pieces(call: Call, digest: bytes, first: int, left: int) -> AsyncIterator[bytes]:
+async def _stream_range(
+    call: RestRequest, digest: bytes, first: int, left: int
+) -> AsyncIterator[bytes]:
     installation = call.installation
     source: Iterator[bytes] = iter(installation.bodies.stream(digest, start=first))
     while left > 0:

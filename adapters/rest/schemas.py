@@ -13,17 +13,17 @@ import msgspec
 from axis.delivery import values
 from axis.envelope.values import BusinessType
 from axis.ledger.entry import parse_leaf
-from axis.services.ledger.receipts import Receipt, ReceiptPage
+from axis.services.ledger.receipts import LedgerReceipt, ReceiptPage
 
 #: With more recipients than this, lists show only the number of recipients in each state.
-RECIPIENTS_SHOWN: Final = 100
+MAX_LISTED_RECIPIENTS: Final = 100
 
 
-class Shape(msgspec.Struct, frozen=True, kw_only=True):
+class ApiSchema(msgspec.Struct, frozen=True, kw_only=True):
     """The base class of the JSON objects in the REST API."""
 
 
-class Recipient(Shape, frozen=True):
+class Recipient(ApiSchema, frozen=True):
     """One addressee of a package, and how far it got."""
 
     delivery_id: UUID
@@ -39,7 +39,7 @@ class Recipient(Shape, frozen=True):
     why: str | None = None  #: the reason given for refusing or ending it; not filled in lists
 
 
-class Problem(Shape, frozen=True, omit_defaults=True):
+class Problem(ApiSchema, frozen=True, omit_defaults=True):
     """A refusal (RFC 9457)."""
 
     type: str
@@ -54,7 +54,7 @@ class Problem(Shape, frozen=True, omit_defaults=True):
     errors: list[Fault] = []
 
 
-class Place(Shape, frozen=True, omit_defaults=True):
+class Place(ApiSchema, frozen=True, omit_defaults=True):
     """Where in a package the trouble stands."""
 
     xpath: str | None = None
@@ -62,7 +62,7 @@ class Place(Shape, frozen=True, omit_defaults=True):
     column: int | None = None
 
 
-class Fault(Shape, frozen=True, omit_defaults=True):
+class Fault(ApiSchema, frozen=True, omit_defaults=True):
     """One of the things that are wrong."""
 
     code: str
@@ -72,7 +72,7 @@ class Fault(Shape, frozen=True, omit_defaults=True):
     place: Place | None = None
 
 
-class Step(Shape, frozen=True):
+class Step(ApiSchema, frozen=True):
     """One step of a package or delivery as the ledger has it."""
 
     entry_id: UUID
@@ -84,14 +84,14 @@ class Step(Shape, frozen=True):
     receipt: str | None  #: C2SP tlog-proof; null until it is signed for, which takes a second
 
 
-class Steps(Shape, frozen=True):
+class Steps(ApiSchema, frozen=True):
     """The steps, in the order of the log."""
 
     items: list[Step]
     count: int  #: of all, of which ``skip`` and ``limit`` choose some
 
 
-class Package(Shape, frozen=True, omit_defaults=True):
+class Package(ApiSchema, frozen=True, omit_defaults=True):
     """A package and its verdict: ``waiting``, ``accepted`` or ``refused``."""
 
     package_id: UUID
@@ -117,14 +117,14 @@ class Package(Shape, frozen=True, omit_defaults=True):
     receipts: Steps | None = None  #: in the answer to a submission that prefers them
 
 
-class PackageList(Shape, frozen=True):
+class PackageList(ApiSchema, frozen=True):
     """What a system sent, the newest first."""
 
     items: list[Package]
     cursor: str | None  #: where the list goes on; null at its end
 
 
-class Item(Shape, frozen=True):
+class Item(ApiSchema, frozen=True):
     """A delivery that waits for a system, or is being worked on by it."""
 
     delivery_id: UUID
@@ -148,7 +148,7 @@ class Item(Shape, frozen=True):
     earlier_package_id: UUID | None
 
 
-class Mailbox(Shape, frozen=True):
+class Mailbox(ApiSchema, frozen=True):
     """What waits for a system: urgent first, then oldest."""
 
     items: list[Item]
@@ -156,7 +156,7 @@ class Mailbox(Shape, frozen=True):
     more: bool  #: there is more at once
 
 
-class Delivery(Shape, frozen=True):
+class Delivery(ApiSchema, frozen=True):
     """How far one delivery is."""
 
     delivery_id: UUID
@@ -172,7 +172,7 @@ class Delivery(Shape, frozen=True):
     ended_at: datetime | None
 
 
-class Stepped(Shape, frozen=True, omit_defaults=True):
+class Stepped(ApiSchema, frozen=True, omit_defaults=True):
     """A delivery after a step; ``refusal`` says why there was none."""
 
     delivery_id: UUID
@@ -181,25 +181,25 @@ class Stepped(Shape, frozen=True, omit_defaults=True):
     refusal: Fault | None = None
 
 
-class SteppedList(Shape, frozen=True):
+class SteppedList(ApiSchema, frozen=True):
     """The deliveries after their steps, in the order asked."""
 
     items: list[Stepped]
 
 
-class Confirming(Shape, frozen=True, forbid_unknown_fields=True):
+class Confirming(ApiSchema, frozen=True, forbid_unknown_fields=True):
     """Deliveries that a system keeps."""
 
     delivery_ids: list[UUID]
 
 
-class Refusing(Shape, frozen=True, forbid_unknown_fields=True):
+class Refusing(ApiSchema, frozen=True, forbid_unknown_fields=True):
     """Why a system cannot take a delivery."""
 
     why: str
 
 
-def package_of(
+def to_api_package(
     record: values.Package,
     deliveries: Sequence[values.Delivery],
     *,
@@ -209,7 +209,7 @@ def package_of(
     reasons: Mapping[UUID, str],
 ) -> Package:
     """Convert a validated package and its deliveries to the REST API's package type."""
-    shown = deliveries if everyone or len(deliveries) <= RECIPIENTS_SHOWN else ()
+    shown = deliveries if everyone or len(deliveries) <= MAX_LISTED_RECIPIENTS else ()
     return Package(
         package_id=record.id,
         state="accepted" if record.accepted else "refused",
@@ -229,11 +229,11 @@ def package_of(
         earlier_package_id=record.earlier_package_id,
         recipient_count=len(deliveries),
         recipient_states=dict(Counter(delivery.state.value for delivery in deliveries)),
-        recipients=[recipient_of(delivery, reasons.get(delivery.id)) for delivery in shown],
+        recipients=[to_api_recipient(delivery, reasons.get(delivery.id)) for delivery in shown],
     )
 
 
-def recipient_of(delivery: values.Delivery, why: str | None = None) -> Recipient:
+def to_api_recipient(delivery: values.Delivery, why: str | None = None) -> Recipient:
     """Convert a delivery to the sender's view of it, which omits the receiving system."""
     return Recipient(
         delivery_id=delivery.id,
@@ -250,7 +250,7 @@ def recipient_of(delivery: values.Delivery, why: str | None = None) -> Recipient
     )
 
 
-def item_of(waiting: values.ListedDelivery, office: str) -> Item:
+def to_mailbox_item(waiting: values.ListedDelivery, office: str) -> Item:
     """Convert a pending delivery to a mailbox item for the given receiving office code."""
     delivery, business = waiting.delivery, waiting.business_type
     return Item(
@@ -275,7 +275,7 @@ def item_of(waiting: values.ListedDelivery, office: str) -> Item:
     )
 
 
-def delivery_of(delivery: values.Delivery, digest: bytes, size_bytes: int) -> Delivery:
+def to_api_delivery(delivery: values.Delivery, digest: bytes, size_bytes: int) -> Delivery:
     """Convert a delivery to the receiver's view of it in the REST API."""
     return Delivery(
         delivery_id=delivery.id,
@@ -292,12 +292,12 @@ def delivery_of(delivery: values.Delivery, digest: bytes, size_bytes: int) -> De
     )
 
 
-def steps_of(page: ReceiptPage) -> Steps:
+def to_api_receipts(page: ReceiptPage) -> Steps:
     """Convert a page of receipts to the REST API's list of ledger steps."""
-    return Steps(count=page.count, items=[_step(receipt) for receipt in page.receipts])
+    return Steps(count=page.count, items=[_to_api_receipt(receipt) for receipt in page.receipts])
 
 
-def _step(receipt: Receipt) -> Step:
+def _to_api_receipt(receipt: LedgerReceipt) -> Step:
     leaf = parse_leaf(receipt.entry.leaf)
     return Step(
         entry_id=receipt.entry.entry_id,

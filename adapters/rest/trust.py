@@ -5,28 +5,28 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from adapters.rest.operation import Content, Operation, Parameter
-from adapters.rest.request import Call, digest_of
-from adapters.rest.response import Answer, as_json
+from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
+from adapters.rest.request import RestRequest, parse_sha256_parameter
+from adapters.rest.response import ApiResponse, make_json_response
 from axis.errors import AxisError
-from axis.services.certificates.trust_statement import build_statement, find_crl
+from axis.services.certificates.trust_statement import build_trust_statement, find_current_crl
 from axis.trust.statement import SignedStatement
 
-_CRL: Final = "application/pkix-crl"
-_NONCE: Final = "[0-9a-f]{32}"
+_CRL_MEDIA_TYPE: Final = "application/pkix-crl"
+_NONCE_PATTERN: Final = "[0-9a-f]{32}"
 
 
-async def show_statement(call: Call) -> Answer:
+async def get_trust_statement(call: RestRequest) -> ApiResponse:
     """Return the signed trust statement."""
-    nonce = call.text("nonce") or ""
-    if not re.fullmatch(_NONCE, nonce):
+    nonce = call.get_query_text("nonce") or ""
+    if not re.fullmatch(_NONCE_PATTERN, nonce):
         raise AxisError("http.parameter", name="nonce", reason="32 lowercase hexadecimal digits")
-    office, certificate = call.text("office") or "", call.text("certificate")
-    digest = None if certificate is None else digest_of("certificate", certificate)
+    office, certificate = call.get_query_text("office") or "", call.get_query_text("certificate")
+    digest = None if certificate is None else parse_sha256_parameter("certificate", certificate)
     installation = call.installation
 
     def build() -> SignedStatement:
-        return build_statement(
+        return build_trust_statement(
             installation.trust,
             installation.settings,
             installation.offices.current().directory,
@@ -36,44 +36,46 @@ async def show_statement(call: Call) -> Answer:
             now=call.now,
         )
 
-    return as_json(await installation.in_thread(build))
+    return make_json_response(await installation.in_thread(build))
 
 
-async def download_crl(call: Call) -> Answer:
+async def download_crl(call: RestRequest) -> ApiResponse:
     """Return a CRL that the trust statement lists."""
     installation = call.installation
-    der = await installation.in_thread(find_crl, installation.trust, call.digest("sha256"))
+    der = await installation.in_thread(
+        find_current_crl, installation.trust, call.get_path_digest("sha256")
+    )
     if der is None:
         raise AxisError("http.not-found")
-    return Answer(body=der, headers={"content-type": _CRL})
+    return ApiResponse(body=der, headers={"content-type": _CRL_MEDIA_TYPE})
 
 
 OPERATIONS: Final = (
-    Operation(
+    ApiOperation(
         method="GET",
         path="/trust",
         name="showTrustStatement",
         group="Trust",
         summary="Get the trusted authorities, revocation data and an office's codes, signed",
-        handler=show_statement,
+        handler=get_trust_statement,
         query=(
-            Parameter(
+            ApiParameter(
                 name="nonce",
                 meaning="A new random value, which the signed note repeats",
-                schema={"type": "string", "pattern": f"^{_NONCE}$"},
+                schema={"type": "string", "pattern": f"^{_NONCE_PATTERN}$"},
                 required=True,
                 example="9f2c41d07b8e4a6c8d3e5f1a2b4c6d70",
             ),
-            Parameter(name="office", meaning="Code of the office whose other codes are wanted"),
-            Parameter(
+            ApiParameter(name="office", meaning="Code of the office whose other codes are wanted"),
+            ApiParameter(
                 name="certificate",
                 meaning="SHA-256 of the registered certificate whose OCSP responses are wanted",
                 schema={"type": "string", "pattern": "^[0-9a-fA-F]{64}$"},
             ),
         ),
-        answers={200: Content(meaning="The statement and its signature", shape=SignedStatement)},
+        answers={200: ApiContent(meaning="The statement and its signature", shape=SignedStatement)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/trust/crls/{sha256}",
         name="downloadCrl",
@@ -83,6 +85,6 @@ OPERATIONS: Final = (
         path_examples={
             "sha256": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
         },
-        answers={200: Content(meaning="The CRL in DER", media=(_CRL,))},
+        answers={200: ApiContent(meaning="The CRL in DER", media=(_CRL_MEDIA_TYPE,))},
     ),
 )

@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from typing import Final
 
-from adapters.rest.operation import Content, Operation, Parameter
-from adapters.rest.request import Call
-from adapters.rest.response import Answer, as_json
-from adapters.rest.schemas import Shape
+from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
+from adapters.rest.request import RestRequest
+from adapters.rest.response import ApiResponse, make_json_response
+from adapters.rest.schemas import ApiSchema
 from axis.directory.snapshot import Directory
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.types.rules import Rules
-from axis.services.message_types.subscribers import declare
-from axis.trust.access.values import Scope
+from axis.envelope.types.rules import MessageTypeRules
+from axis.services.message_types.subscribers import set_subscription_as_system
+from axis.trust.access.values import AccessScope
 
 
-class Text(Shape, frozen=True):
+class Text(ApiSchema, frozen=True):
     """A text in both languages."""
 
     en: str
     vi: str
 
 
-class Type(Shape, frozen=True):
+class Type(ApiSchema, frozen=True):
     """One version of a type."""
 
     type: str
@@ -37,13 +37,13 @@ class Type(Shape, frozen=True):
     declared: bool  #: only who has said that it takes it gets it
 
 
-class Types(Shape, frozen=True):
+class Types(ApiSchema, frozen=True):
     """What is carried."""
 
     items: list[Type]
 
 
-class Taken(Shape, frozen=True):
+class Taken(ApiSchema, frozen=True):
     """What a system has said of a type."""
 
     type: str  #: with its version
@@ -51,40 +51,40 @@ class Taken(Shape, frozen=True):
     changed: bool  #: false: it had said so before
 
 
-async def carried(call: Call) -> Answer:
+async def list_message_types(call: RestRequest) -> ApiResponse:
     """Return the message types that the axis accepts."""
-    registry = await call.installation.in_thread(call.installation.types.current)
-    return as_json(
-        Types(items=[_type(registry.rules(*name.split("/"))) for name in registry.active()])
+    registry = await call.installation.in_thread(call.installation.types.get_value)
+    return make_json_response(
+        Types(items=[_to_api_type(registry.rules(*name.split("/"))) for name in registry.active()])
     )
 
 
-async def schema(call: Call) -> Answer:
+async def get_type_schema(call: RestRequest) -> ApiResponse:
     """Return the XML schema of a message type version, exactly as it was added."""
-    name, version = call.word("type", most=16), call.word("version", most=16)
-    registry = await call.installation.in_thread(call.installation.types.current)
+    name, version = call.get_path_text("type", most=16), call.get_path_text("version", most=16)
+    registry = await call.installation.in_thread(call.installation.types.get_value)
     found = registry.type_of(name, version)
     data = found.files[found.rules.schema]
-    return Answer(headers={"content-type": XSD}, body=data, length=len(data))
+    return ApiResponse(headers={"content-type": XSD_MEDIA_TYPE}, body=data, length=len(data))
 
 
-async def take(call: Call) -> Answer:
+async def accept_message_type(call: RestRequest) -> ApiResponse:
     """Record that the calling system accepts a version of a message type."""
-    return await _declare(call, takes=True)
+    return await _declare_support(call, takes=True)
 
 
-async def decline(call: Call) -> Answer:
+async def decline_message_type(call: RestRequest) -> ApiResponse:
     """Record that the calling system no longer accepts a version of a message type."""
-    return await _declare(call, takes=False)
+    return await _declare_support(call, takes=False)
 
 
-async def _declare(call: Call, *, takes: bool) -> Answer:
+async def _declare_support(call: RestRequest, *, takes: bool) -> ApiResponse:
     installation, now = call.installation, call.now
-    name, version = call.word("type", most=16), call.word("version", most=16)
-    code = call.text("office", most=64)
+    name, version = call.get_path_text("type", most=16), call.get_path_text("version", most=16)
+    code = call.get_query_text("office", most=64)
 
     def write() -> Taken:
-        type_id, changed = declare(
+        type_id, changed = set_subscription_as_system(
             installation.engine,
             installation.sealer,
             call.caller,
@@ -97,16 +97,18 @@ async def _declare(call: Call, *, takes: bool) -> Answer:
         )
         return Taken(type=type_id, takes=takes, changed=changed)
 
-    return as_json(await installation.in_thread(write))
+    return make_json_response(await installation.in_thread(write))
 
 
-def accepts(registry: TypeRegistry, directory: Directory, office_id: str, call: Call) -> list[str]:
+def list_accepted_types(
+    registry: TypeRegistry, directory: Directory, office_id: str, call: RestRequest
+) -> list[str]:
     """Return the message types that an office currently accepts."""
-    system = directory.system_of(office_id, call.now)
+    system = directory.get_office_system(office_id, call.now)
     return registry.accepts(office_id, system.system_id if system else None)
 
 
-def _type(rules: Rules) -> Type:
+def _to_api_type(rules: MessageTypeRules) -> Type:
     return Type(
         type=rules.type,
         version=rules.version,
@@ -121,63 +123,63 @@ def _type(rules: Rules) -> Type:
     )
 
 
-XSD: Final = "application/xml"
-_OFFICE: Final = Parameter(
+XSD_MEDIA_TYPE: Final = "application/xml"
+_OFFICE_PARAMETER: Final = ApiParameter(
     name="office", meaning="One office that the system serves; without it, all of them"
 )
-_TAKEN: Final = {"type": "dossier/1", "takes": True, "changed": True}
-_DECLINED: Final = {"type": "dossier/1", "takes": False, "changed": True}
-_RECORDED: Final = (
+_ACCEPTED_EXAMPLE: Final = {"type": "dossier/1", "takes": True, "changed": True}
+_DECLINED_EXAMPLE: Final = {"type": "dossier/1", "takes": False, "changed": True}
+_DECLARATION_DESCRIPTION: Final = (
     "Recorded in the ledger, as what an operator says for the system. Senders see it within "
     "seconds in `GET /v1/offices/{code}`. The scope `types` is given only where it is named."
 )
 
 OPERATIONS: Final = (
-    Operation(
+    ApiOperation(
         method="GET",
         path="/types",
         name="listTypes",
         group="Types",
         summary="List the message types that the axis carries, with what each says",
-        handler=carried,
-        scope=Scope.DIRECTORY,
-        answers={200: Content(meaning="The types", shape=Types)},
+        handler=list_message_types,
+        scope=AccessScope.DIRECTORY,
+        answers={200: ApiContent(meaning="The types", shape=Types)},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/types/{type}/{version}/schema",
         name="takeSchema",
         group="Types",
         summary="Take the XML schema of a version",
-        handler=schema,
-        scope=Scope.DIRECTORY,
+        handler=get_type_schema,
+        scope=AccessScope.DIRECTORY,
         path_examples={"type": "dossier", "version": "1"},
-        answers={200: Content(meaning="XSD 1.0", media=(XSD,))},
+        answers={200: ApiContent(meaning="XSD 1.0", media=(XSD_MEDIA_TYPE,))},
     ),
-    Operation(
+    ApiOperation(
         method="PUT",
         path="/types/{type}/{version}/taken",
         name="takeType",
         group="Types",
         summary="Say that the system takes messages of a version, for all its offices or for one",
-        handler=take,
-        scope=Scope.TYPES,
-        query=(_OFFICE,),
+        handler=accept_message_type,
+        scope=AccessScope.TYPES,
+        query=(_OFFICE_PARAMETER,),
         path_examples={"type": "dossier", "version": "1"},
-        answers={200: Content(meaning="It does", shape=Taken, example=_TAKEN)},
-        description=_RECORDED,
+        answers={200: ApiContent(meaning="It does", shape=Taken, example=_ACCEPTED_EXAMPLE)},
+        description=_DECLARATION_DESCRIPTION,
     ),
-    Operation(
+    ApiOperation(
         method="DELETE",
         path="/types/{type}/{version}/taken",
         name="declineType",
         group="Types",
         summary="Say that the system takes messages of a version no more",
-        handler=decline,
-        scope=Scope.TYPES,
-        query=(_OFFICE,),
+        handler=decline_message_type,
+        scope=AccessScope.TYPES,
+        query=(_OFFICE_PARAMETER,),
         path_examples={"type": "dossier", "version": "1"},
-        answers={200: Content(meaning="It does not", shape=Taken, example=_DECLINED)},
-        description=f"What is on its way is still delivered. {_RECORDED}",
+        answers={200: ApiContent(meaning="It does not", shape=Taken, example=_DECLINED_EXAMPLE)},
+        description=f"What is on its way is still delivered. {_DECLARATION_DESCRIPTION}",
     ),
 )

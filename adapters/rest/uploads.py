@@ -8,54 +8,54 @@ import re
 from typing import Final
 from uuid import UUID
 
-from adapters.rest.operation import Content, Operation, Parameter
-from adapters.rest.request import Call, digest_of
-from adapters.rest.response import Answer, as_json, digest_field
-from adapters.rest.schemas import Shape
+from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
+from adapters.rest.request import RestRequest, parse_sha256_parameter
+from adapters.rest.response import ApiResponse, format_digest_header, make_json_response
+from adapters.rest.schemas import ApiSchema
 from axis.errors import AxisError
 from axis.services.attachments import (
-    StoredPart,
-    Upload,
+    StoredAttachment,
+    UploadState,
     append_upload,
     cancel_upload,
     complete_upload,
     create_upload,
-    show_upload,
+    get_upload_state,
 )
-from axis.trust.access.values import Scope
+from axis.trust.access.values import AccessScope
 
-TUS: Final = "1.0.0"
-OFFSETS: Final = "application/offset+octet-stream"
-_TUS_HEADERS: Final = {"tus-resumable": TUS}
-_NUMBER: Final = re.compile(r"[0-9]{1,15}", re.ASCII)
-_ALSO: Final = ("sha384", "sha512")
+TUS_VERSION: Final = "1.0.0"
+TUS_CHUNK_MEDIA_TYPE: Final = "application/offset+octet-stream"
+_TUS_HEADERS: Final = {"tus-resumable": TUS_VERSION}
+_NUMBER_PATTERN: Final = re.compile(r"[0-9]{1,15}", re.ASCII)
+_EXTRA_DIGEST_NAMES: Final = ("sha384", "sha512")
 
 
-class Part(Shape, frozen=True):
+class Part(ApiSchema, frozen=True):
     """A part that is durable: packages of the system that brought it may name it."""
 
     sha256: str
     size_bytes: int
 
 
-async def options(call: Call) -> Answer:
+async def get_tus_options(call: RestRequest) -> ApiResponse:
     """Return the supported tus protocol version and extensions."""
-    return Answer(
+    return ApiResponse(
         status=204,
         headers=_TUS_HEADERS
         | {
-            "tus-version": TUS,
+            "tus-version": TUS_VERSION,
             "tus-extension": "creation,creation-defer-length,termination",
             "tus-max-size": str(call.installation.settings.parts.part_bytes),
         },
     )
 
 
-async def create(call: Call) -> Answer:
+async def start_upload(call: RestRequest) -> ApiResponse:
     """Create a resumable upload."""
-    _demand_tus(call)
-    length = _announced_length(call)
-    if length is None and call.header("upload-defer-length") != "1":
+    _require_tus_version(call)
+    length = _parse_upload_length(call)
+    if length is None and call.get_header("upload-defer-length") != "1":
         raise AxisError("http.header", name="Upload-Length", reason="a number of bytes")
     upload = await call.installation.in_thread(
         create_upload,
@@ -65,43 +65,45 @@ async def create(call: Call) -> Answer:
         settings=call.installation.settings.parts,
         now=call.now,
         size_bytes=length,
-        expected=_announced_digest(call),
-        metadata=call.header("upload-metadata"),
+        expected=_parse_metadata_digest(call),
+        metadata=call.get_header("upload-metadata"),
     )
-    where = call.url(f"/v1/uploads/{upload.id}")
-    return Answer(status=201, headers=await _state(call, upload) | {"location": where})
+    where = call.build_url(f"/v1/uploads/{upload.id}")
+    return ApiResponse(
+        status=201, headers=await _build_status_headers(call, upload) | {"location": where}
+    )
 
 
-async def show(call: Call) -> Answer:
+async def get_upload_status(call: RestRequest) -> ApiResponse:
     """Return the state of an upload."""
-    _demand_tus(call)
-    upload_id = call.identifier("upload_id")
+    _require_tus_version(call)
+    upload_id = call.get_path_uuid("upload_id")
     await call.installation.appends.wait(upload_id)
     upload = await call.installation.in_thread(
-        show_upload,
+        get_upload_state,
         call.installation.engine,
         call.installation.bodies,
         system_id=call.caller.system_id,
         upload_id=upload_id,
     )
-    headers = await _state(call, upload)
+    headers = await _build_status_headers(call, upload)
     if upload.metadata is not None:
         headers["upload-metadata"] = upload.metadata
-    return Answer(headers=headers)
+    return ApiResponse(headers=headers)
 
 
-async def append(call: Call) -> Answer:
+async def append_upload_chunk(call: RestRequest) -> ApiResponse:
     """Append bytes to an upload, and complete it when the last byte has arrived."""
-    _demand_tus(call)
-    call.demand_media(OFFSETS)
-    installation, upload_id = call.installation, call.identifier("upload_id")
-    offset = _number("Upload-Offset", call.header("upload-offset") or "")
+    _require_tus_version(call)
+    call.require_media_type(TUS_CHUNK_MEDIA_TYPE)
+    installation, upload_id = call.installation, call.get_path_uuid("upload_id")
+    offset = _parse_byte_count("Upload-Offset", call.get_header("upload-offset") or "")
     max_bytes = installation.settings.parts.part_bytes
     if call.length is not None and offset + call.length > max_bytes:
         raise AxisError("http.body-too-large", limit=max_bytes)
-    with installation.appends.running(upload_id):
+    with installation.appends.track_append(upload_id):
         upload = await append_upload(
-            call.submitted(limit=max_bytes, must_end=False),
+            call.iter_metered_body(limit=max_bytes, must_end=False),
             engine=installation.engine,
             bodies=installation.bodies,
             system_id=call.caller.system_id,
@@ -109,32 +111,36 @@ async def append(call: Call) -> Answer:
             offset=offset,
             settings=installation.settings.parts,
             now=call.now,
-            size_bytes=_announced_length(call),
+            size_bytes=_parse_upload_length(call),
         )
-    return Answer(status=204, headers=await _state(call, upload))
+    return ApiResponse(status=204, headers=await _build_status_headers(call, upload))
 
 
-async def complete(call: Call) -> Answer:
+async def finish_upload(call: RestRequest) -> ApiResponse:
     """Complete an upload and store it as an attachment, idempotently."""
-    expected = call.text("sha256")
-    digest = digest_of("sha256", expected) if expected is not None else None
-    return stored_part(await _complete(call, call.identifier("upload_id"), digest), 200)
+    expected = call.get_query_text("sha256")
+    digest = parse_sha256_parameter("sha256", expected) if expected is not None else None
+    return make_attachment_response(
+        await _complete_upload(call, call.get_path_uuid("upload_id"), digest), 200
+    )
 
 
-async def cancel(call: Call) -> Answer:
+async def delete_upload(call: RestRequest) -> ApiResponse:
     """Cancel and delete a resumable upload."""
-    _demand_tus(call)
+    _require_tus_version(call)
     await call.installation.in_thread(
         cancel_upload,
         call.installation.engine,
         call.installation.bodies,
         system_id=call.caller.system_id,
-        upload_id=call.identifier("upload_id"),
+        upload_id=call.get_path_uuid("upload_id"),
     )
-    return Answer(status=204, headers=dict(_TUS_HEADERS))
+    return ApiResponse(status=204, headers=dict(_TUS_HEADERS))
 
 
-async def _complete(call: Call, upload_id: UUID, expected: bytes | None) -> StoredPart:
+async def _complete_upload(
+    call: RestRequest, upload_id: UUID, expected: bytes | None
+) -> StoredAttachment:
     return await call.installation.in_thread(
         complete_upload,
         call.installation.engine,
@@ -143,23 +149,23 @@ async def _complete(call: Call, upload_id: UUID, expected: bytes | None) -> Stor
         upload_id=upload_id,
         now=call.now,
         expected=expected,
-        also=also_of(call),
+        also=get_extra_digest_names(call),
     )
 
 
-def stored_part(stored: StoredPart, status: int) -> Answer:
+def make_attachment_response(stored: StoredAttachment, status: int) -> ApiResponse:
     """Build the response for an attachment that has been stored durably."""
     part = Part(sha256=stored.digest.hex(), size_bytes=stored.size_bytes)
-    return as_json(part, status, {"repr-digest": digest_field(stored.digest)})
+    return make_json_response(part, status, {"repr-digest": format_digest_header(stored.digest)})
 
 
-def _demand_tus(call: Call) -> None:
-    version = call.header("tus-resumable")
-    if version != TUS:
+def _require_tus_version(call: RestRequest) -> None:
+    version = call.get_header("tus-resumable")
+    if version != TUS_VERSION:
         raise AxisError("http.tus-version", got=(version or "nothing")[:20])
 
 
-async def _state(call: Call, upload: Upload) -> dict[str, str]:
+async def _build_status_headers(call: RestRequest, upload: UploadState) -> dict[str, str]:
     """Return the tus headers for an upload, completing it first if it has all its bytes.
 
     A tus client stops at this point and sends nothing more, even if the last response was lost.
@@ -168,34 +174,40 @@ async def _state(call: Call, upload: Upload) -> dict[str, str]:
     if upload.size_bytes is None:
         return headers | {"upload-defer-length": "1"}
     if upload.offset == upload.size_bytes and not upload.is_complete:
-        stored = await _complete(call, upload.id, None)
-        headers["repr-digest"] = digest_field(stored.digest)
+        stored = await _complete_upload(call, upload.id, None)
+        headers["repr-digest"] = format_digest_header(stored.digest)
     return headers | {"upload-length": str(upload.size_bytes)}
 
 
-def _announced_length(call: Call) -> int | None:
-    text = call.header("upload-length")
-    return None if text is None else _number("Upload-Length", text)
+def _parse_upload_length(call: RestRequest) -> int | None:
+    text = call.get_header("upload-length")
+    return None if text is None else _parse_byte_count("Upload-Length", text)
 
 
-def _number(name: str, text: str) -> int:
-    if not _NUMBER.fullmatch(text):
+def _parse_byte_count(name: str, text: str) -> int:
+    if not _NUMBER_PATTERN.fullmatch(text):
         raise AxisError("http.header", name=name, reason="a number of bytes")
     return int(text)
 
 
-def also_of(call: Call) -> list[str]:
+def get_extra_digest_names(call: RestRequest) -> list[str]:
     """Return the extra digest algorithms by which an envelope may refer to an attachment."""
-    return [name for name in (call.text("also") or "").split(",") if name in _ALSO]
+    return [
+        name
+        for name in (call.get_query_text("also") or "").split(",")
+        if name in _EXTRA_DIGEST_NAMES
+    ]
 
 
-def _announced_digest(call: Call) -> bytes | None:
+def _parse_metadata_digest(call: RestRequest) -> bytes | None:
     """Parse the Base64-encoded hex ``sha256`` value in the Upload-Metadata header."""
-    for item in (call.header("upload-metadata") or "").split(","):
+    for item in (call.get_header("upload-metadata") or "").split(","):
         name, _, value = item.strip().partition(" ")
         if name == "sha256":
             try:
-                return digest_of("sha256", base64.b64decode(value, validate=True).decode("ascii"))
+                return parse_sha256_parameter(
+                    "sha256", base64.b64decode(value, validate=True).decode("ascii")
+                )
             except (binascii.Error, UnicodeError) as error:
                 raise AxisError(
                     "http.header", name="Upload-Metadata", reason="sha256 is Base64 of hex digits"
@@ -203,102 +215,108 @@ def _announced_digest(call: Call) -> bytes | None:
     return None
 
 
-_UPLOAD: Final = {"upload_id": "0b9f5f6e-7a44-4b63-9a39-55b1f1d3b7c1"}
-_VERSION: Final = Parameter(
+_UPLOAD_EXAMPLE: Final = {"upload_id": "0b9f5f6e-7a44-4b63-9a39-55b1f1d3b7c1"}
+_TUS_VERSION_HEADER: Final = ApiParameter(
     name="Tus-Resumable",
     meaning="Version of the protocol",
     required=True,
-    schema={"type": "string", "const": TUS},
-    example=TUS,
+    schema={"type": "string", "const": TUS_VERSION},
+    example=TUS_VERSION,
 )
-ALSO: Final = Parameter(
+EXTRA_DIGESTS_PARAMETER: Final = ApiParameter(
     name="also", meaning="`sha384` or `sha512`, where the envelope names the part by that digest"
 )
 
 OPERATIONS: Final = (
-    Operation(
+    ApiOperation(
         method="OPTIONS",
         path="/uploads",
         name="showUploadProtocol",
         group="Large attachments",
         summary="Ask which parts of tus are spoken",
-        handler=options,
-        scope=Scope.SEND,
-        answers={204: Content(meaning="In the headers", media=())},
+        handler=get_tus_options,
+        scope=AccessScope.SEND,
+        answers={204: ApiContent(meaning="In the headers", media=())},
     ),
-    Operation(
+    ApiOperation(
         method="POST",
         path="/uploads",
         name="beginUpload",
         group="Large attachments",
         summary="Begin an upload that can be resumed (tus 1.0)",
-        handler=create,
-        scope=Scope.SEND,
+        handler=start_upload,
+        scope=AccessScope.SEND,
         headers=(
-            _VERSION,
-            Parameter(name="Upload-Length", meaning="Bytes that will come", example="52428800"),
-            Parameter(name="Upload-Defer-Length", meaning="`1`: not known yet"),
-            Parameter(name="Upload-Metadata", meaning="`sha256` and Base64 of the hex digits"),
+            _TUS_VERSION_HEADER,
+            ApiParameter(name="Upload-Length", meaning="Bytes that will come", example="52428800"),
+            ApiParameter(name="Upload-Defer-Length", meaning="`1`: not known yet"),
+            ApiParameter(name="Upload-Metadata", meaning="`sha256` and Base64 of the hex digits"),
         ),
-        answers={201: Content(meaning="Begun", media=(), headers={"Location": "where"})},
+        answers={201: ApiContent(meaning="Begun", media=(), headers={"Location": "where"})},
     ),
-    Operation(
+    ApiOperation(
         method="GET",
         path="/uploads/{upload_id}",
         name="showUpload",
         group="Large attachments",
         summary="Ask how far an upload is",
-        handler=show,
-        scope=Scope.SEND,
-        path_examples=_UPLOAD,
-        headers=(_VERSION,),
-        answers={200: Content(meaning="So far", media=(), headers={"Upload-Offset": "bytes kept"})},
+        handler=get_upload_status,
+        scope=AccessScope.SEND,
+        path_examples=_UPLOAD_EXAMPLE,
+        headers=(_TUS_VERSION_HEADER,),
+        answers={
+            200: ApiContent(meaning="So far", media=(), headers={"Upload-Offset": "bytes kept"})
+        },
     ),
-    Operation(
+    ApiOperation(
         method="PATCH",
         path="/uploads/{upload_id}",
         name="appendUpload",
         group="Large attachments",
         summary="Send more bytes; what came before a break is kept",
-        handler=append,
-        scope=Scope.SEND,
-        path_examples=_UPLOAD,
-        query=(ALSO,),
+        handler=append_upload_chunk,
+        scope=AccessScope.SEND,
+        path_examples=_UPLOAD_EXAMPLE,
+        query=(EXTRA_DIGESTS_PARAMETER,),
         headers=(
-            _VERSION,
-            Parameter(
+            _TUS_VERSION_HEADER,
+            ApiParameter(
                 name="Upload-Offset", meaning="Where these begin", required=True, example="0"
             ),
-            Parameter(name="Upload-Length", meaning="Bytes of the whole, where not known before"),
+            ApiParameter(
+                name="Upload-Length", meaning="Bytes of the whole, where not known before"
+            ),
         ),
-        body=Content(meaning="The bytes from there on", media=(OFFSETS,)),
-        answers={204: Content(meaning="Kept", media=(), headers={"Upload-Offset": "bytes kept"})},
+        body=ApiContent(meaning="The bytes from there on", media=(TUS_CHUNK_MEDIA_TYPE,)),
+        answers={
+            204: ApiContent(meaning="Kept", media=(), headers={"Upload-Offset": "bytes kept"})
+        },
     ),
-    Operation(
+    ApiOperation(
         method="DELETE",
         path="/uploads/{upload_id}",
         name="cancelUpload",
         group="Large attachments",
         summary="Throw an upload away",
-        handler=cancel,
-        scope=Scope.SEND,
-        path_examples=_UPLOAD,
-        headers=(_VERSION,),
-        answers={204: Content(meaning="Gone", media=())},
+        handler=delete_upload,
+        scope=AccessScope.SEND,
+        path_examples=_UPLOAD_EXAMPLE,
+        headers=(_TUS_VERSION_HEADER,),
+        answers={204: ApiContent(meaning="Gone", media=())},
     ),
-    Operation(
+    ApiOperation(
         method="POST",
         path="/uploads/{upload_id}/complete",
         name="completeUpload",
         group="Large attachments",
         summary="Make an upload a part, where its length was not announced",
-        handler=complete,
-        scope=Scope.SEND,
-        path_examples=_UPLOAD,
+        handler=finish_upload,
+        scope=AccessScope.SEND,
+        path_examples=_UPLOAD_EXAMPLE,
         query=(
-            Parameter(name="sha256", meaning="SHA-256 that the bytes must have"),
-            ALSO,
+            ApiParameter(name="sha256", meaning="SHA-256 that the bytes must have"),
+            EXTRA_DIGESTS_PARAMETER,
         ),
-        answers={200: Content(meaning="The part", shape=Part)},
+        answers={200: ApiContent(meaning="The part", shape=Part)},
     ),
 )

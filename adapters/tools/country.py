@@ -10,22 +10,22 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.directory.importing import plan_import
-from axis.directory.values import ReceivesBy
+from axis.directory.importing import plan_office_import
+from axis.directory.values import ReceiveMethod
 from axis.services.systems.credentials import issue_token
 from axis.settings import Settings
 from axis.store.directory import load_directory
-from axis.store.directory_changes import change_directory
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.systems import connect_system
-from axis.store.trust import bind_certificate, register_certificate
-from axis.trust.access.values import ALL_SCOPES
-from axis.trust.certificates import Certificate, read_one
+from axis.store.systems import insert_connected_system
+from axis.store.trust import insert_certificate, insert_certificate_binding
+from axis.trust.access.values import DEFAULT_SCOPES
+from axis.trust.certificates import Certificate, parse_leaf_certificate
 from axis.trust.keys import load_key
-from axis.trust.pki import KeyKind, init_authority, issue_into
-from axis.trust.sign import Signer, signer_of
+from axis.trust.pki import KeyKind, init_authority, issue_certificate_files
+from axis.trust.sign import Signer, create_signer
 
-_BY: Final = "test"
+_ACTOR: Final = "test"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,19 +34,19 @@ class ConnectedSystem:
 
     system_id: str
     offices: Sequence[str]  #: codes
-    receives_by: ReceivesBy = ReceivesBy.POLL
+    receives_by: ReceiveMethod = ReceiveMethod.POLL
     name: str = ""
 
 
-def build_country(
+def populate_directory(
     engine: sa.Engine, offices: str, systems: Iterable[ConnectedSystem], *, now: datetime
 ) -> None:
     """Record the offices of a CSV file, and connect their systems."""
-    change_directory(
+    update_directory(
         engine,
-        lambda directory: plan_import(directory, offices.encode(), now, source=_BY),
+        lambda directory: plan_office_import(directory, offices.encode(), now, source=_ACTOR),
         kind="import",
-        by=_BY,
+        by=_ACTOR,
         at=now,
     )
     connect_systems(engine, systems, now=now)
@@ -57,13 +57,13 @@ def connect_systems(
 ) -> None:
     """Register systems and assign their offices to them."""
     for system in systems:
-        connect_system(
+        insert_connected_system(
             engine,
             system.system_id,
             system.offices,
             name=system.name or system.system_id,
             receives_by=system.receives_by,
-            by=_BY,
+            by=_ACTOR,
             at=now,
         )
 
@@ -83,7 +83,10 @@ def issue_certificates(
     the PEM files of each certificate and its key.
     """
     init_authority(authority, now=now, name=name)
-    files = {holder: issue_into(authority, name=holder, now=now, kind=kind) for holder in signing}
+    files = {
+        holder: issue_certificate_files(authority, name=holder, now=now, kind=kind)
+        for holder in signing
+    }
     certificates = {holder: read_signer(*files[holder]).certificate for holder in signing}
     bind_certificates(
         engine, [(certificates[holder], codes) for holder, codes in signing.items()], now=now
@@ -98,16 +101,20 @@ def bind_certificates(
     with transaction(engine) as connection:
         directory = load_directory(connection)
         for certificate, codes in certificates:
-            register_certificate(connection, certificate, at=now)
+            insert_certificate(connection, certificate, at=now)
             for code in codes:
                 office = directory.find(code, now)
                 assert office is not None, code  # noqa: S101
-                bind_certificate(connection, certificate.sha256, office.office_id, valid_from=now)
+                insert_certificate_binding(
+                    connection, certificate.sha256, office.office_id, valid_from=now
+                )
 
 
 def read_signer(certificate: Path, key: Path) -> Signer:
     """Create a signer from the PEM files of a certificate and its key."""
-    return signer_of(load_key(key), read_one(certificate.read_bytes(), source=str(certificate)))
+    return create_signer(
+        load_key(key), parse_leaf_certificate(certificate.read_bytes(), source=str(certificate))
+    )
 
 
 def issue_tokens(engine: sa.Engine, settings: Settings, systems: Iterable[str]) -> dict[str, str]:
@@ -118,11 +125,11 @@ def issue_tokens(engine: sa.Engine, settings: Settings, systems: Iterable[str]) 
             engine,
             settings,
             system_id,
-            scopes=ALL_SCOPES,
+            scopes=DEFAULT_SCOPES,
             days=None,
             rotate=False,
             note="",
-            by=_BY,
+            by=_ACTOR,
             now=now,
         )[1]
         for system_id in systems

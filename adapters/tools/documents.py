@@ -6,15 +6,15 @@ from collections.abc import Iterable
 from datetime import UTC, date, datetime
 from typing import Final
 
-from axis.envelope.dates import write_date, write_time
+from axis.envelope.dates import format_edxml_date, format_edxml_time
 from axis.envelope.values import (
-    Business,
-    Code,
+    BusinessInfo,
     DocumentEnvelope,
+    DocumentNumber,
     DocumentType,
+    EnvelopeOrganization,
     ManifestReference,
     OrganId,
-    Organization,
     OtherInfo,
     PromulgationInfo,
     ResponseFor,
@@ -24,26 +24,28 @@ from axis.envelope.values import (
     compose_document_id,
 )
 
-DAY: Final = date(2015, 9, 30)
+PROMULGATION_DATE: Final = date(2015, 9, 30)
 
 
-def document(
+def build_document_envelope(
     number: int | str,
     sender: str,
     to: Iterable[str],
     *,
     subject: str = "V/v thử nghiệm",
     priority: int = 0,
-    business: Business = Business(),  # noqa: B008  it is immutable
+    business: BusinessInfo = BusinessInfo(),  # noqa: B008  it is immutable
 ) -> DocumentEnvelope:
     """Return the envelope of a document with one attachment, whose content id is ``1``."""
-    code = Code(number=str(number), notation="VPCP-TTĐT")
+    code = DocumentNumber(number=str(number), notation="VPCP-TTĐT")
     return DocumentEnvelope(
-        sender=Organization(organ_id=OrganId(sender), organ_name="Nơi gửi"),
-        recipients=tuple(Organization(organ_id=OrganId(receiver)) for receiver in to),
-        document_id=compose_document_id(sender, DAY, code),
+        sender=EnvelopeOrganization(organ_id=OrganId(sender), organ_name="Nơi gửi"),
+        recipients=tuple(EnvelopeOrganization(organ_id=OrganId(receiver)) for receiver in to),
+        document_id=compose_document_id(sender, PROMULGATION_DATE, code),
         code=code,
-        promulgation_info=PromulgationInfo(place="Hà Nội", promulgation_date=write_date(DAY)),
+        promulgation_info=PromulgationInfo(
+            place="Hà Nội", promulgation_date=format_edxml_date(PROMULGATION_DATE)
+        ),
         document_type=DocumentType(type=1, type_name="Công văn"),
         subject=subject,
         signer_info=SignerInfo(full_name="Nguyễn Văn Mẫu"),
@@ -57,7 +59,7 @@ def document(
     )
 
 
-def status(
+def build_status_envelope(
     code: StatusCode,
     about: DocumentEnvelope,
     *,
@@ -68,7 +70,7 @@ def status(
 ) -> StatusEnvelope:
     """Return a status about a document, addressed to ``target`` or else to its sender."""
     return StatusEnvelope(
-        sender=Organization(organ_id=OrganId(reporter), organ_name="Nơi báo"),
+        sender=EnvelopeOrganization(organ_id=OrganId(reporter), organ_name="Nơi báo"),
         response_for=ResponseFor(
             organ_id=OrganId(target or about.sender.organ_id),
             code=about.code.sign,
@@ -77,5 +79,5 @@ def status(
         ),
         status_code=code,
         description=text,
-        timestamp=write_time(at),
+        timestamp=format_edxml_time(at),
     )

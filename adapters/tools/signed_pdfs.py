@@ -30,7 +30,7 @@ logging.getLogger("pyhanko.pdf_utils.writer").setLevel(logging.ERROR)
 def create_pdf(text: str) -> bytes:
     """Return a PDF file with one page of text."""
     pdf = ReportPdf(text, lang="vi", made_at=datetime.now(UTC))
-    pdf.paragraph(text, 14)
+    pdf.add_paragraph(text, 14)
     return bytes(pdf.output())
 
 

@@ -8,51 +8,57 @@ from typing import Final
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from adapters.gateway.installation import Installation
-from adapters.gateway.limits import Limits
-from adapters.gateway.refusals import as_refusal, headers_of, status_of
-from adapters.rest.response import Answer
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.limits import GatewayRateLimiter
+from adapters.gateway.refusals import as_refusal, get_http_status, iter_refusal_headers
+from adapters.rest.response import ApiResponse
 from adapters.vxp import offices, receiving, sending
-from adapters.vxp.axis_backend import AxisBackend
-from adapters.vxp.backend import Backend
-from adapters.vxp.codes import client_error
-from adapters.vxp.kinds import TYPES
-from adapters.vxp.request import Request
-from adapters.vxp.responses import refused
-from axis.errors import AxisError, Fault
+from adapters.vxp.axis_backend import AxisVxpBackend
+from adapters.vxp.backend import VxpBackend
+from adapters.vxp.codes import to_vxp_error
+from adapters.vxp.kinds import VXP_MESSAGE_TYPES
+from adapters.vxp.request import VxpRequest
+from adapters.vxp.responses import make_failure_response
+from axis.errors import AxisError, FaultCategory
 
 log = logging.getLogger(__name__)
 
-Operation = Callable[[Request], Awaitable[Answer]]
+VxpHandler = Callable[[VxpRequest], Awaitable[ApiResponse]]
 
 #: The client sends as POST what it documents as GET; both are accepted.
-_EITHER: Final = frozenset({"GET", "POST"})
-_POST: Final = frozenset({"POST"})
+_GET_OR_POST: Final = frozenset({"GET", "POST"})
+_POST_ONLY: Final = frozenset({"POST"})
 
 #: Maximum number of bytes read from a body that the operation does not need.
-_IGNORED_MOST: Final = 64 * 1024
+_MAX_IGNORED_BODY_BYTES: Final = 64 * 1024
 
 
 class VxpApp:
     """The ASGI application of the VXP API, for an axis or an office agent."""
 
-    def __init__(self, backend: Backend) -> None:
+    def __init__(self, backend: VxpBackend) -> None:
         self._backend = backend
-        sender = sending.Sending(backend.bounds.at_once)
-        self._operations: Mapping[str, tuple[Operation, frozenset[str]]] = {
-            "sendEdoc": (sender.send, _POST),
-            "getSentEdocList": (sending.sent, _EITHER),
-            "getReceivedEdocList": (receiving.received, _EITHER),
-            "getEdoc": (receiving.get, _EITHER),
-            "downloadEdoc": (receiving.download, _EITHER),
-            "updateStatus": (receiving.update, _POST),
-            "countReceiveEdoc": (receiving.counting(TYPES["edoc"]), _EITHER),
-            "countReceiveStatus": (receiving.counting(TYPES["status"]), _EITHER),
-            "getAgenciesList": (offices.agencies, _EITHER),
-            "getAgenciesListQD20": (offices.agencies_qd20, _EITHER),
-            "getSynchronizeUnit": (offices.synchronize, _EITHER),
-            "registerAgency": (offices.register, _POST),
-            "deleteAgency": (offices.delete, _POST),
+        sender = sending.VxpSubmissionHandler(backend.bounds.at_once)
+        self._operations: Mapping[str, tuple[VxpHandler, frozenset[str]]] = {
+            "sendEdoc": (sender.send, _POST_ONLY),
+            "getSentEdocList": (sending.list_sent_documents, _GET_OR_POST),
+            "getReceivedEdocList": (receiving.list_received_documents, _GET_OR_POST),
+            "getEdoc": (receiving.get_document_base64, _GET_OR_POST),
+            "downloadEdoc": (receiving.download_document, _GET_OR_POST),
+            "updateStatus": (receiving.update_delivery_status, _POST_ONLY),
+            "countReceiveEdoc": (
+                receiving.make_count_handler(VXP_MESSAGE_TYPES["edoc"]),
+                _GET_OR_POST,
+            ),
+            "countReceiveStatus": (
+                receiving.make_count_handler(VXP_MESSAGE_TYPES["status"]),
+                _GET_OR_POST,
+            ),
+            "getAgenciesList": (offices.list_agencies, _GET_OR_POST),
+            "getAgenciesListQD20": (offices.list_qd20_agencies, _GET_OR_POST),
+            "getSynchronizeUnit": (offices.synchronize_units, _GET_OR_POST),
+            "registerAgency": (offices.register_agency, _POST_ONLY),
+            "deleteAgency": (offices.delete_agency, _POST_ONLY),
         }
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -64,18 +70,18 @@ class VxpApp:
                 "headers": [header for header in scope["headers"] if header[0] != b"range"],
             }
         try:
-            response = await self._answer(scope, receive, name)
+            response = await self._dispatch(scope, receive, name)
         except AxisError as error:
-            response = self._refusal(name, error)
+            response = self._make_error_response(name, error)
         except Exception as error:
             # The boundary: the log gets the traceback, the client an error number that it knows.
             log.exception("a request failed", extra={"operation": name[:32]})
-            response = self._refusal(name, error)
+            response = self._make_error_response(name, error)
         patience = self._backend.bounds.body_s
         await response.send(send, patience_s=patience, with_body=scope["method"] != "HEAD")
 
-    async def _answer(self, scope: Scope, receive: Receive, name: str) -> Answer:
-        request = Request(scope, receive, self._backend, await self._backend.identify(scope))
+    async def _dispatch(self, scope: Scope, receive: Receive, name: str) -> ApiResponse:
+        request = VxpRequest(scope, receive, self._backend, await self._backend.identify(scope))
         found = self._operations.get(name)
         if found is None:
             raise AxisError("http.not-found")
@@ -85,22 +91,28 @@ class VxpApp:
                 "http.method", expected=", ".join(sorted(methods)), got=scope["method"][:20]
             )
         if name not in ("sendEdoc", "registerAgency"):
-            await request.body(limit=_IGNORED_MOST)
+            await request.read_body(limit=_MAX_IGNORED_BODY_BYTES)
         return await operation(request)
 
-    def _refusal(self, name: str, error: Exception) -> Answer:
+    def _make_error_response(self, name: str, error: Exception) -> ApiResponse:
         refusal = as_refusal(error)
-        if refusal.fault is Fault.AXIS:
+        if refusal.fault is FaultCategory.AXIS:
             log.error("refused", extra={"code": refusal.code, "operation": name[:32]})
-        for_client = client_error(refusal)
-        response = refused(for_client, DocId="") if name == "sendEdoc" else refused(for_client)
+        for_client = to_vxp_error(refusal)
+        response = (
+            make_failure_response(for_client, DocId="")
+            if name == "sendEdoc"
+            else make_failure_response(for_client)
+        )
         if name == "downloadEdoc" or refusal.code in ("http.not-found", "http.method"):
             # Unless the status is an error, the client writes the response into the file.
-            more = {key: value for key, value in headers_of(refusal) if key != "content-type"}
-            response.status, response.headers = status_of(refusal), response.headers | more
+            more = {
+                key: value for key, value in iter_refusal_headers(refusal) if key != "content-type"
+            }
+            response.status, response.headers = get_http_status(refusal), response.headers | more
         return response
 
 
-def make_app(installation: Installation, limits: Limits) -> ASGIApp:
+def make_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:
     """Create the ASGI application of the VXP API for an axis installation."""
-    return VxpApp(AxisBackend(installation, limits))
+    return VxpApp(AxisVxpBackend(installation, limits))

@@ -15,19 +15,19 @@ from uuid import UUID
 
 from starlette.types import Scope
 
-from adapters.rest.response import Answer
-from adapters.vxp.codes import ClientError
-from adapters.vxp.signature import Signed
-from axis.delivery.states import State
+from adapters.rest.response import ApiResponse
+from adapters.vxp.codes import VxpErrorInfo
+from adapters.vxp.signature import SignedParameters
+from axis.delivery.states import DeliveryState
 
 P = ParamSpec("P")
 R = TypeVar("R")
 
 #: The recorded reason of a refusal for which the client gave none.
-FAILED: Final = "updateStatus fail"
+DEFAULT_REFUSAL_REASON: Final = "updateStatus fail"
 
 #: Offices in the client's format.
-Rows = Iterator[dict[str, Any]]
+OfficeRows = Iterator[dict[str, Any]]
 
 
 class DeliveryResult(StrEnum):
@@ -39,7 +39,7 @@ class DeliveryResult(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SubmissionResult:
+class VxpSubmissionResult:
     """The result of submitting a package through the VXP API.
 
     The package was accepted if neither ``waits`` nor ``refused`` is set.
@@ -48,7 +48,7 @@ class SubmissionResult:
     package_id: UUID
     waits: bool = False  #: stored, but without a verdict yet
     again: bool = False  #: an earlier package of the sender has the same DocumentId
-    refused: ClientError | None = None
+    refused: VxpErrorInfo | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,7 +57,7 @@ class RecipientState:
 
     delivery_id: UUID
     address: str
-    state: State
+    state: DeliveryState
     status_code: str | None
     confirmed_at: datetime | None
     reason: str | None = None  #: why it is held, set aside or ended
@@ -65,7 +65,7 @@ class RecipientState:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SentPackage:
+class VxpSentPackage:
     """A sent package with the state of each recipient, as the VXP API lists it."""
 
     package_id: UUID
@@ -76,26 +76,26 @@ class SentPackage:
     received_at: datetime
     at: datetime  #: time of its verdict, else of receipt; lists are sorted by it
     waits: str | None = None  #: why it has no verdict yet, as text
-    refused: ClientError | None = None
+    refused: VxpErrorInfo | None = None
     recipients: Sequence[RecipientState] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class WaitingDelivery:
+class VxpPendingDelivery:
     """A pending delivery, as the VXP API lists it."""
 
     delivery_id: UUID
     kind: str
     sender: str
     address: str
-    state: State
+    state: DeliveryState
     routed_at: datetime
     fetched_at: datetime | None
     note: str | None = None  #: a note for the receiver, as text
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Bounds:
+class VxpBackendOptions:
     """The limits and options that a backend sets for the VXP API."""
 
     short_ids: bool  #: docIds of 24 hex digits instead of UUIDs
@@ -105,14 +105,14 @@ class Bounds:
     body_s: float  #: the longest pause (s) within a body
 
 
-class Backend(Protocol):
+class VxpBackend(Protocol):
     """The data source of the VXP operations.
 
     Every method may raise ``AxisError``.
     """
 
     @property
-    def bounds(self) -> Bounds:
+    def bounds(self) -> VxpBackendOptions:
         """The limits and options of the VXP API."""
 
     def now(self) -> datetime:
@@ -121,7 +121,7 @@ class Backend(Protocol):
     async def in_thread(self, function: Callable[P, R], *args: P.args, **kwargs: P.kwargs) -> R:
         """Run a blocking or slow function in a worker thread."""
 
-    async def identify(self, scope: Scope) -> Signed:
+    async def identify(self, scope: Scope) -> SignedParameters:
         """Authenticate a request by the caller's secret, and return the signed values.
 
         Raises:
@@ -137,32 +137,40 @@ class Backend(Protocol):
             IntakeBusyError, AxisError: not now; the sender must retry.
         """
 
-    async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> SubmissionResult:
+    async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> VxpSubmissionResult:
         """Submit a package, which is stored durably when this method returns."""
 
-    async def packages_between(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
+    async def find_package_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
         """Return the ids of a system's packages that lie in an id range."""
 
-    async def deliveries_between(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
+    async def find_delivery_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
         """Return the ids of a system's deliveries that lie in an id range."""
 
-    async def sent(self, system_id: str, package_ids: Sequence[UUID]) -> Sequence[SentPackage]:
+    async def get_sent_packages(
+        self, system_id: str, package_ids: Sequence[UUID]
+    ) -> Sequence[VxpSentPackage]:
         """Return a system's packages with their current state, in the order of the given ids."""
 
-    def sent_since(self, system_id: str, since: datetime) -> AsyncIterator[Sequence[SentPackage]]:
+    def iter_sent_packages(
+        self, system_id: str, since: datetime
+    ) -> AsyncIterator[Sequence[VxpSentPackage]]:
         """Yield pages of the packages sent since a given time, newest first."""
 
-    def waiting(self, system_id: str) -> AsyncIterator[Sequence[WaitingDelivery]]:
+    def iter_pending_deliveries(
+        self, system_id: str
+    ) -> AsyncIterator[Sequence[VxpPendingDelivery]]:
         """Yield pages of a system's pending deliveries, urgent ones first and then by age."""
 
-    async def count(self, system_id: str, kind: str) -> int:
+    async def count_pending_deliveries(self, system_id: str, kind: str) -> int:
         """Count the pending deliveries of a message type."""
 
-    async def fetch(self, system_id: str, delivery_id: UUID, scope: Scope) -> tuple[int, Answer]:
+    async def fetch(
+        self, system_id: str, delivery_id: UUID, scope: Scope
+    ) -> tuple[int, ApiResponse]:
         """Record that a delivery was fetched, and return its size and exact bytes.
 
         Raises:
-            DeliveryUnknownError, DeliveryOverError, AxisError: it cannot be fetched.
+            DeliveryUnknownError, DeliveryEndedError, AxisError: it cannot be fetched.
         """
 
     async def record_result(
@@ -171,17 +179,18 @@ class Backend(Protocol):
         """Record the result that a client reports for a delivery, idempotently.
 
         Raises:
-            DeliveryUnknownError, DeliveryOverError, TransitionRefusedError: it is not possible now.
+            DeliveryUnknownError, DeliveryEndedError, TransitionRefusedError: it is not possible
+            now.
         """
 
-    async def agencies(self) -> Rows:
+    async def list_agencies(self) -> OfficeRows:
         """Return every addressable office."""
 
-    async def agencies_qd20(self, level: int | None) -> Rows:
+    async def list_qd20_agencies(self, level: int | None) -> OfficeRows:
         """Return the offices that have a Decision 20/2020 code, optionally of one level only."""
 
-    async def units(self, since: int) -> Rows:
+    async def list_units(self, since: int) -> OfficeRows:
         """Return every office, including closed ones, that changed after a version."""
 
-    async def own_name(self, system_id: str, code: str) -> str | None:
+    async def find_own_office_name(self, system_id: str, code: str) -> str | None:
         """Return the name of an office that the system acts for, or None."""

@@ -6,86 +6,86 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from axis.errors import Fault, Refusal
+from axis.errors import FaultCategory, Refusal
 
 OK: Final = "0"
-BAD_FILE: Final = "10"  #: file không hợp lệ
-NOT_PROVED: Final = "15"  #: sai SystemId/SecretKey
-RECIPIENT_UNKNOWN: Final = "18"  #: đơn vị nhận không tồn tại
-SENDER_UNKNOWN: Final = "19"  #: đơn vị gửi không đăng ký
-AXIS: Final = "20"  #: lỗi hệ thống phía trục
-NOT_DONE: Final = "21"  #: lỗi xử lý file
-BAD_FORM: Final = "22"  #: định dạng edXML không đúng
-RECIPIENT_LOCKED: Final = "23"  #: đơn vị nhận đã khóa
+ERROR_INVALID_FILE: Final = "10"  #: file không hợp lệ
+ERROR_AUTHENTICATION: Final = "15"  #: sai SystemId/SecretKey
+ERROR_RECIPIENT_UNKNOWN: Final = "18"  #: đơn vị nhận không tồn tại
+ERROR_SENDER_UNKNOWN: Final = "19"  #: đơn vị gửi không đăng ký
+ERROR_INTERNAL: Final = "20"  #: lỗi hệ thống phía trục
+ERROR_PROCESSING_FAILED: Final = "21"  #: lỗi xử lý file
+ERROR_INVALID_FORMAT: Final = "22"  #: định dạng edXML không đúng
+ERROR_RECIPIENT_LOCKED: Final = "23"  #: đơn vị nhận đã khóa
 
 #: Numbers by error code; a code that ends with a dot is a prefix.
-_NUMBERS: Final[Mapping[str, str]] = {
-    "access.": NOT_PROVED,
-    "vxp.headers-differ": NOT_PROVED,
-    "vxp.hash-file": BAD_FILE,
-    "vxp.document-unknown": BAD_FILE,
-    "vxp.": NOT_DONE,
-    "recipient.unknown": RECIPIENT_UNKNOWN,
-    "recipient.not-yet": RECIPIENT_LOCKED,
-    "recipient.": RECIPIENT_UNKNOWN,
-    "sender.": SENDER_UNKNOWN,
-    "certificate.not-for-office": SENDER_UNKNOWN,
-    "envelope.empty": BAD_FILE,
-    "envelope.not-xml": BAD_FILE,
-    "envelope.too-large": BAD_FILE,
-    "envelope.compressed": BAD_FILE,
-    "envelope.": BAD_FORM,
-    "schema.": BAD_FORM,
-    "attachment.": BAD_FORM,
-    "business.": BAD_FORM,
-    "signature.": BAD_FILE,
-    "certificate.": BAD_FILE,
-    "http.compressed": BAD_FILE,
-    "http.body-too-large": BAD_FILE,
-    "http.cut-off": BAD_FILE,
+_ERROR_NUMBERS: Final[Mapping[str, str]] = {
+    "access.": ERROR_AUTHENTICATION,
+    "vxp.headers-differ": ERROR_AUTHENTICATION,
+    "vxp.hash-file": ERROR_INVALID_FILE,
+    "vxp.document-unknown": ERROR_INVALID_FILE,
+    "vxp.": ERROR_PROCESSING_FAILED,
+    "recipient.unknown": ERROR_RECIPIENT_UNKNOWN,
+    "recipient.not-yet": ERROR_RECIPIENT_LOCKED,
+    "recipient.": ERROR_RECIPIENT_UNKNOWN,
+    "sender.": ERROR_SENDER_UNKNOWN,
+    "certificate.not-for-office": ERROR_SENDER_UNKNOWN,
+    "envelope.empty": ERROR_INVALID_FILE,
+    "envelope.not-xml": ERROR_INVALID_FILE,
+    "envelope.too-large": ERROR_INVALID_FILE,
+    "envelope.compressed": ERROR_INVALID_FILE,
+    "envelope.": ERROR_INVALID_FORMAT,
+    "schema.": ERROR_INVALID_FORMAT,
+    "attachment.": ERROR_INVALID_FORMAT,
+    "business.": ERROR_INVALID_FORMAT,
+    "signature.": ERROR_INVALID_FILE,
+    "certificate.": ERROR_INVALID_FILE,
+    "http.compressed": ERROR_INVALID_FILE,
+    "http.body-too-large": ERROR_INVALID_FILE,
+    "http.cut-off": ERROR_INVALID_FILE,
 }
 
 #: Maximum number of reasons in one ErrorDesc.
-_MOST: Final = 10
+_MAX_REASONS: Final = 10
 
 
 @dataclass(frozen=True, slots=True)
-class ClientError:
+class VxpErrorInfo:
     """A refusal in the VXP format, with an error number and a description."""
 
     number: str
     desc: str
 
 
-def client_error(refusal: Refusal, also: Sequence[Refusal] = ()) -> ClientError:
+def to_vxp_error(refusal: Refusal, also: Sequence[Refusal] = ()) -> VxpErrorInfo:
     """Convert a refusal and any further errors to the VXP error format."""
-    return ClientError(number_of(refusal), describe(refusal, also))
+    return VxpErrorInfo(get_vxp_error_number(refusal), describe_refusal(refusal, also))
 
 
-def number_of(refusal: Refusal) -> str:
+def get_vxp_error_number(refusal: Refusal) -> str:
     """Return the VXP error number for a refusal."""
-    if refusal.fault is not Fault.INPUT:
-        return AXIS
-    if refusal.code in _NUMBERS:
-        return _NUMBERS[refusal.code]
-    return _NUMBERS.get(f"{refusal.code.partition('.')[0]}.", NOT_DONE)
+    if refusal.fault is not FaultCategory.INPUT:
+        return ERROR_INTERNAL
+    if refusal.code in _ERROR_NUMBERS:
+        return _ERROR_NUMBERS[refusal.code]
+    return _ERROR_NUMBERS.get(f"{refusal.code.partition('.')[0]}.", ERROR_PROCESSING_FAILED)
 
 
-def describe(refusal: Refusal, also: Sequence[Refusal] = ()) -> str:
+def describe_refusal(refusal: Refusal, also: Sequence[Refusal] = ()) -> str:
     """Build the ErrorDesc text of a refusal from its reasons, hint and error code.
 
     Each reason includes its location in the package.
     """
-    reasons = [_reason(cause) for cause in (also or (refusal,))]
-    return written(reasons, refusal.hint("vi"), refusal.code)
+    reasons = [_format_reason(cause) for cause in (also or (refusal,))]
+    return format_error_desc(reasons, refusal.hint("vi"), refusal.code)
 
 
-def written(reasons: Sequence[str], hint: str, code: str) -> str:
+def format_error_desc(reasons: Sequence[str], hint: str, code: str) -> str:
     """Join formatted reasons, a hint and an error code into an ErrorDesc text."""
-    return f"{' | '.join(reasons[:_MOST])} → {hint} [{code}]"
+    return f"{' | '.join(reasons[:_MAX_REASONS])} → {hint} [{code}]"
 
 
-def _reason(refusal: Refusal) -> str:
+def _format_reason(refusal: Refusal) -> str:
     place = refusal.place
     where = []
     if place is not None and place.xpath:

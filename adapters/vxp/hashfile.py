@@ -14,23 +14,23 @@ from typing import Final
 
 from axis.errors import AxisError
 
-_APPENDED: Final = b"\r\n"
+_TRAILING_CRLF: Final = b"\r\n"
 
 
-def short_hex(digest: bytes) -> str:
+def format_short_hex(digest: bytes) -> str:
     """Format a digest as VXP clients do, in hex without the leading zero of each byte."""
     return "".join(f"{byte:x}" for byte in digest)
 
 
-def fits(digest: bytes, announced: str) -> bool:
+def is_matching_hash(digest: bytes, announced: str) -> bool:
     """Return whether a hash from a client matches a digest, in shortened or full form."""
     given = announced.strip().lower().encode("latin-1", "replace")
     return hmac.compare_digest(digest.hex().encode(), given) or hmac.compare_digest(
-        short_hex(digest).encode(), given
+        format_short_hex(digest).encode(), given
     )
 
 
-class FileOfBody:
+class UploadBodyDecoder:
     """A streaming decoder that extracts the uploaded file from a VXP request body.
 
     It holds back at most two bytes.
@@ -48,11 +48,11 @@ class FileOfBody:
     def feed(self, piece: bytes) -> bytes:
         """Consume a chunk of the body and return the bytes known to belong to the file."""
         data = self._held + piece
-        sure, self._held = data[: -len(_APPENDED)], data[-len(_APPENDED) :]
+        sure, self._held = data[: -len(_TRAILING_CRLF)], data[-len(_TRAILING_CRLF) :]
         self._hash.update(sure)
         return sure
 
-    def end(self) -> bytes:
+    def finish(self) -> bytes:
         """Verify the hash and return the remaining bytes of the file after the last chunk.
 
         Raises:
@@ -61,8 +61,8 @@ class FileOfBody:
         """
         whole = self._hash.copy()
         whole.update(self._held)
-        if self._announced is None or fits(whole.digest(), self._announced):
+        if self._announced is None or is_matching_hash(whole.digest(), self._announced):
             return self._held
-        if self._held == _APPENDED and fits(self._hash.digest(), self._announced):
+        if self._held == _TRAILING_CRLF and is_matching_hash(self._hash.digest(), self._announced):
             return b""
         raise AxisError("vxp.hash-file", got=whole.hexdigest(), expected=self._announced[:80])

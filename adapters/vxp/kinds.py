@@ -9,20 +9,23 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from axis.envelope.values import DOCUMENT, STATUS
+from axis.envelope.values import DOCUMENT_MESSAGE_TYPE, STATUS_MESSAGE_TYPE
 
 #: The axis's message types by VXP's names.
-TYPES: Final[Mapping[str, str]] = {"edoc": DOCUMENT, "status": STATUS}
-_WORDS: Final = {kind: word for word, kind in TYPES.items()}
+VXP_MESSAGE_TYPES: Final[Mapping[str, str]] = {
+    "edoc": DOCUMENT_MESSAGE_TYPE,
+    "status": STATUS_MESSAGE_TYPE,
+}
+_VXP_NAME_BY_TYPE: Final = {kind: word for word, kind in VXP_MESSAGE_TYPES.items()}
 #: The default if ``messageType`` is missing or a package could not be read.
-USUAL: Final = "edoc"
+DEFAULT_VXP_TYPE: Final = "edoc"
 
 
-def word_of(kind: str | None) -> str:
+def to_vxp_message_type(kind: str | None) -> str:
     """Return VXP's name for a message type."""
-    return _WORDS.get(kind or "", USUAL)
+    return _VXP_NAME_BY_TYPE.get(kind or "", DEFAULT_VXP_TYPE)
 
 
-def type_of(kind: str | None) -> str:
+def get_type_or_default(kind: str | None) -> str:
     """Return the given message type, defaulting to documents for an unreadable package."""
-    return kind or TYPES[USUAL]
+    return kind or VXP_MESSAGE_TYPES[DEFAULT_VXP_TYPE]

@@ -8,7 +8,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-async def chosen(
+async def filter_and_paginate(
     pages: AsyncIterator[Sequence[T]],
     fits: Callable[[T], bool],
     passed: int,

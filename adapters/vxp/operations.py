@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-OPERATIONS: Final = (
+VXP_OPERATION_NAMES: Final = (
     "sendEdoc",
     "getSentEdocList",
     "getReceivedEdocList",

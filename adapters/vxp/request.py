@@ -10,39 +10,39 @@ from uuid import UUID
 
 from starlette.types import Receive, Scope
 
-from adapters.gateway.request_body import length_of, read_pieces
-from adapters.vxp.backend import Backend
-from adapters.vxp.ids import parse_doc_id, write_doc_id
-from adapters.vxp.kinds import TYPES, USUAL
-from adapters.vxp.signature import Signed
-from axis.directory.values import VIETNAM
+from adapters.gateway.request_body import get_content_length, read_body_chunks
+from adapters.vxp.backend import VxpBackend
+from adapters.vxp.ids import format_doc_id, parse_doc_id
+from adapters.vxp.kinds import DEFAULT_VXP_TYPE, VXP_MESSAGE_TYPES
+from adapters.vxp.signature import SignedParameters
+from axis.directory.values import VIETNAM_TIMEZONE
 from axis.errors import AxisError
-from axis.formats.days import add_clamped
+from axis.formats.days import add_duration_clamped
 
 #: A function that returns the deliveries or packages with an id in a range.
-Between = Callable[[str, UUID, UUID], Awaitable[Collection[UUID]]]
+IdRangeLookup = Callable[[str, UUID, UUID], Awaitable[Collection[UUID]]]
 
 #: Date formats of different makers' clients.
-_DAYS: Final = ("%d/%m/%Y", "%Y/%m/%d", "%Y-%m-%d", "%d-%m-%Y", "%Y%m%d")
+_DATE_FORMATS: Final = ("%d/%m/%Y", "%Y/%m/%d", "%Y-%m-%d", "%d-%m-%Y", "%Y%m%d")
 #: Formats of the time after a date, each with the length of the period that it names.
-_TIMES: Final = {
+_TIME_FORMATS: Final = {
     "": timedelta(days=1),
     " %H:%M:%S": timedelta(seconds=1),
     "T%H:%M:%S": timedelta(seconds=1),
     " %H:%M": timedelta(minutes=1),
 }
 
-PAGE_MOST: Final = 1000
+MAX_PAGE_SIZE: Final = 1000
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class VxpRequest:
     """A VXP request whose header signature has been verified."""
 
     scope: Scope
     receive: Receive
-    backend: Backend
-    signed: Signed
+    backend: VxpBackend
+    signed: SignedParameters
 
     @property
     def system_id(self) -> str:
@@ -52,91 +52,93 @@ class Request:
     @property
     def length(self) -> int | None:
         """The body's announced length in bytes, or None."""
-        return length_of(self.scope)
+        return get_content_length(self.scope)
 
-    def pieces(self, *, limit: int) -> AsyncIterator[bytes]:
+    def iter_body(self, *, limit: int) -> AsyncIterator[bytes]:
         """Yield the request body in chunks, enforcing size and time limits.
 
-        See :func:`adapters.gateway.request_body.read_pieces`.
+        See :func:`adapters.gateway.request_body.read_body_chunks`.
         """
-        return read_pieces(
+        return read_body_chunks(
             self.scope, self.receive, limit=limit, patience_s=self.backend.bounds.body_s
         )
 
-    async def body(self, *, limit: int) -> bytes:
+    async def read_body(self, *, limit: int) -> bytes:
         """Read a small request body into memory.
 
         Raises:
-            AxisError: see :meth:`pieces`.
+            AxisError: see :meth:`iter_body`.
         """
-        return b"".join([piece async for piece in self.pieces(limit=limit)])
+        return b"".join([piece async for piece in self.iter_body(limit=limit)])
 
-    def write_id(self, value: UUID) -> str:
+    def format_id(self, value: UUID) -> str:
         """Return an id in the format that this installation's clients use."""
-        return write_doc_id(value, short=self.backend.bounds.short_ids)
+        return format_doc_id(value, short=self.backend.bounds.short_ids)
 
-    async def find(self, between: Between) -> UUID:
+    async def resolve_doc_id(self, between: IdRangeLookup) -> UUID:
         """Resolve the ``docId`` parameter to the id of one of the caller's packages or deliveries.
 
         Raises:
             AxisError: it is missing, or came with two values.
             AxisError: ``vxp.document-unknown``: there is none, or it belongs to another system.
         """
-        text = self.signed.demand("docId")
+        text = self.signed.get_required("docId")
         span = parse_doc_id(text)
         found = await between(self.system_id, span.first, span.last)
         if len(found) != 1:
             raise AxisError("vxp.document-unknown", doc_id=text[:64])
         return next(iter(found))
 
-    def kind(self) -> str:
+    def get_message_type(self) -> str:
         """Return the message type that ``messagetype`` names.
 
         Raises:
             AxisError: ``vxp.parameter``: it is neither ``edoc`` nor ``status``.
         """
-        word = (self.signed.text("messagetype") or USUAL).lower()
-        if word not in TYPES:
-            raise AxisError("vxp.parameter", name="messagetype", reason=" or ".join(TYPES))
-        return TYPES[word]
+        word = (self.signed.get_optional("messagetype") or DEFAULT_VXP_TYPE).lower()
+        if word not in VXP_MESSAGE_TYPES:
+            raise AxisError(
+                "vxp.parameter", name="messagetype", reason=" or ".join(VXP_MESSAGE_TYPES)
+            )
+        return VXP_MESSAGE_TYPES[word]
 
-    def span(self) -> tuple[datetime | None, datetime | None]:
+    def get_time_range(self) -> tuple[datetime | None, datetime | None]:
         """Return the time range from the start of ``fromDate`` to the end of ``toDate``.
 
         Raises:
             AxisError: ``vxp.parameter``: one of them is invalid.
         """
-        return self._instant("fromDate", end=False), self._instant("toDate", end=True)
+        return self._parse_time("fromDate", end=False), self._parse_time("toDate", end=True)
 
-    def page(self) -> tuple[int, int | None]:
+    def get_offset_and_limit(self) -> tuple[int, int | None]:
         """Return the row offset and the row limit, which is None if there is no page size.
 
         Raises:
             AxisError: ``vxp.parameter``: they are not whole numbers.
         """
-        size = self._number("pageSize", most=PAGE_MOST)
+        size = self._parse_number("pageSize", most=MAX_PAGE_SIZE)
         if size is None:
             return 0, None
-        index = self._number("pageIndex", most=10**6) or 1
+        index = self._parse_number("pageIndex", most=10**6) or 1
         return (index - 1) * size, size
 
-    def _number(self, name: str, *, most: int) -> int | None:
-        text = self.signed.text(name)
+    def _parse_number(self, name: str, *, most: int) -> int | None:
+        text = self.signed.get_optional(name)
         if text is None:
             return None
         if not text.isascii() or not text.isdecimal() or not 1 <= int(text[:9]) <= most:
             raise AxisError("vxp.parameter", name=name, reason=f"a whole number from 1 to {most}")
         return int(text)
 
-    def _instant(self, name: str, *, end: bool) -> datetime | None:
-        text = self.signed.text(name)
+    def _parse_time(self, name: str, *, end: bool) -> datetime | None:
+        text = self.signed.get_optional(name)
         if text is None:
             return None
-        for day in _DAYS:
-            for time, length in _TIMES.items():
+        for day in _DATE_FORMATS:
+            for time, length in _TIME_FORMATS.items():
                 try:
-                    at = datetime.strptime(text, day + time).replace(tzinfo=VIETNAM)
+                    at = datetime.strptime(text, day + time).replace(tzinfo=VIETNAM_TIMEZONE)
                 except (ValueError, OverflowError):
                     continue
-                return add_clamped(at, length if end else timedelta(0))
+                return add_duration_clamped(at, length if end else timedelta(0))
         raise AxisError("vxp.parameter", name=name, reason="a day such as 30/09/2026 or 2026-09-30")

@@ -12,43 +12,47 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final
 
-from adapters.rest.response import Answer
-from adapters.vxp.codes import OK, ClientError
-from axis.directory.values import VIETNAM
+from adapters.rest.response import ApiResponse
+from adapters.vxp.codes import OK, VxpErrorInfo
+from axis.directory.values import VIETNAM_TIMEZONE
 
-JSON: Final = {"content-type": "application/json; charset=utf-8"}
-DONE: Final = "Thanh cong"
+JSON_HEADERS: Final = {"content-type": "application/json; charset=utf-8"}
+SUCCESS_TEXT: Final = "Thanh cong"
 
-Rows = AsyncIterator[Sequence[Mapping[str, Any]]]
+RowPages = AsyncIterator[Sequence[Mapping[str, Any]]]
 
 
-def accepted(desc: str = DONE, **more: Any) -> Answer:
+def make_success_response(desc: str = SUCCESS_TEXT, **more: Any) -> ApiResponse:
     """Build the VXP response for a successful operation."""
-    return _whole({"status": "OK", "ErrorCode": OK, "ErrorDesc": desc, **more})
+    return _make_json_response({"status": "OK", "ErrorCode": OK, "ErrorDesc": desc, **more})
 
 
-def refused(error: ClientError, **more: Any) -> Answer:
+def make_failure_response(error: VxpErrorInfo, **more: Any) -> ApiResponse:
     """Build the VXP response for a refused operation, with all reasons."""
-    return _whole({"status": "FAIL", "ErrorCode": error.number, "ErrorDesc": error.desc, **more})
+    return _make_json_response(
+        {"status": "FAIL", "ErrorCode": error.number, "ErrorDesc": error.desc, **more}
+    )
 
 
-async def listed(rows: Rows) -> Answer:
+async def make_list_response(rows: RowPages) -> ApiResponse:
     """Build a VXP list response that is streamed page by page, using constant memory.
 
     The first page is read before the response begins, so that an error can still be reported as a
     refusal.
     """
     first = await anext(rows, None) or []
-    return Answer(body=_stream(first, rows), headers=dict(JSON))
+    return ApiResponse(body=_stream_json_rows(first, rows), headers=dict(JSON_HEADERS))
 
 
-def time_text(at: datetime | None) -> str:
+def format_vxp_time(at: datetime | None) -> str:
     """Format a timestamp in Vietnam's time zone for VXP clients."""
-    return at.astimezone(VIETNAM).strftime("%Y-%m-%d %H:%M:%S") if at else ""
+    return at.astimezone(VIETNAM_TIMEZONE).strftime("%Y-%m-%d %H:%M:%S") if at else ""
 
 
-async def _stream(first: Sequence[Mapping[str, Any]], rows: Rows) -> AsyncIterator[bytes]:
-    head = {"status": "OK", "ErrorCode": OK, "ErrorDesc": DONE}
+async def _stream_json_rows(
+    first: Sequence[Mapping[str, Any]], rows: RowPages
+) -> AsyncIterator[bytes]:
+    head = {"status": "OK", "ErrorCode": OK, "ErrorDesc": SUCCESS_TEXT}
     yield (json.dumps(head)[:-1] + ', "data": [').encode()
     written = False
     page: Sequence[Mapping[str, Any]] | None = first
@@ -61,5 +65,5 @@ async def _stream(first: Sequence[Mapping[str, Any]], rows: Rows) -> AsyncIterat
     yield b"]}"
 
 
-def _whole(value: Mapping[str, Any]) -> Answer:
-    return Answer(body=json.dumps(value).encode("ascii"), headers=dict(JSON))
+def _make_json_response(value: Mapping[str, Any]) -> ApiResponse:
+    return ApiResponse(body=json.dumps(value).encode("ascii"), headers=dict(JSON_HEADERS))

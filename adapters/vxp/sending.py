@@ -8,38 +8,44 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 from uuid import UUID
 
-from adapters.rest.response import Answer
-from adapters.vxp.backend import RecipientState, SentPackage
-from adapters.vxp.codes import client_error
-from adapters.vxp.hashfile import FileOfBody
-from adapters.vxp.kinds import type_of, word_of
-from adapters.vxp.listing import chosen
-from adapters.vxp.request import Request
-from adapters.vxp.responses import Rows, accepted, listed, refused, time_text
-from axis.delivery.states import State
+from adapters.rest.response import ApiResponse
+from adapters.vxp.backend import RecipientState, VxpSentPackage
+from adapters.vxp.codes import to_vxp_error
+from adapters.vxp.hashfile import UploadBodyDecoder
+from adapters.vxp.kinds import get_type_or_default, to_vxp_message_type
+from adapters.vxp.listing import filter_and_paginate
+from adapters.vxp.request import VxpRequest
+from adapters.vxp.responses import (
+    RowPages,
+    format_vxp_time,
+    make_failure_response,
+    make_list_response,
+    make_success_response,
+)
+from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
 
-WAITS: Final = "Da tiep nhan, dang kiem tra; ket qua xem tai getSentEdocList"
+VALIDATION_PENDING_TEXT: Final = "Da tiep nhan, dang kiem tra; ket qua xem tai getSentEdocList"
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
-AGAIN: Final = "Thanh cong; da co van ban cung DocumentId gui truoc do"
-TAKEN_ONLY: Final = "Quá hạn: hệ thống nơi nhận đã lấy về nhưng không xác nhận"
+DUPLICATE_ID_TEXT: Final = "Thanh cong; da co van ban cung DocumentId gui truoc do"
+UNCONFIRMED_EXPIRY_TEXT: Final = "Quá hạn: hệ thống nơi nhận đã lấy về nhưng không xác nhận"
 
 #: A recipient's state: one of the three words that clients know, and a Vietnamese text.
-RECEIVED: Final[Mapping[State, tuple[str, str]]] = {
-    State.HELD: ("initial", "Chờ: hệ thống của đơn vị nhận chưa kết nối hoặc tạm dừng"),
-    State.ROUTED: ("initial", "Chờ đơn vị nhận lấy về"),
-    State.OFFERED: ("initial", "Chờ đơn vị nhận lấy về"),
-    State.FETCHED: ("processing", "Đơn vị nhận đã lấy về, chưa xác nhận"),
-    State.CONFIRMED: ("done", "Đơn vị nhận đã xác nhận"),
-    State.REFUSED: ("fail", "Hệ thống của đơn vị nhận không tiếp nhận được"),
-    State.EXPIRED: ("fail", "Quá hạn, không có hệ thống nào lấy về"),
-    State.RECALLED: ("fail", "Đã thu hồi trước khi giao"),
-    State.UNDELIVERABLE: ("fail", "Không giao được"),
-    State.REDIRECTED: ("fail", "Đã chuyển tới đơn vị khác"),
-    State.PARKED: ("initial", "Tạm gác, chờ đơn vị vận hành trục xử lý"),
+RECEIVE_STATUS_BY_STATE: Final[Mapping[DeliveryState, tuple[str, str]]] = {
+    DeliveryState.HELD: ("initial", "Chờ: hệ thống của đơn vị nhận chưa kết nối hoặc tạm dừng"),
+    DeliveryState.ROUTED: ("initial", "Chờ đơn vị nhận lấy về"),
+    DeliveryState.OFFERED: ("initial", "Chờ đơn vị nhận lấy về"),
+    DeliveryState.FETCHED: ("processing", "Đơn vị nhận đã lấy về, chưa xác nhận"),
+    DeliveryState.CONFIRMED: ("done", "Đơn vị nhận đã xác nhận"),
+    DeliveryState.REFUSED: ("fail", "Hệ thống của đơn vị nhận không tiếp nhận được"),
+    DeliveryState.EXPIRED: ("fail", "Quá hạn, không có hệ thống nào lấy về"),
+    DeliveryState.RECALLED: ("fail", "Đã thu hồi trước khi giao"),
+    DeliveryState.UNDELIVERABLE: ("fail", "Không giao được"),
+    DeliveryState.REDIRECTED: ("fail", "Đã chuyển tới đơn vị khác"),
+    DeliveryState.PARKED: ("initial", "Tạm gác, chờ đơn vị vận hành trục xử lý"),
 }
-_STATUS: Final[Mapping[str, str]] = {
+_STATUS_CODE_TEXTS: Final[Mapping[str, str]] = {
     "01": "Đã đến",
     "02": "Từ chối tiếp nhận",
     "03": "Đã tiếp nhận",
@@ -52,13 +58,13 @@ _STATUS: Final[Mapping[str, str]] = {
 }
 
 
-class Sending:
+class VxpSubmissionHandler:
     """The VXP handler for submissions, which limits concurrent uploads in one process."""
 
     def __init__(self, most: int) -> None:
-        self._turns = asyncio.Semaphore(most)
+        self._upload_slots = asyncio.Semaphore(most)
 
-    async def send(self, request: Request) -> Answer:
+    async def send(self, request: VxpRequest) -> ApiResponse:
         """Submit a package and respond with its verdict.
 
         A refusal also has the key ``DocId``. Without it the client fails with an internal error and
@@ -67,72 +73,78 @@ class Sending:
         try:
             return await self._send(request)
         except AxisError as error:
-            return refused(client_error(error.refusal), DocId="")
+            return make_failure_response(to_vxp_error(error.refusal), DocId="")
 
-    async def _send(self, request: Request) -> Answer:
+    async def _send(self, request: VxpRequest) -> ApiResponse:
         backend = request.backend
-        request.kind()
+        request.get_message_type()
         # 1. Check capacity first, so that a sender who must retry does not upload the body in vain.
-        if self._turns.locked():
+        if self._upload_slots.locked():
             raise AxisError("http.too-many", retry_after_s=1)
         await backend.check_capacity(request.system_id, request.length or 0)
-        file = FileOfBody(request.signed.text("hash-file"))
+        file = UploadBodyDecoder(request.signed.get_optional("hash-file"))
         limit = backend.bounds.package_bytes
 
         async def pieces() -> AsyncIterator[bytes]:
-            async for piece in request.pieces(limit=limit + len("\r\n")):
+            async for piece in request.iter_body(limit=limit + len("\r\n")):
                 if sure := file.feed(piece):
                     yield sure
-            if rest := file.end():
+            if rest := file.finish():
                 yield rest
 
         # 2. Store the bytes, and return the verdict if it is ready in time; otherwise the sender
         #    finds it in getSentEdocList.
-        async with self._turns:
+        async with self._upload_slots:
             result = await backend.submit(request.system_id, pieces())
         if result.refused is not None:
-            return refused(result.refused, DocId="")
-        doc_id = request.write_id(result.package_id)
+            return make_failure_response(result.refused, DocId="")
+        doc_id = request.format_id(result.package_id)
         if result.waits:
-            return accepted(WAITS, DocId=doc_id)
-        return accepted(AGAIN, DocId=doc_id) if result.again else accepted(DocId=doc_id)
+            return make_success_response(VALIDATION_PENDING_TEXT, DocId=doc_id)
+        return (
+            make_success_response(DUPLICATE_ID_TEXT, DocId=doc_id)
+            if result.again
+            else make_success_response(DocId=doc_id)
+        )
 
 
-async def sent(request: Request) -> Answer:
+async def list_sent_documents(request: VxpRequest) -> ApiResponse:
     """Return the sent packages, one row for each recipient, newest first."""
-    kind = request.kind()
+    kind = request.get_message_type()
     if request.signed.values.get("docid"):
-        package_id = await request.find(request.backend.packages_between)
-        return await listed(_one(request, package_id))
-    since, until = request.span()
-    offset, limit = request.page()
+        package_id = await request.resolve_doc_id(request.backend.find_package_ids)
+        return await make_list_response(_iter_package_rows(request, package_id))
+    since, until = request.get_time_range()
+    offset, limit = request.get_offset_and_limit()
     if since is None:
         now, period = request.backend.now(), timedelta(days=request.backend.bounds.sent_days)
         since = max(min(until or now, now), _EPOCH) - period
-    return await listed(_sent(request, kind, since, until, offset, limit))
+    return await make_list_response(_iter_sent_rows(request, kind, since, until, offset, limit))
 
 
-async def _one(request: Request, package_id: UUID) -> Rows:
-    yield _rows_of(request, await request.backend.sent(request.system_id, [package_id]))
+async def _iter_package_rows(request: VxpRequest, package_id: UUID) -> RowPages:
+    yield _build_rows(
+        request, await request.backend.get_sent_packages(request.system_id, [package_id])
+    )
 
 
-async def _sent(
-    request: Request,
+async def _iter_sent_rows(
+    request: VxpRequest,
     kind: str,
     since: datetime,
     until: datetime | None,
     offset: int,
     limit: int | None,
-) -> Rows:
-    def fits(package: SentPackage) -> bool:
-        return type_of(package.kind) == kind and (until is None or package.at < until)
+) -> RowPages:
+    def fits(package: VxpSentPackage) -> bool:
+        return get_type_or_default(package.kind) == kind and (until is None or package.at < until)
 
-    pages = request.backend.sent_since(request.system_id, since)
-    async for page in chosen(pages, fits, offset, limit):
-        yield _rows_of(request, page)
+    pages = request.backend.iter_sent_packages(request.system_id, since)
+    async for page in filter_and_paginate(pages, fits, offset, limit):
+        yield _build_rows(request, page)
 
 
-def _rows_of(request: Request, packages: Sequence[SentPackage]) -> list[dict[str, Any]]:
+def _build_rows(request: VxpRequest, packages: Sequence[VxpSentPackage]) -> list[dict[str, Any]]:
     rows: list[dict[str, Any]] = []
     for package in packages:
         word, desc = "done", "Đã tiếp nhận"
@@ -142,14 +154,14 @@ def _rows_of(request: Request, packages: Sequence[SentPackage]) -> list[dict[str
             word, desc = "processing", package.waits
         row = {
             "serviceType": "eDoc",
-            "messageType": word_of(package.kind),
-            "senderDocId": request.write_id(package.package_id),
+            "messageType": to_vxp_message_type(package.kind),
+            "senderDocId": request.format_id(package.package_id),
             "receiverDocId": "",
             "fromCode": package.sender,
             "toCode": "",
             "title": package.subject,
             "notation": package.sign,
-            "sentTime": time_text(package.received_at),
+            "sentTime": format_vxp_time(package.received_at),
             "sendStatus": word,
             "sendStatusDesc": desc,
             "receivedTime": "",
@@ -158,23 +170,27 @@ def _rows_of(request: Request, packages: Sequence[SentPackage]) -> list[dict[str
         }
         reached = package.recipients
         rows += (
-            [row | _recipient(request, recipient) for recipient in reached] if reached else [row]
+            [row | _build_recipient_fields(request, recipient) for recipient in reached]
+            if reached
+            else [row]
         )
     return rows
 
 
-def _recipient(request: Request, recipient: RecipientState) -> dict[str, str]:
-    word, text = RECEIVED[recipient.state]
+def _build_recipient_fields(request: VxpRequest, recipient: RecipientState) -> dict[str, str]:
+    word, text = RECEIVE_STATUS_BY_STATE[recipient.state]
     if recipient.reason == "unconfirmed":
-        text = TAKEN_ONLY
+        text = UNCONFIRMED_EXPIRY_TEXT
     if recipient.why:
         text += f": {recipient.why}"
     if recipient.status_code:
-        text += f"; {recipient.status_code} {_STATUS.get(recipient.status_code, '')}".rstrip()
+        text += (
+            f"; {recipient.status_code} {_STATUS_CODE_TEXTS.get(recipient.status_code, '')}"
+        ).rstrip()
     return {
-        "receiverDocId": request.write_id(recipient.delivery_id),
+        "receiverDocId": request.format_id(recipient.delivery_id),
         "toCode": recipient.address,
-        "receivedTime": time_text(recipient.confirmed_at),
+        "receivedTime": format_vxp_time(recipient.confirmed_at),
         "receiveStatus": word,
         "receiveStatusDesc": text,
     }

@@ -18,29 +18,29 @@ from typing import Final
 
 from axis.errors import AxisError
 
-PREFIX: Final = "XroadVnpt-"
-_KEYS: Final = b"xroadvnpt-sign-header-key"
-_TEXT: Final = b"xroadvnpt-sign-header"
-_HASH: Final = b"xroadvnpt-hash-header"
-_SYSTEM: Final = b"xroadvnpt-systemid"
+HEADER_PREFIX: Final = "XroadVnpt-"
+_SIGNED_NAMES_HEADER: Final = b"xroadvnpt-sign-header-key"
+_SIGNED_TEXT_HEADER: Final = b"xroadvnpt-sign-header"
+_HMAC_HEADER: Final = b"xroadvnpt-hash-header"
+_SYSTEM_ID_HEADER: Final = b"xroadvnpt-systemid"
 
 #: The longest accepted name or value.
-VALUE_MOST: Final = 512
+MAX_VALUE_LENGTH: Final = 512
 
-Headers = Iterable[tuple[bytes, bytes]]
+RawHeaders = Iterable[tuple[bytes, bytes]]
 #: A function that returns a system's valid secrets as ``(id, secret)``.
-Secrets = Callable[[str], Sequence[tuple[str, bytes]]]
+SecretLookup = Callable[[str], Sequence[tuple[str, bytes]]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Signed:
+class SignedParameters:
     """The header parameters that a VXP client signed, with the system that signed them."""
 
     system_id: str
     secret_id: str
     values: Mapping[str, tuple[str, ...]]  #: distinct values by parameter name in lower case
 
-    def text(self, name: str, *, most: int = VALUE_MOST) -> str | None:
+    def get_optional(self, name: str, *, most: int = MAX_VALUE_LENGTH) -> str | None:
         """Return an optional signed parameter, or None if it was not sent.
 
         Raises:
@@ -60,20 +60,20 @@ class Signed:
             )
         return values[0]
 
-    def demand(self, name: str) -> str:
+    def get_required(self, name: str) -> str:
         """Return a required signed parameter.
 
         Raises:
             AxisError: ``vxp.parameter``: it was not sent.
             AxisError: ``vxp.parameter-twice``: it has two values.
         """
-        value = self.text(name)
+        value = self.get_optional(name)
         if value is None:
             raise AxisError("vxp.parameter", name=name, reason="it is missing")
         return value
 
 
-def verify(headers: Headers, secrets: Secrets) -> Signed:
+def verify_signed_headers(headers: RawHeaders, secrets: SecretLookup) -> SignedParameters:
     """Verify the signature of VXP request headers, and return the signed parameters.
 
     Raises:
@@ -85,14 +85,17 @@ def verify(headers: Headers, secrets: Secrets) -> Signed:
     found: dict[bytes, list[bytes]] = {}
     for name, value in headers:
         found.setdefault(name.lower(), []).append(value)
-    text, given = _only(found, _TEXT), _only(found, _HASH)
-    system_id = _only(found, _SYSTEM).decode("latin-1")
+    text, given = (
+        _require_single_header(found, _SIGNED_TEXT_HEADER),
+        _require_single_header(found, _HMAC_HEADER),
+    )
+    system_id = _require_single_header(found, _SYSTEM_ID_HEADER).decode("latin-1")
     # 1. Verify the HMAC over the exact bytes.
-    secret_id = _secret_of(text, given, secrets(system_id))
+    secret_id = _find_matching_secret(text, given, secrets(system_id))
     # 2. Only now parse the text, so that errors reveal nothing to callers without a secret.
-    claimed = _read(text)
-    names = _only(found, _KEYS).decode("latin-1").split(";")
-    if len(set(names)) != len(names) or {PREFIX + name for name in names} != claimed.keys():
+    claimed = _parse_signed_headers(text)
+    names = _require_single_header(found, _SIGNED_NAMES_HEADER).decode("latin-1").split(";")
+    if len(set(names)) != len(names) or {HEADER_PREFIX + name for name in names} != claimed.keys():
         raise AxisError(
             "vxp.headers-differ",
             name="XroadVnpt-sign-header-key",
@@ -103,29 +106,31 @@ def verify(headers: Headers, secrets: Secrets) -> Signed:
     for key, signed in claimed.items():
         values.setdefault(key.lower(), []).append(signed.strip())
     for key, expected in values.items():
-        sent = [_text(value) for value in found.get(key.encode("latin-1", "replace"), ())]
+        sent = [_decode_header(value) for value in found.get(key.encode("latin-1", "replace"), ())]
         if sorted(sent) != sorted(expected):
             raise AxisError("vxp.headers-differ", name=key[:64], reason="sent and signed differ")
-    if [system_id.strip()] != values.get(_SYSTEM.decode(), []):
+    if [system_id.strip()] != values.get(_SYSTEM_ID_HEADER.decode(), []):
         raise AxisError("vxp.headers-differ", name="XroadVnpt-systemid", reason="it is not signed")
-    start = len(PREFIX)
-    return Signed(
+    start = len(HEADER_PREFIX)
+    return SignedParameters(
         system_id=system_id,
         secret_id=secret_id,
         values={key[start:]: tuple(sorted(set(expected))) for key, expected in values.items()},
     )
 
 
-def sign_text(secret: bytes, text: bytes) -> str:
+def compute_header_hmac(secret: bytes, text: bytes) -> str:
     """Return the value of ``hash-header`` for a ``sign-header`` (64 lower-case hex digits)."""
     return hmac.new(secret, text, hashlib.sha256).hexdigest()
 
 
-def _secret_of(text: bytes, given: bytes, secrets: Sequence[tuple[str, bytes]]) -> str:
+def _find_matching_secret(text: bytes, given: bytes, secrets: Sequence[tuple[str, bytes]]) -> str:
     right = None
     # An additional dummy secret, so that an unknown system takes as long as a wrong secret.
     for secret_id, secret in (*secrets, ("", b"\x00" * 32)):
-        same = hmac.compare_digest(sign_text(secret, text).encode(), given.strip().lower())
+        same = hmac.compare_digest(
+            compute_header_hmac(secret, text).encode(), given.strip().lower()
+        )
         if same and secret_id:
             right = secret_id
     if right is None:
@@ -133,21 +138,21 @@ def _secret_of(text: bytes, given: bytes, secrets: Sequence[tuple[str, bytes]]) 
     return right
 
 
-def _only(found: Mapping[bytes, list[bytes]], name: bytes) -> bytes:
+def _require_single_header(found: Mapping[bytes, list[bytes]], name: bytes) -> bytes:
     values = found.get(name, [])
     if len(values) != 1:
         raise AxisError("access.denied")
     return values[0]
 
 
-def _read(text: bytes) -> dict[str, str]:
+def _parse_signed_headers(text: bytes) -> dict[str, str]:
     def unique(pairs: list[tuple[str, object]]) -> dict[str, object]:
         if len({name for name, _ in pairs}) != len(pairs):
             raise ValueError("a name stands twice")
         return dict(pairs)
 
     try:
-        headers = json.loads(_text(text), object_pairs_hook=unique)
+        headers = json.loads(_decode_header(text), object_pairs_hook=unique)
     except (ValueError, RecursionError) as error:
         raise AxisError(
             "vxp.headers-differ", name="XroadVnpt-sign-header", reason="it is no JSON"
@@ -161,7 +166,7 @@ def _read(text: bytes) -> dict[str, str]:
     return headers
 
 
-def _text(value: bytes) -> str:
+def _decode_header(value: bytes) -> str:
     """Decode a header value as UTF-8, falling back to Latin-1."""
     try:
         return value.decode("utf-8").strip()

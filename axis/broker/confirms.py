@@ -6,65 +6,65 @@ import asyncio
 from typing import Any, Final
 
 
-class _Waits:
+class _Unconfirmed:
     """A sentinel for a message that RabbitMQ has neither confirmed nor rejected yet."""
 
 
-_WAITS: Final = _Waits()
+_UNCONFIRMED: Final = _Unconfirmed()
 
 
-class Window:
+class ConfirmWindow:
     """A set of published messages whose publisher confirms are awaited together."""
 
-    __slots__ = ("_answers", "_left", "ends", "slots")
+    __slots__ = ("_outcomes", "_remaining", "ends", "slots")
 
     def __init__(self, size: int) -> None:
         """Create a window that awaits ``size`` publisher confirms."""
-        self._answers: list[BaseException | _Waits | None] = [_WAITS] * size
-        self._left = size
-        self.slots = [Slot(self, index) for index in range(size)]
+        self._outcomes: list[BaseException | _Unconfirmed | None] = [_UNCONFIRMED] * size
+        self._remaining = size
+        self.slots = [ConfirmSlot(self, index) for index in range(size)]
         self.ends: asyncio.Future[None] | None = None  #: done when every slot has a result
 
     @property
     def failures(self) -> list[BaseException | None]:
         """The error of each message in order, or None for a message that was confirmed."""
         return [
-            TimeoutError("no answer") if isinstance(answer, _Waits) else answer
-            for answer in self._answers
+            TimeoutError("no answer") if isinstance(answer, _Unconfirmed) else answer
+            for answer in self._outcomes
         ]
 
-    def waits(self, place: int) -> bool:
+    def is_pending(self, place: int) -> bool:
         """Return whether a message is still waiting for its publisher confirm."""
-        return isinstance(self._answers[place], _Waits)
+        return isinstance(self._outcomes[place], _Unconfirmed)
 
-    def answer(self, place: int, failure: BaseException | None) -> None:
+    def set_outcome(self, place: int, failure: BaseException | None) -> None:
         """Set the result of one published message, unless it already has a result."""
-        if not self.waits(place):
+        if not self.is_pending(place):
             return
-        self._answers[place] = failure
-        self._left -= 1
-        if self._left == 0 and self.ends is not None and not self.ends.done():
+        self._outcomes[place] = failure
+        self._remaining -= 1
+        if self._remaining == 0 and self.ends is not None and not self.ends.done():
             self.ends.set_result(None)
 
-    def give_up(self, failure: BaseException) -> None:
+    def fail_pending(self, failure: BaseException) -> None:
         """Stop waiting and fail every unconfirmed message with ``failure``."""
         self.ends = None
-        for index in range(len(self._answers)):
-            self.answer(index, failure)
+        for index in range(len(self._outcomes)):
+            self.set_outcome(index, failure)
 
 
-class Slot:
+class ConfirmSlot:
     """A future-like object on which the AMQP library sets one message's publisher confirm."""
 
-    __slots__ = ("_place", "_window")
+    __slots__ = ("_index", "_window")
 
-    def __init__(self, window: Window, place: int) -> None:
+    def __init__(self, window: ConfirmWindow, place: int) -> None:
         self._window = window
-        self._place = place
+        self._index = place
 
     def done(self) -> bool:
         """Return whether the message has been confirmed or has failed."""
-        return not self._window.waits(self._place)
+        return not self._window.is_pending(self._index)
 
     def cancelled(self) -> bool:
         """Return True once the result is set, so that the library ignores later results."""
@@ -72,8 +72,8 @@ class Slot:
 
     def set_result(self, _: Any) -> None:
         """Record that RabbitMQ confirmed the message."""
-        self._window.answer(self._place, None)
+        self._window.set_outcome(self._index, None)
 
     def set_exception(self, failure: BaseException) -> None:
         """Record that RabbitMQ rejected the message or returned it as unroutable."""
-        self._window.answer(self._place, failure)
+        self._window.set_outcome(self._index, failure)

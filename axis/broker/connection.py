@@ -30,7 +30,7 @@ NODE_TIMEOUT_S: Final = 5.0
 logging.getLogger("aiormq").addHandler(logging.NullHandler())
 
 #: Exceptions that signal a closed connection or channel. The last one is not an AMQPError.
-GONE: Final = (
+CONNECTION_ERRORS: Final = (
     aiormq.exceptions.AMQPError,
     ConnectionError,
     aiormq.exceptions.ChannelInvalidStateError,
@@ -38,7 +38,7 @@ GONE: Final = (
 
 
 @asynccontextmanager
-async def connected(url: str, *, name: str) -> AsyncIterator[AbstractConnection]:
+async def open_connection(url: str, *, name: str) -> AsyncIterator[AbstractConnection]:
     """Open a connection named ``name`` (shown in RabbitMQ's list of connections).
 
     If the URL names several nodes of a cluster, the first node that responds is used.
@@ -49,8 +49,8 @@ async def connected(url: str, *, name: str) -> AsyncIterator[AbstractConnection]
     connection = await _connect(url, name)
     try:
         yield connection
-    except GONE as error:
-        raise BusUnavailableError(reason=_reason(error)) from error
+    except CONNECTION_ERRORS as error:
+        raise BusUnavailableError(reason=_describe_error(error)) from error
     finally:
         with suppress(Exception):
             async with asyncio.timeout(5):
@@ -59,18 +59,18 @@ async def connected(url: str, *, name: str) -> AsyncIterator[AbstractConnection]
 
 async def _connect(url: str, name: str) -> AbstractConnection:
     reasons: list[str] = []
-    nodes = nodes_of(url)
+    nodes = split_node_urls(url)
     for node in nodes:
         try:
             async with asyncio.timeout(NODE_TIMEOUT_S if len(nodes) > 1 else CONNECT_TIMEOUT_S):
                 return await aiormq.connect(node, client_properties={"connection_name": name})
-        except (OSError, TimeoutError, StopAsyncIteration, *GONE) as error:
+        except (OSError, TimeoutError, StopAsyncIteration, *CONNECTION_ERRORS) as error:
             # The library raises StopAsyncIteration if a node goes away during the handshake.
-            reasons.append(_reason(error))
+            reasons.append(_describe_error(error))
     raise BusUnavailableError(reason="; ".join(reasons))
 
 
-def nodes_of(url: str) -> list[str]:
+def split_node_urls(url: str) -> list[str]:
     """Split ``amqp://USER:PASSWORD@HOST:PORT,HOST:PORT/`` into one URL per node."""
     parts = urlsplit(url)
     credentials, at, hosts = parts.netloc.rpartition("@")
@@ -86,7 +86,7 @@ async def open_channel(connection: AbstractConnection, *, confirms: bool) -> Cha
     return channel
 
 
-def _reason(error: BaseException) -> str:
+def _describe_error(error: BaseException) -> str:
     if isinstance(error, aiormq.exceptions.InvalidFrameError):
         # The library provides only the repr of RabbitMQ's response to the handshake.
         return "RabbitMQ closed the connection: the virtual host is absent or not for this user"

@@ -19,19 +19,19 @@ from axis.broker.errors import BusUnavailableError
 WATCH_INTERVAL_S = 5.0
 
 #: How often a message may be redelivered before it is processed alone.
-TRIES_IN_COMPANY = 2
+MAX_BATCHED_REDELIVERIES = 2
 
 
-_turns: WeakKeyDictionary[Channel, asyncio.Lock] = WeakKeyDictionary()
+_prefetch_locks: WeakKeyDictionary[Channel, asyncio.Lock] = WeakKeyDictionary()
 
 
-def _turn(channel: Channel) -> asyncio.Lock:
+def _get_prefetch_lock(channel: Channel) -> asyncio.Lock:
     """Return the lock that serialises changes to a channel's prefetch count."""
-    return _turns.setdefault(channel, asyncio.Lock())
+    return _prefetch_locks.setdefault(channel, asyncio.Lock())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Taken:
+class ConsumedMessage:
     """A message that was delivered to this consumer and is not acknowledged yet."""
 
     body: bytes
@@ -53,13 +53,13 @@ class BatchConsumer:
         self._channel = channel
         self._queue = queue
         self._prefetch = prefetch
-        self._inbox: deque[Taken] = deque()
-        self._news = asyncio.Event()  #: set when a message arrives or the caller stops
+        self._inbox: deque[ConsumedMessage] = deque()
+        self._wakeup = asyncio.Event()  #: set when a message arrives or the caller stops
         self._tag: str | None = None
-        self._holds = 0  #: current prefetch
+        self._current_prefetch = 0  #: current prefetch
         #: possible poison messages, processed alone after all others
-        self._suspects: deque[Taken] = deque()
-        self._passed_over: set[int] = set()  #: delivery tags of suspects not acknowledged yet
+        self._suspects: deque[ConsumedMessage] = deque()
+        self._postponed_tags: set[int] = set()  #: delivery tags of suspects not acknowledged yet
 
     async def start(self) -> None:
         """Start consuming the queue."""
@@ -69,10 +69,10 @@ class BatchConsumer:
         """Restart the consumer with a new prefetch count, keeping unacknowledged messages."""
         await self._cancel()
         # RabbitMQ applies the channel's latest basic.qos to each new consumer.
-        async with _turn(self._channel):
+        async with _get_prefetch_lock(self._channel):
             await self._channel.basic_qos(prefetch_count=prefetch)
             response = await self._channel.basic_consume(self._queue, self._receive)
-        self._tag, self._holds = response.consumer_tag, prefetch
+        self._tag, self._current_prefetch = response.consumer_tag, prefetch
 
     async def _cancel(self) -> None:
         if self._tag is not None:
@@ -80,22 +80,22 @@ class BatchConsumer:
             tag, self._tag = self._tag, None
             await self._channel.basic_cancel(tag)
 
-    async def batches(
+    async def iter_batches(
         self, *, size: int, gather_s: float, stop: asyncio.Event
-    ) -> AsyncIterator[Sequence[Taken]]:
+    ) -> AsyncIterator[Sequence[ConsumedMessage]]:
         """Yield batches of at most ``size`` messages; wait ``gather_s`` for a batch to fill.
 
         A message that arrives after an idle time longer than ``gather_s`` is yielded at once. So is
         a single message that follows another single message, because its sender is waiting for it.
-        A message that was redelivered more than ``TRIES_IN_COMPANY`` times is yielded alone, once
-        no other message is unacknowledged. Finish it before requesting the next batch.
+        A message that was redelivered more than ``MAX_BATCHED_REDELIVERIES`` times is yielded
+        alone, once no other message is unacknowledged. Finish it before requesting the next batch.
 
         Raises:
             BusUnavailableError: the channel is closed, or the broker has dropped the consumer.
         """
         waking = asyncio.create_task(self._wake(stop))
         try:
-            async for batch in self._batches(size, gather_s, stop):
+            async for batch in self._iter_batches(size, gather_s, stop):
                 yield batch
         finally:
             waking.cancel()
@@ -109,11 +109,11 @@ class BatchConsumer:
             with suppress(TimeoutError):
                 async with asyncio.timeout(WATCH_INTERVAL_S):
                     await stop.wait()
-            self._news.set()
+            self._wakeup.set()
 
-    async def _batches(
+    async def _iter_batches(
         self, size: int, gather_s: float, stop: asyncio.Event
-    ) -> AsyncIterator[Sequence[Taken]]:
+    ) -> AsyncIterator[Sequence[ConsumedMessage]]:
         clock = asyncio.get_running_loop().time
         requested_at, was_lone = clock(), True
         while not stop.is_set():
@@ -121,17 +121,17 @@ class BatchConsumer:
                 while self._suspects and not stop.is_set():
                     yield [self._suspects.popleft()]
                 await self._consume(1)
-            first = await self._next(None, stop)
+            first = await self._get_next_message(None, stop)
             if first is None:
                 continue
             is_lone = clock() - requested_at > gather_s or (was_lone and not self._inbox)
-            if first.tries > TRIES_IN_COMPANY:
-                if self._holds == 1:
+            if first.tries > MAX_BATCHED_REDELIVERIES:
+                if self._current_prefetch == 1:
                     yield [first]
                 else:
-                    await self._pass_over(first)
+                    await self._postpone(first)
                 continue
-            if self._holds < self._prefetch and self._tag is not None:
+            if self._current_prefetch < self._prefetch and self._tag is not None:
                 await self._consume(self._prefetch)
             batch = [first]
             until = clock() + (0.0 if is_lone else gather_s)
@@ -139,42 +139,44 @@ class BatchConsumer:
                 left = until - clock()
                 if not self._inbox and (left <= 0 or self._tag is None):
                     break
-                more = await self._next(max(left, 0), stop)
+                more = await self._get_next_message(max(left, 0), stop)
                 if more is None:
                     break
-                if more.tries > TRIES_IN_COMPANY:
-                    await self._pass_over(more)
+                if more.tries > MAX_BATCHED_REDELIVERIES:
+                    await self._postpone(more)
                 else:
                     batch.append(more)
             was_lone = len(batch) == 1
             yield batch
             requested_at = clock()
 
-    async def _pass_over(self, suspect: Taken) -> None:
+    async def _postpone(self, suspect: ConsumedMessage) -> None:
         """Postpone a possible poison message until all other messages are processed.
 
         No further messages are consumed until then.
         """
-        self._passed_over.add(suspect.delivery_tag)
+        self._postponed_tags.add(suspect.delivery_tag)
         self._suspects.append(suspect)
         await self._cancel()
 
-    async def take(self, *, timeout_s: float) -> Taken | None:
+    async def get_message(self, *, timeout_s: float) -> ConsumedMessage | None:
         """Return one message, or None if none arrives within ``timeout_s``.
 
         Raises:
             BusUnavailableError: the channel is closed, or the broker has dropped the consumer.
         """
-        message = await self._next(timeout_s, asyncio.Event())
-        if message is not None and self._holds < self._prefetch:
+        message = await self._get_next_message(timeout_s, asyncio.Event())
+        if message is not None and self._current_prefetch < self._prefetch:
             await self._consume(self._prefetch)
         return message
 
-    async def acknowledge_one(self, taken: Taken) -> None:
+    async def acknowledge_one(self, taken: ConsumedMessage) -> None:
         """Acknowledge a single message, in any order."""
         await self._channel.basic_ack(taken.delivery_tag)
 
-    async def acknowledge(self, batch: Sequence[Taken], *, failed: Iterable[Taken] = ()) -> None:
+    async def acknowledge(
+        self, batch: Sequence[ConsumedMessage], *, failed: Iterable[ConsumedMessage] = ()
+    ) -> None:
         """Acknowledge a batch and requeue its ``failed`` messages.
 
         RabbitMQ counts each requeue as a failed delivery. Batches must be acknowledged in the order
@@ -184,28 +186,30 @@ class BatchConsumer:
         for tag in sorted(requeued):
             await self._channel.basic_reject(tag, requeue=True)
         done = [message.delivery_tag for message in batch if message.delivery_tag not in requeued]
-        self._passed_over.difference_update(requeued, done)
-        if done and self._passed_over and min(self._passed_over) < done[-1]:
+        self._postponed_tags.difference_update(requeued, done)
+        if done and self._postponed_tags and min(self._postponed_tags) < done[-1]:
             for tag in done:  # multiple=True would acknowledge the postponed suspects too
                 await self._channel.basic_ack(tag)
         elif done:
             await self._channel.basic_ack(done[-1], multiple=True)
 
-    async def park(self, taken: Taken) -> None:
+    async def park(self, taken: ConsumedMessage) -> None:
         """Reject a message into the parking queue; it is not retried automatically."""
-        self._passed_over.discard(taken.delivery_tag)
+        self._postponed_tags.discard(taken.delivery_tag)
         await self._channel.basic_reject(taken.delivery_tag, requeue=False)
 
-    async def _next(self, timeout_s: float | None, stop: asyncio.Event) -> Taken | None:
+    async def _get_next_message(
+        self, timeout_s: float | None, stop: asyncio.Event
+    ) -> ConsumedMessage | None:
         """Return the next message, or None after the timeout or a periodic wake-up."""
         if not self._inbox and not stop.is_set():
-            self._news.clear()
+            self._wakeup.clear()
             if timeout_s is None:
-                await self._news.wait()
+                await self._wakeup.wait()
             else:
                 with suppress(TimeoutError):
                     async with asyncio.timeout(timeout_s):
-                        await self._news.wait()
+                        await self._wakeup.wait()
         if self._inbox:
             return self._inbox.popleft()
         self._check_alive()
@@ -220,17 +224,17 @@ class BatchConsumer:
         if not isinstance(deliver, aiormq.spec.Basic.Deliver):
             return
         self._inbox.append(
-            Taken(
+            ConsumedMessage(
                 body=message.body,
                 delivery_tag=deliver.delivery_tag or 0,
                 redelivered=bool(deliver.redelivered),
-                tries=_tries(message),
+                tries=_get_delivery_count(message),
             )
         )
-        self._news.set()
+        self._wakeup.set()
 
 
-def _tries(message: DeliveredMessage) -> int:
+def _get_delivery_count(message: DeliveredMessage) -> int:
     headers = message.header.properties.headers or {}
     count = headers.get("x-delivery-count", 0)
     return count if isinstance(count, int) else 0

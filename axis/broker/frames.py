@@ -16,18 +16,18 @@ from pamqp import commands
 from pamqp.header import ContentHeader
 
 PERSISTENT: Final = 2
-_BODY: Final = 3
-_FRAME: Final = struct.Struct(">BHI")  # type, channel, bytes of payload
-_SIZE: Final = struct.Struct(">Q")
-_END: Final = b"\xce"
+_BODY_FRAME_TYPE: Final = 3
+_FRAME_HEADER: Final = struct.Struct(">BHI")  # type, channel, bytes of payload
+_BODY_SIZE: Final = struct.Struct(">Q")
+_FRAME_END: Final = b"\xce"
 #: Length of a message id, by which a returned message is matched to the published one.
 ID_DIGITS: Final = 32
 #: Offset of the body size in a content header frame: after frame header, class and weight.
-_SIZE_AT: Final = _FRAME.size + 4
+_BODY_SIZE_OFFSET: Final = _FRAME_HEADER.size + 4
 
 
 @lru_cache(maxsize=16_384)
-def publish_frame(
+def build_publish_frame(
     channel: int, exchange: str, routing_key: str, *, mandatory: bool = True
 ) -> bytes:
     """Return the ``Basic.Publish`` frame for an exchange and a routing key.
@@ -39,18 +39,18 @@ def publish_frame(
 
 
 @lru_cache(maxsize=16)
-def _header_parts(channel: int) -> tuple[bytes, bytes, bytes]:
+def _build_header_fragments(channel: int) -> tuple[bytes, bytes, bytes]:
     """Return the constant bytes of the header frame around the body size and message id."""
     placeholder = "0" * ID_DIGITS
     properties = commands.Basic.Properties(
         delivery_mode=PERSISTENT, content_type="application/json", message_id=placeholder
     )
     frame = bytes(pamqp.frame.marshal(ContentHeader(properties=properties), channel))
-    between, _, after = frame[_SIZE_AT + _SIZE.size :].partition(placeholder.encode())
-    return frame[:_SIZE_AT], between, after
+    between, _, after = frame[_BODY_SIZE_OFFSET + _BODY_SIZE.size :].partition(placeholder.encode())
+    return frame[:_BODY_SIZE_OFFSET], between, after
 
 
-def notice_frames(
+def iter_notice_frames(
     channel: int,
     exchange: str,
     routing_key: str,
@@ -71,15 +71,15 @@ def notice_frames(
         largest: maximum number of body bytes in one frame of the connection.
         mandatory: whether RabbitMQ returns the message if it cannot be routed to any queue.
     """
-    before, between, after = _header_parts(channel)
-    yield publish_frame(channel, exchange, routing_key, mandatory=mandatory)
+    before, between, after = _build_header_fragments(channel)
+    yield build_publish_frame(channel, exchange, routing_key, mandatory=mandatory)
     yield before
-    yield _SIZE.pack(len(body))
+    yield _BODY_SIZE.pack(len(body))
     yield between
     yield message_id.encode()
     yield after
     for start in range(0, len(body), largest):
         piece = body[start : start + largest]
-        yield _FRAME.pack(_BODY, channel, len(piece))
+        yield _FRAME_HEADER.pack(_BODY_FRAME_TYPE, channel, len(piece))
         yield piece
-        yield _END
+        yield _FRAME_END

@@ -15,12 +15,12 @@ import msgspec
 
 from axis.broker.errors import NoticeUnreadableError
 from axis.delivery.values import Delivery, Package
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 
 #: A validated package with its deliveries.
-Result = tuple[Package, tuple[Delivery, ...]]
+VerdictResult = tuple[Package, tuple[Delivery, ...]]
 
-_NONE: Final = msgspec.Raw(b"null")
+_JSON_NULL: Final = msgspec.Raw(b"null")
 
 
 class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_field="type"):
@@ -61,14 +61,16 @@ class VerdictNotice(msgspec.Struct, frozen=True, kw_only=True, tag="verdict", ta
     system_id: str
     accepted: bool
     code: str | None = None
-    result: msgspec.Raw = _NONE  #: see :func:`result_of`
+    result: msgspec.Raw = _JSON_NULL  #: see :func:`decode_result`
 
 
 Notice = IntakeNotice | DeliveryNotice | VerdictNotice
 
 _encoder = msgspec.json.Encoder()
-_decoder: msgspec.json.Decoder[Notice] = msgspec.json.Decoder(ready(Notice))
-_results: msgspec.json.Decoder[Result | None] = msgspec.json.Decoder(ready(Result | None))
+_decoder: msgspec.json.Decoder[Notice] = msgspec.json.Decoder(prepare_struct_type(Notice))
+_result_decoder: msgspec.json.Decoder[VerdictResult | None] = msgspec.json.Decoder(
+    prepare_struct_type(VerdictResult | None)
+)
 
 
 def encode_notice(notice: Notice) -> bytes:
@@ -102,18 +104,18 @@ def parse_delivery_notice(body: bytes, *, queue: str) -> DeliveryNotice:
     return notice
 
 
-def encode_result(result: Result) -> msgspec.Raw:
+def encode_result(result: VerdictResult) -> msgspec.Raw:
     """Encode a package and its deliveries for a :class:`VerdictNotice`."""
     return msgspec.Raw(_encoder.encode(result))
 
 
-def result_of(notice: VerdictNotice) -> Result | None:
+def decode_result(notice: VerdictNotice) -> VerdictResult | None:
     """Decode the package and deliveries in a verdict notice; None if they are missing.
 
     The caller then reads them from the database. They are decoded separately from the notice,
     because a relay of another version may write another format.
     """
     try:
-        return _results.decode(notice.result)
+        return _result_decoder.decode(notice.result)
     except (msgspec.MsgspecError, UnicodeDecodeError):
         return None

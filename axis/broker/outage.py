@@ -8,39 +8,41 @@ import secrets
 from collections.abc import Awaitable, Callable
 from typing import Final
 
-from axis.errors import AxisError, Fault
+from axis.errors import AxisError, FaultCategory
 
 log = logging.getLogger(__name__)
 
-RECONNECT_FIRST_S: Final = 0.5
-RECONNECT_MOST_S: Final = 15.0
+RECONNECT_INITIAL_S: Final = 0.5
+RECONNECT_MAX_S: Final = 15.0
 
 
-async def outlast(session: Callable[[asyncio.Event], Awaitable[None]], stop: asyncio.Event) -> None:
+async def run_with_reconnect(
+    session: Callable[[asyncio.Event], Awaitable[None]], stop: asyncio.Event
+) -> None:
     """Run ``session`` until ``stop`` is set, restarting it with backoff after outages.
 
     Raises:
         AxisError: with fault AXIS or INPUT, for errors that waiting does not resolve.
     """
-    pause_s = RECONNECT_FIRST_S
+    pause_s = RECONNECT_INITIAL_S
     while not stop.is_set():
         try:
             await session(stop)
-            pause_s = RECONNECT_FIRST_S
+            pause_s = RECONNECT_INITIAL_S
         except AxisError as error:
-            if error.fault is not Fault.OUTAGE:
+            if error.fault is not FaultCategory.OUTAGE:
                 raise
             log.warning("waiting", extra={"code": error.code, "facts": dict(error.facts)})
-            await pause(stop, jittered(pause_s))
-            pause_s = min(pause_s * 2, RECONNECT_MOST_S)
+            await sleep_unless_stopped(stop, add_jitter(pause_s))
+            pause_s = min(pause_s * 2, RECONNECT_MAX_S)
 
 
-def jittered(seconds: float) -> float:
+def add_jitter(seconds: float) -> float:
     """Multiply a delay by a random 0.5 to 1.5, so that processes do not reconnect together."""
     return seconds * (0.5 + secrets.randbelow(1000) / 1000)
 
 
-async def pause(stop: asyncio.Event, seconds: float) -> None:
+async def sleep_unless_stopped(stop: asyncio.Event, seconds: float) -> None:
     """Wait for ``seconds``, or until ``stop`` is set."""
     try:
         async with asyncio.timeout(seconds):

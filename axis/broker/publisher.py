@@ -20,10 +20,10 @@ from typing import Any, Final, cast
 from aiormq.abc import ChannelFrame
 from aiormq.channel import Channel
 
-from axis.broker.confirms import Window
-from axis.broker.connection import GONE
+from axis.broker.confirms import ConfirmWindow
+from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.errors import PublishUnconfirmedError
-from axis.broker.frames import ID_DIGITS, notice_frames
+from axis.broker.frames import ID_DIGITS, iter_notice_frames
 
 #: Placeholder id for messages that RabbitMQ never returns, and that need no matching.
 _NO_ID: Final = "0" * ID_DIGITS
@@ -32,7 +32,7 @@ _NO_ID: Final = "0" * ID_DIGITS
 OutgoingMessage = tuple[str, str, bytes]
 
 
-class Publisher:
+class NoticePublisher:
     """A publisher on one AMQP channel, with a limited window of unconfirmed messages."""
 
     def __init__(
@@ -49,12 +49,12 @@ class Publisher:
             channel: a channel with publisher confirms that is used for nothing else.
             window: number of notices that one caller publishes before it waits for their confirms.
             timeout_s: how long RabbitMQ has to confirm a window.
-            telling: a channel without publisher confirms, for :meth:`tell_all`.
+            telling: a channel without publisher confirms, for :meth:`publish_unconfirmed`.
         """
         self._channel = channel
         self._window = window
         self._timeout_s = timeout_s
-        self._telling = telling
+        self._unconfirmed_channel = telling
 
     @property
     def is_closed(self) -> bool:
@@ -89,18 +89,18 @@ class Publisher:
                 failures[place] = result
         return failures
 
-    def tell_all(self, notices: Iterable[OutgoingMessage]) -> None:
+    def publish_unconfirmed(self, notices: Iterable[OutgoingMessage]) -> None:
         """Publish notices that may be lost, without confirms.
 
         Their consumers also read the database, so a lost notice only delays them.
         """
-        channel = self._telling
+        channel = self._unconfirmed_channel
         if channel is None or channel.is_closed:
             return
         payload = b"".join(
             frame
             for exchange, key, body in notices
-            for frame in notice_frames(
+            for frame in iter_notice_frames(
                 channel.number,
                 exchange,
                 key,
@@ -119,7 +119,7 @@ class Publisher:
     ) -> list[PublishUnconfirmedError | None]:
         """Publish at most one window of notices and wait for all their confirms."""
         channel = self._channel
-        window = Window(len(messages))
+        window = ConfirmWindow(len(messages))
         ids = [f"{getrandbits(128):0{ID_DIGITS}x}" for _ in messages]
         try:
             async with asyncio.timeout(self._timeout_s):
@@ -129,25 +129,25 @@ class Publisher:
                     window.ends = channel.create_future()
                     await self._write(messages, ids, window)
                 await window.ends
-        except (*GONE, TimeoutError) as error:
-            window.give_up(error)
+        except (*CONNECTION_ERRORS, TimeoutError) as error:
+            window.fail_pending(error)
         finally:
-            window.give_up(asyncio.CancelledError())
+            window.fail_pending(asyncio.CancelledError())
             for message_id in ids:
                 channel.message_id_delivery_tag.pop(message_id, None)
         return [
-            None if failure is None else _unconfirmed(message[1], failure)
+            None if failure is None else _build_unconfirmed_error(message[1], failure)
             for message, failure in zip(messages, window.failures, strict=True)
         ]
 
     async def _write(
-        self, messages: Sequence[OutgoingMessage], ids: Sequence[str], window: Window
+        self, messages: Sequence[OutgoingMessage], ids: Sequence[str], window: ConfirmWindow
     ) -> None:
         channel = self._channel
         payload = b"".join(
             frame
             for (exchange, key, body), message_id in zip(messages, ids, strict=True)
-            for frame in notice_frames(
+            for frame in iter_notice_frames(
                 channel.number, exchange, key, message_id, body, largest=channel.max_content_size
             )
         )
@@ -167,7 +167,7 @@ class Publisher:
             raise
 
 
-def _unconfirmed(routing_key: str, failure: BaseException) -> PublishUnconfirmedError:
+def _build_unconfirmed_error(routing_key: str, failure: BaseException) -> PublishUnconfirmedError:
     error = PublishUnconfirmedError(
         routing_key=routing_key, reason=str(failure) or type(failure).__name__
     )

@@ -16,7 +16,7 @@ from aiormq.abc import AbstractChannel
 from aiormq.exceptions import ChannelPreconditionFailed
 
 from axis.broker.errors import UnsafeQueueError
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 
 INTAKE_QUEUE: Final = "axis.intake"
 INTAKE_EXPRESS_QUEUE: Final = "axis.intake.express"  #: packages to validate first
@@ -26,16 +26,16 @@ DELIVERY_EXCHANGE: Final = "axis.delivery"
 PARKING_EXCHANGE: Final = "axis.parking"
 UNROUTED_EXCHANGE: Final = "axis.unrouted"
 DELIVERY_LIMIT: Final = 20
-_PAUSES_S: Final = (5, 300)  #: delays before a package that could not be validated is retried
+_RETRY_DELAYS_S: Final = (5, 300)  #: delays before a package that could not be validated is retried
 SYSTEM_QUEUE_LENGTH: Final = 200_000
 
 
-def intake_queue(lane: Lane) -> str:
+def get_intake_queue(lane: PriorityLane) -> str:
     """Return the name of the intake queue for a priority lane."""
-    return INTAKE_EXPRESS_QUEUE if lane is Lane.EXPRESS else INTAKE_QUEUE
+    return INTAKE_EXPRESS_QUEUE if lane is PriorityLane.EXPRESS else INTAKE_QUEUE
 
 
-def later_queue(lane: Lane, waited_s: float) -> str:
+def get_delay_queue(lane: PriorityLane, waited_s: float) -> str:
     """Return the name of the delay queue for a package that cannot be validated yet.
 
     From there RabbitMQ moves it back to the intake queue. A rejected message would come back at
@@ -46,16 +46,16 @@ def later_queue(lane: Lane, waited_s: float) -> str:
         waited_s: seconds since the package was received. The longer it has waited, the less often
             it is retried, so that it does not slow down other packages.
     """
-    pause_s = _PAUSES_S[0] if waited_s < _PAUSES_S[-1] else _PAUSES_S[-1]
-    return f"{intake_queue(lane)}.later-{pause_s}s"
+    pause_s = _RETRY_DELAYS_S[0] if waited_s < _RETRY_DELAYS_S[-1] else _RETRY_DELAYS_S[-1]
+    return f"{get_intake_queue(lane)}.later-{pause_s}s"
 
 
-def system_queue(system_id: str, lane: Lane) -> str:
+def get_system_queue(system_id: str, lane: PriorityLane) -> str:
     """Return the name of a system's queue for a lane, which is also the routing key."""
     return f"axis.system.{system_id}.{lane.value}"
 
 
-def account_of(system_id: str, prefix: str = "") -> str:
+def get_amqp_account_name(system_id: str, prefix: str = "") -> str:
     """Return the RabbitMQ user and virtual host name of a system that uses the AMQP API."""
     return f"{prefix}system.{system_id}"
 
@@ -69,19 +69,19 @@ INTAKE_ARGUMENTS: Final[Mapping[str, str | int]] = {
     "x-dead-letter-strategy": "at-least-once",
 }
 #: Delay queues for packages that cannot be validated yet, with their arguments.
-LATER_QUEUES: Final[Mapping[str, Mapping[str, str | int]]] = {
-    later_queue(lane, pause_s): {
+DELAY_QUEUES: Final[Mapping[str, Mapping[str, str | int]]] = {
+    get_delay_queue(lane, pause_s): {
         "x-queue-type": "quorum",
         "x-overflow": "reject-publish",
         "x-message-ttl": pause_s * 1000,
         "x-dead-letter-exchange": "",
-        "x-dead-letter-routing-key": intake_queue(lane),
+        "x-dead-letter-routing-key": get_intake_queue(lane),
         "x-dead-letter-strategy": "at-least-once",
     }
-    for lane in Lane
-    for pause_s in _PAUSES_S
+    for lane in PriorityLane
+    for pause_s in _RETRY_DELAYS_S
 }
-SYSTEM_ARGUMENTS: Final[Mapping[str, str | int]] = {
+SYSTEM_QUEUE_ARGUMENTS: Final[Mapping[str, str | int]] = {
     **INTAKE_ARGUMENTS,
     "x-max-length": SYSTEM_QUEUE_LENGTH,
 }
@@ -94,7 +94,7 @@ async def declare_topology(channel: AbstractChannel) -> None:
     Raises:
         UnsafeQueueError: a queue or exchange exists with properties that could lose notices.
     """
-    with _named("an exchange"):
+    with _translate_declare_error("an exchange"):
         await channel.exchange_declare(PARKING_EXCHANGE, exchange_type="fanout", durable=True)
         await channel.exchange_declare(UNROUTED_EXCHANGE, exchange_type="fanout", durable=True)
         await channel.exchange_declare(
@@ -109,9 +109,9 @@ async def declare_topology(channel: AbstractChannel) -> None:
     ):
         await declare_queue(channel, queue, PARKING_ARGUMENTS)
         await channel.queue_bind(queue, exchange)
-    for lane in Lane:
-        await declare_queue(channel, intake_queue(lane), INTAKE_ARGUMENTS)
-    for queue, arguments in LATER_QUEUES.items():
+    for lane in PriorityLane:
+        await declare_queue(channel, get_intake_queue(lane), INTAKE_ARGUMENTS)
+    for queue, arguments in DELAY_QUEUES.items():
         await declare_queue(channel, queue, arguments)
 
 
@@ -122,9 +122,9 @@ async def declare_system_queues(channel: AbstractChannel, system_ids: Iterable[s
         UnsafeQueueError: a queue exists with properties that could lose notices.
     """
     for system_id in system_ids:
-        for lane in Lane:
-            queue = system_queue(system_id, lane)
-            await declare_queue(channel, queue, SYSTEM_ARGUMENTS)
+        for lane in PriorityLane:
+            queue = get_system_queue(system_id, lane)
+            await declare_queue(channel, queue, SYSTEM_QUEUE_ARGUMENTS)
             await channel.queue_bind(queue, DELIVERY_EXCHANGE, routing_key=queue)
 
 
@@ -136,12 +136,12 @@ async def declare_queue(
     Raises:
         UnsafeQueueError: it exists with other properties; RabbitMQ has then closed the channel.
     """
-    with _named(queue):
+    with _translate_declare_error(queue):
         await channel.queue_declare(queue, durable=True, arguments=dict(arguments))
 
 
 @contextmanager
-def _named(default_name: str) -> Iterator[None]:
+def _translate_declare_error(default_name: str) -> Iterator[None]:
     """Turn RabbitMQ's precondition failure into an error that names the differing property."""
     try:
         yield
@@ -154,12 +154,12 @@ def _named(default_name: str) -> Iterator[None]:
         raise UnsafeQueueError(
             queue=name[1] if name else default_name,
             setting=setting[1] if setting else "properties",
-            got=_value(got),
-            expected=_value(expected),
+            got=_extract_value(got),
+            expected=_extract_value(expected),
         ) from error
 
 
-def _value(text: str) -> str:
+def _extract_value(text: str) -> str:
     """Extract a value from RabbitMQ's text, such as ``the value 'quorum' of type 'longstr'``."""
     match = re.search(r"value '?([^']*?)'? of type", text)
     return match[1] if match else text.strip().strip("'")

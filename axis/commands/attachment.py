@@ -12,20 +12,20 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_output_format_options,
     json_option,
-    rows_option,
-    say,
-    show_line,
-    show_object,
-    show_rows,
+    print_json_object,
+    print_line,
+    print_message,
+    print_rows,
 )
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
     from axis.errors import Lang
     from axis.trust.attachments import AttachmentReport
 
-_DIGEST: Final = re.compile(r"(?:sha256:)?([0-9a-f]{64})", re.IGNORECASE)
+_DIGEST_PATTERN: Final = re.compile(r"(?:sha256:)?([0-9a-f]{64})", re.IGNORECASE)
 
 
 @click.command
@@ -49,7 +49,7 @@ _DIGEST: Final = re.compile(r"(?:sha256:)?([0-9a-f]{64})", re.IGNORECASE)
 @click.pass_context
 def check(
     context: click.Context,
-    session: Session,
+    session: CommandSession,
     files: tuple[Path, ...],
     trust: Path,
     skip_revocation: bool,
@@ -69,23 +69,23 @@ def check(
     from axis.envelope.screening import FindingCode
     from axis.services.attachments.inspection.pdf_process import PdfReaderProcess
     from axis.services.attachments.inspection.reports import check_local_file
-    from axis.trust.material import load_material
+    from axis.trust.material import load_trust_material
     from axis.trust.pdf.validation import PdfValidator
 
-    validator = PdfValidator(load_material(trust), check_revocation=not skip_revocation)
+    validator = PdfValidator(load_trust_material(trust), check_revocation=not skip_revocation)
     outcomes: set[str | None] = set()
     with PdfReaderProcess() as reader:
         for path in files:
             report = check_local_file(path, reader, validator, now=datetime.now(UTC))
             outcomes |= {report.status, report.finding}
-            _show_report(report, session.lang, as_json=as_json)
+            _print_attachment_report(report, session.lang, as_json=as_json)
     if outcomes & {"invalid", "unsigned", FindingCode.EXECUTABLE}:
         context.exit(1)
     if "indeterminate" in outcomes:
         context.exit(3)
 
 
-def _show_report(report: AttachmentReport, lang: Lang, *, as_json: bool) -> None:
+def _print_attachment_report(report: AttachmentReport, lang: Lang, *, as_json: bool) -> None:
     from msgspec.structs import asdict
 
     from axis.trust.attachments import describe_report
@@ -95,17 +95,17 @@ def _show_report(report: AttachmentReport, lang: Lang, *, as_json: bool) -> None
     if as_json:
         fields = asdict(report)
         del fields["content_id"]
-        show_object({"file": fields.pop("name"), **fields, "text": explanation.text(lang)})
+        print_json_object({"file": fields.pop("name"), **fields, "text": explanation.text(lang)})
         return
     for line in describe_report(report, lang):
-        show_line(f"  {line}" if line.startswith("- ") else line)
+        print_line(f"  {line}" if line.startswith("- ") else line)
     if report.status != "valid" or report.finding:
-        show_line(f"  {explanation.code} → {explanation.hint(lang)}")
+        print_line(f"  {explanation.code} → {explanation.hint(lang)}")
 
 
 def _parse_digest(_context: click.Context, _parameter: click.Parameter, value: str) -> str:
     """Return the SHA-256, in hexadecimal, of a file that is given by its path or its digest."""
-    if match := _DIGEST.fullmatch(value.strip()):
+    if match := _DIGEST_PATTERN.fullmatch(value.strip()):
         return match[1].lower()
     if not Path(value).is_file():
         raise click.BadParameter(translate("give the path of a file, or its SHA-256 (64 digits)"))
@@ -120,9 +120,9 @@ _file_argument = click.argument("sha256", metavar="FILE|SHA256", callback=_parse
 @_file_argument
 @click.option("--why", help="The reason, for the ledger. Required with --yes.")
 @click.option("--yes", is_flag=True, help="Block the file. Without it, only list its deliveries.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def block(session: Session, sha256: str, why: str | None, yes: bool, as_json: bool) -> None:
+def block(session: CommandSession, sha256: str, why: str | None, yes: bool, as_json: bool) -> None:
     """List who has already received a file, and quarantine its remaining deliveries.
 
     The file is also found inside ZIP files. Packages that contain it later are quarantined too.
@@ -132,8 +132,8 @@ def block(session: Session, sha256: str, why: str | None, yes: bool, as_json: bo
       axis attachment block "Chi thi.pdf"  # only lists
       axis attachment block "Chi thi.pdf" --why "malware, ticket 41" --yes --csv > call.csv
     """
-    from axis.services.accounts.os_account import account
-    from axis.services.attachments.inspection.quarantine import block_file, list_recipients
+    from axis.services.accounts.os_account import get_os_account
+    from axis.services.attachments.inspection.quarantine import block_file, list_file_recipients
 
     if yes and not why:
         raise click.UsageError(translate("--yes requires --why"))
@@ -141,9 +141,9 @@ def block(session: Session, sha256: str, why: str | None, yes: bool, as_json: bo
     stopped = set()
     if yes and why:
         stopped = block_file(
-            session.engine, session.sealer, digest, who=account(), why=why, now=now
+            session.engine, session.sealer, digest, who=get_os_account(), why=why, now=now
         )
-    found = list_recipients(session.engine, digest, now=now)
+    found = list_file_recipients(session.engine, digest, now=now)
     rows = [
         {
             "delivery_id": recipient.delivery.id,
@@ -162,23 +162,25 @@ def block(session: Session, sha256: str, why: str | None, yes: bool, as_json: bo
     ]
     if rows:
         columns = ("sign", "from", "to", "name", "state", "fetched_at")
-        show_rows(rows, as_json=as_json, columns=columns)
+        print_rows(rows, as_json=as_json, columns=columns)
     received = sum(recipient.delivery.fetched_at is not None for recipient in found)
-    say(
+    print_message(
         "deliveries with this file: {all}; already received: {received}",
         all=len(rows),
         received=received,
     )
     if yes:
-        say("the file is blocked; deliveries stopped: {count}", count=len(stopped))
+        print_message("the file is blocked; deliveries stopped: {count}", count=len(stopped))
     else:
-        say("to stop the remaining and all future deliveries, repeat this with --why and --yes")
+        print_message(
+            "to stop the remaining and all future deliveries, repeat this with --why and --yes"
+        )
 
 
 @click.command
 @_file_argument
 @click.pass_obj
-def unblock(session: Session, sha256: str) -> None:
+def unblock(session: CommandSession, sha256: str) -> None:
     """Stop quarantining new packages that contain a file.
 
     Deliveries that are already in quarantine stay there until you run axis release.
@@ -191,13 +193,15 @@ def unblock(session: Session, sha256: str) -> None:
     from axis.services.attachments.inspection.quarantine import unblock_file
 
     unblock_file(session.engine, bytes.fromhex(sha256))
-    say("the file is no longer blocked; axis stuck --cause quarantined lists what to release")
+    print_message(
+        "the file is no longer blocked; axis stuck --cause quarantined lists what to release"
+    )
 
 
 @click.command
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def blocked(session: Session, as_json: bool) -> None:
+def blocked(session: CommandSession, as_json: bool) -> None:
     """List the blocked files.
 
     \b
@@ -205,10 +209,10 @@ def blocked(session: Session, as_json: bool) -> None:
       axis attachment blocked
       axis attachment blocked --json
     """
-    from axis.services.attachments.inspection.quarantine import list_blocks
+    from axis.services.attachments.inspection.quarantine import list_blocked_files
 
     rows = [
         {"sha256": block.sha256.hex(), "at": block.at, "who": block.who, "why": block.why}
-        for block in list_blocks(session.engine)
+        for block in list_blocked_files(session.engine)
     ]
-    show_rows(rows, as_json=as_json, columns=("sha256", "at", "who", "why"))
+    print_rows(rows, as_json=as_json, columns=("sha256", "at", "who", "why"))

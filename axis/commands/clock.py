@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import say
-from axis.commands.support.session import Session
+from axis.commands.support.output import print_message
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.option("--once", is_flag=True, help="Do once what is due, and end.")
 @click.pass_obj
-def clock(session: Session, once: bool) -> None:
+def clock(session: CommandSession, once: bool) -> None:
     """Run the clock: tell again, release, expire and remind when the time has come.
 
     \b
@@ -22,14 +22,14 @@ def clock(session: Session, once: bool) -> None:
     import asyncio
 
     from axis.services.installation.resources import open_sealer
-    from axis.workers.scheduler.process import Clock, work
-    from axis.workers.serve.startup import begin
+    from axis.workers.scheduler.process import SchedulerProcess, run_scheduler
+    from axis.workers.serve.startup import initialize_process
 
     settings = session.settings
     if not once:
-        begin(settings, "clock")
-        work(settings)
+        initialize_process(settings, "clock")
+        run_scheduler(settings)
         return
     sealer = open_sealer(settings)
-    asyncio.run(Clock(session.engine, settings, sealer).round())
-    say("done")
+    asyncio.run(SchedulerProcess(session.engine, settings, sealer).run_round())
+    print_message("done")

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import say
-from axis.commands.support.session import Session
+from axis.commands.support.output import print_message
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.option("--once", is_flag=True, help="Push once what is due, and end.")
 @click.pass_obj
-def courier(session: Session, once: bool) -> None:
+def courier(session: CommandSession, once: bool) -> None:
     """Push notices of deliveries to systems' webhooks until told to stop; more of them may run.
 
     \b
@@ -21,23 +21,23 @@ def courier(session: Session, once: bool) -> None:
     """
     import asyncio
 
-    from axis.services.systems.webhooks.keys import read_courier_key
-    from axis.workers.serve.startup import begin
-    from axis.workers.webhooks.process import Courier, work
+    from axis.services.systems.webhooks.keys import read_webhook_key
+    from axis.workers.serve.startup import initialize_process
+    from axis.workers.webhooks.process import WebhookSender, run_webhook_sender
 
     settings = session.settings
     if not once:
-        begin(settings, "courier")
-        work(settings)
+        initialize_process(settings, "courier")
+        run_webhook_sender(settings)
         return
-    key = read_courier_key(settings.path(settings.courier.key))
+    key = read_webhook_key(settings.path(settings.courier.key))
 
     async def push() -> None:
-        sender = Courier(session.engine, settings, key)
+        sender = WebhookSender(session.engine, settings, key)
         try:
-            await sender.round(wait=True)
+            await sender.run_round(wait=True)
         finally:
             await sender.close()
 
     asyncio.run(push())
-    say("done")
+    print_message("done")

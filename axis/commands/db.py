@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import json_option, say, show_object
-from axis.commands.support.session import Session
+from axis.commands.support.output import json_option, print_json_object, print_message
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.pass_obj
-def upgrade(session: Session) -> None:
+def upgrade(session: CommandSession) -> None:
     """Create the tables, or bring them to this version.
 
     \b
@@ -21,13 +21,13 @@ def upgrade(session: Session) -> None:
     from axis.services.installation.resources import upgrade_database
 
     revision = upgrade_database(session.engine)
-    say("the tables are at revision {revision}", revision=revision)
+    print_message("the tables are at revision {revision}", revision=revision)
 
 
 @click.command
 @json_option
 @click.pass_obj
-def check(session: Session, as_json: bool) -> None:
+def check(session: CommandSession, as_json: bool) -> None:
     """Check that the tables are those of this version and that a commit is durable.
 
     \b
@@ -39,9 +39,9 @@ def check(session: Session, as_json: bool) -> None:
 
     revision = check_database(session.engine)
     if as_json:
-        show_object({"revision": revision, "durable": True})
+        print_json_object({"revision": revision, "durable": True})
     else:
-        say(
+        print_message(
             "the tables are at revision {head_revision}; commits are durable",
             head_revision=revision,
         )

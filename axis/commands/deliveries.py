@@ -10,24 +10,29 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_output_format_options,
+    format_timedelta,
     is_table_on_terminal,
     json_option,
-    length_of_time,
-    rows_option,
-    say,
-    show_object,
-    show_rows,
+    print_json_object,
+    print_message,
+    print_rows,
 )
-from axis.commands.support.selection import DELIVERY, filter_of, filter_options, known_address
-from axis.commands.support.session import Session
+from axis.commands.support.selection import (
+    DELIVERY_ID_TYPE,
+    add_delivery_filter_options,
+    build_delivery_filter,
+    validate_office_option,
+)
+from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
     from axis.errors import Lang
-    from axis.services.deliveries.stuck import Filter, Found, Stuck
+    from axis.services.deliveries.stuck import DeliveryFilter, DeliveryMatch, StuckDeliveryReport
 
 #: Maximum number of deliveries listed individually on a terminal when no option is given.
-_LISTED: Final = 20
+_MAX_LISTED_DELIVERIES: Final = 20
 
 
 @click.command
@@ -36,10 +41,12 @@ _LISTED: Final = 20
     type=click.Choice(["cause", "system", "office", "province"]),
     help="Count them by this, the most first, instead of listing each.",
 )
-@filter_options
-@rows_option
+@add_delivery_filter_options
+@add_output_format_options
 @click.pass_obj
-def stuck(session: Session, /, as_json: bool, limit: int, by: str | None, **words: Any) -> None:
+def stuck(
+    session: CommandSession, /, as_json: bool, limit: int, by: str | None, **words: Any
+) -> None:
     """List what needs a person, why it waits, who must act and what happens next.
 
     Without an option: what is held or set aside, what a system's queue does not take, and what
@@ -53,26 +60,34 @@ def stuck(session: Session, /, as_json: bool, limit: int, by: str | None, **word
       axis stuck --document 7816/VPCP-TTĐT
       axis stuck --older 2h --system vpubnd-h49 --json
     """
-    from axis.delivery.causes import OWNERS, Owner
-    from axis.services.deliveries.stuck import list_stuck
+    from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, ResponsibleParty
+    from axis.services.deliveries.stuck import list_stuck_deliveries
 
     now = datetime.now(UTC)
     lang: Lang = "vi" if session.lang == "vi" else "en"
-    chosen = filter_of(session, words)
+    chosen = build_delivery_filter(session, words)
     clock = session.settings.clock
     # packages without a verdict can only be grouped by cause
     for group in (by, "cause") if by else ():
-        if _show_totals(session, chosen, group, now=now, limit=limit, as_json=as_json):
+        if _print_totals(session, chosen, group, now=now, limit=limit, as_json=as_json):
             return
-    prefers_summary = by is None and not chosen.facts() and is_table_on_terminal()
-    if prefers_summary and _show_totals(
-        session, chosen, "cause", now=now, limit=limit, as_json=as_json, more_than=_LISTED
+    prefers_summary = by is None and not chosen.to_facts() and is_table_on_terminal()
+    if prefers_summary and _print_totals(
+        session,
+        chosen,
+        "cause",
+        now=now,
+        limit=limit,
+        as_json=as_json,
+        more_than=_MAX_LISTED_DELIVERIES,
     ):
-        say("each of a cause: axis stuck --cause CAUSE; whom to call: axis stuck --by office")
+        print_message(
+            "each of a cause: axis stuck --cause CAUSE; whom to call: axis stuck --by office"
+        )
         return
-    found = list_stuck(session.engine, chosen, clock, now=now, lang=lang, limit=limit)
-    if not (found.deliveries or found.packages or chosen.facts()):
-        _say_what_is_under_way(found, now)
+    found = list_stuck_deliveries(session.engine, chosen, clock, now=now, lang=lang, limit=limit)
+    if not (found.deliveries or found.packages or chosen.to_facts()):
+        _print_in_transit_summary(found, now)
         return
     rows: list[dict[str, object]] = [
         {
@@ -85,8 +100,8 @@ def stuck(session: Session, /, as_json: bool, limit: int, by: str | None, **word
             "why": (refusal := AxisError("intake.set-aside", cause=package.cause).refusal).text(
                 lang
             ),
-            "owner": Owner.OPERATOR.value,
-            "who_acts": OWNERS[Owner.OPERATOR][lang == "vi"],
+            "owner": ResponsibleParty.OPERATOR.value,
+            "who_acts": RESPONSIBLE_PARTY_NAMES[ResponsibleParty.OPERATOR][lang == "vi"],
             "next": refusal.hint(lang),
             "next_try_at": None,
             "waits": now - package.notice.received_at,
@@ -109,7 +124,7 @@ def stuck(session: Session, /, as_json: bool, limit: int, by: str | None, **word
                 "cause": delivery.held_reason or ("queue-takes-nothing" if health else None),
                 "why": reason.text if reason else None,
                 "owner": reason.owner.value if reason else None,
-                "who_acts": OWNERS[reason.owner][lang == "vi"] if reason else None,
+                "who_acts": RESPONSIBLE_PARTY_NAMES[reason.owner][lang == "vi"] if reason else None,
                 "next": reason.next if reason else None,
                 "next_try_at": health.next_try_at if health else None,
                 "waits": now - delivery.routed_at,
@@ -119,12 +134,12 @@ def stuck(session: Session, /, as_json: bool, limit: int, by: str | None, **word
             }
         )
     columns = ["to", "name", "sign", "why", "who_acts", "next", "waits"]
-    show_rows(rows, as_json=as_json, columns=["package_id"] * bool(found.packages) + columns)
+    print_rows(rows, as_json=as_json, columns=["package_id"] * bool(found.packages) + columns)
 
 
-def _show_totals(
-    session: Session,
-    chosen: Filter,
+def _print_totals(
+    session: CommandSession,
+    chosen: DeliveryFilter,
     by: str,
     *,
     now: datetime,
@@ -136,19 +151,21 @@ def _show_totals(
 
     Nothing is printed unless there are more than ``more_than`` deliveries.
     """
-    from axis.delivery.causes import OWNERS
-    from axis.services.deliveries.totals import By, count_stuck
+    from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES
+    from axis.services.deliveries.totals import DeliveryGrouping, count_stuck_deliveries
 
-    totals = count_stuck(session.engine, chosen, session.settings.clock, By(by), now=now)
+    totals = count_stuck_deliveries(
+        session.engine, chosen, session.settings.clock, DeliveryGrouping(by), now=now
+    )
     if totals.all.deliveries <= more_than:
         return False
     vi = session.lang == "vi"
     rows: list[dict[str, object]] = []
     for group in totals.groups[:limit]:
         cause, name = group.cause, group.name
-        if by == By.CAUSE and cause is not None:
+        if by == DeliveryGrouping.CAUSE and cause is not None:
             name = cause.vi if vi else cause.en
-        elif group.code is None and by == By.SYSTEM:
+        elif group.code is None and by == DeliveryGrouping.SYSTEM:
             name = translate("offices without a system")
         elif group.code is None:
             name = translate("central offices")
@@ -163,7 +180,7 @@ def _show_totals(
                 "oldest": group.count.oldest,
                 "waits": now - group.count.oldest if group.count.oldest else None,
                 "owner": cause.owner.value if cause else None,
-                "who_acts": OWNERS[cause.owner][vi] if cause else None,
+                "who_acts": RESPONSIBLE_PARTY_NAMES[cause.owner][vi] if cause else None,
                 "next": (cause.next_vi if vi else cause.next_en) if cause else None,
                 "phone": group.contact.phone if group.contact else None,
                 "email": group.contact.email if group.contact else None,
@@ -177,8 +194,8 @@ def _show_totals(
         "office": ("phone", "email"),
         "province": (),
     }[by]
-    show_rows(rows, as_json=as_json, columns=columns, spare=spare)
-    say(
+    print_rows(rows, as_json=as_json, columns=columns, spare=spare)
+    print_message(
         "in all: {deliveries} deliveries of {documents} documents, {urgent} of them urgent",
         deliveries=totals.all.deliveries,
         documents=totals.all.documents,
@@ -187,47 +204,47 @@ def _show_totals(
     return True
 
 
-def _say_what_is_under_way(found: Stuck, now: datetime) -> None:
+def _print_in_transit_summary(found: StuckDeliveryReport, now: datetime) -> None:
     """Report that no delivery is stuck, and how many are still in transit.
 
     The count prevents an empty list from being misread.
     """
     if found.oldest is None:
-        say("nothing is stuck; everything is confirmed")
+        print_message("nothing is stuck; everything is confirmed")
     else:
-        say(
+        print_message(
             "nothing is stuck; deliveries on their way: {count}, the oldest for {age}"
             " (axis stuck --older 0m lists them)",
             count=found.under_way,
-            age=length_of_time(now - found.oldest),
+            age=format_timedelta(now - found.oldest),
         )
 
 
-def _command(act: str, line: str, examples: str) -> click.Command:
+def _build_action_command(act: str, line: str, examples: str) -> click.Command:
     """Build the click command for an operator action, with the options that all share."""
 
-    @click.argument("delivery_ids", metavar="[DELIVERY]…", type=DELIVERY, nargs=-1)
-    @filter_options
+    @click.argument("delivery_ids", metavar="[DELIVERY]…", type=DELIVERY_ID_TYPE, nargs=-1)
+    @add_delivery_filter_options
     @click.option("--why", required=True, help="The reason, for the ledger.")
     @click.option("--by", "who", help="Who orders it; default: the account.")
     @click.option("--yes", is_flag=True, help="Do it; without it, only show what would be done.")
     @json_option
     @click.pass_context
     def command(context: click.Context, /, **options: Any) -> None:
-        _order(context, act, **options)
+        _run_operator_action(context, act, **options)
 
     command.__doc__ = f"{line}\n\n    \b\n    Examples:\n{examples}"
     if act == "redirect":
         command = click.option(
             "--to",
             required=True,
-            callback=known_address,
+            callback=validate_office_option,
             help="Code of the office that gets it.",
         )(command)
     return click.command(act)(command)
 
 
-def _order(
+def _run_operator_action(
     context: click.Context,
     act: str,
     /,
@@ -243,33 +260,37 @@ def _order(
 ) -> None:
     from uuid import uuid4
 
-    from axis.services.accounts.os_account import account
-    from axis.services.deliveries.actions import Act, Order, perform
-    from axis.services.deliveries.stuck import demand_deliveries, find_deliveries
+    from axis.services.accounts.os_account import get_os_account
+    from axis.services.deliveries.actions import (
+        ActionRequest,
+        OperatorAction,
+        apply_operator_action,
+    )
+    from axis.services.deliveries.stuck import find_deliveries, require_deliveries
     from axis.services.installation.resources import open_sealer
 
-    session: Session = context.obj
-    chosen = filter_of(session, filter_values, delivery_ids)
-    if not chosen.facts():
+    session: CommandSession = context.obj
+    chosen = build_delivery_filter(session, filter_values, delivery_ids)
+    if not chosen.to_facts():
         raise click.UsageError("name deliveries, or choose them by an option")
     if delivery_ids:
-        demand_deliveries(session.engine, delivery_ids)
+        require_deliveries(session.engine, delivery_ids)
     matches = find_deliveries(session.engine, chosen, limit=limit)
     if not yes:
-        _preview(session, matches, act, as_json=as_json)
+        _print_action_preview(session, matches, act, as_json=as_json)
         return
     settings = session.settings
-    result = perform(
+    result = apply_operator_action(
         session.engine,
         open_sealer(settings),
-        Order(act=Act(act), who=who or account(), why=why, to=to),
+        ActionRequest(act=OperatorAction(act), who=who or get_os_account(), why=why, to=to),
         [match.delivery.id for match in matches],
-        chosen=chosen.facts(),
+        chosen=chosen.to_facts(),
         act_id=uuid4(),
         now=datetime.now(UTC),
     )
     if as_json:
-        show_object(
+        print_json_object(
             {
                 "act": act,
                 "moved": result.moved,
@@ -280,23 +301,25 @@ def _order(
             }
         )
     else:
-        say(
+        print_message(
             "{act}: {moved} done, {unchanged} were so already",
             act=act,
             moved=len(result.moved),
             unchanged=len(result.unchanged),
         )
         for key, refusal in result.refused:
-            say(f"{key}: {refusal.code}: {refusal.text(session.lang)}")
+            print_message(f"{key}: {refusal.code}: {refusal.text(session.lang)}")
     if result.refused:
         context.exit(1)
 
 
-def _preview(session: Session, matches: list[Found], act: str, *, as_json: bool) -> None:
-    from axis.delivery.causes import CAUSES
+def _print_action_preview(
+    session: CommandSession, matches: list[DeliveryMatch], act: str, *, as_json: bool
+) -> None:
+    from axis.delivery.causes import DELIVERY_CAUSES
 
     lang: Lang = "vi" if session.lang == "vi" else "en"
-    show_rows(
+    print_rows(
         [
             {
                 "delivery_id": match.delivery.id,
@@ -304,7 +327,9 @@ def _preview(session: Session, matches: list[Found], act: str, *, as_json: bool)
                 "sign": match.sign,
                 "state": match.delivery.state.value,
                 "cause": match.delivery.held_reason,
-                "why": cause.of(lang) if (cause := CAUSES.get(str(reason))) else None,
+                "why": cause.get_text(lang)
+                if (cause := DELIVERY_CAUSES.get(str(reason)))
+                else None,
             }
             for match in matches
             for reason in [match.delivery.held_reason]
@@ -312,44 +337,46 @@ def _preview(session: Session, matches: list[Found], act: str, *, as_json: bool)
         as_json=as_json,
         columns=("to", "sign", "state", "why"),
     )
-    say("{act} would concern {found} deliveries; repeat it with --yes", act=act, found=len(matches))
+    print_message(
+        "{act} would concern {found} deliveries; repeat it with --yes", act=act, found=len(matches)
+    )
     if act != "retry":
         return
-    from axis.services.deliveries.stuck import polling_systems
+    from axis.services.deliveries.stuck import filter_polling_systems
 
     systems = {match.delivery.system_id for match in matches if match.delivery.system_id}
-    if polling := polling_systems(session.engine, systems):
-        say(
+    if polling := filter_polling_systems(session.engine, systems):
+        print_message(
             "these systems fetch by themselves and are not told: {systems}; call whoever runs them",
             systems=", ".join(polling),
         )
 
 
-retry = _command(
+retry = _build_action_command(
     "retry",
     "Tell systems again of deliveries that they have not taken.",
     "      axis retry --system vpubnd-h49 --why 'queue was wiped' --yes\n"
     "      axis retry 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --why 'asked by phone'  # only shows",
 )
-release = _command(
+release = _build_action_command(
     "release",
     "Release deliveries that are held or parked.",
     "      axis release --cause no-system --office H49.12 --why 'system is up' --yes\n"
     "      axis release 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --why 'checked' --yes",
 )
-park = _command(
+park = _build_action_command(
     "park",
     "Set deliveries aside; they are not given out until they are released.",
     "      axis park --document 7816/VPCP-TTĐT --why 'wrong attachment' --yes\n"
     "      axis park --system vpubnd-h49 --state offered --why 'system under repair'",
 )
-redirect = _command(
+redirect = _build_action_command(
     "redirect",
     "Give deliveries to another office in the place of the one addressed.",
     "      axis redirect --office H14.3 --cause divided --to H14.9 --why 'QĐ 12/2026' --yes\n"
     "      axis redirect 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --to H14.9 --why 'closed'",
 )
-give_up = _command(
+give_up = _build_action_command(
     "give-up",
     "End deliveries that cannot be made, with evidence for their senders.",
     "      axis give-up --cause no-successor --older 30d --why 'office was closed' --yes\n"

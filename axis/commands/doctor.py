@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.output import say, show_line, show_object, show_table
-from axis.commands.support.session import Session
+from axis.commands.support.output import print_json_object, print_line, print_message, print_table
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
     from axis.errors import AxisError, Lang
-    from axis.operations.doctor.values import Answer
+    from axis.operations.doctor.values import CheckOutcome
 
-_MARKS = {"good": "✓", "remark": "·", "unknown": "?", "warning": "!", "wrong": "✗"}
+_STATUS_SYMBOLS = {"good": "✓", "remark": "·", "unknown": "?", "warning": "!", "wrong": "✗"}
 
 
 @click.command
@@ -39,32 +39,35 @@ def doctor(
       axis --lang vi doctor --quiet
       axis doctor --json | jq '.checks[] | select(.verdict != "good")'
     """
-    from axis.operations.doctor.checks import ALL
-    from axis.operations.doctor.runner import examine, worst
-    from axis.operations.doctor.values import Verdict
+    from axis.operations.doctor.checks import ALL_CHECKS
+    from axis.operations.doctor.runner import get_worst_status, run_checks
+    from axis.operations.doctor.values import CheckStatus
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     lang: Lang = "vi" if session.lang == "vi" else "en"
     if shows:
-        rows = [(check.name, check.vi if lang == "vi" else check.en) for check in ALL]
-        show_table(("check", "looks at"), rows)
+        rows = [(check.name, check.vi if lang == "vi" else check.en) for check in ALL_CHECKS]
+        print_table(("check", "looks at"), rows)
         return
-    results = examine(session.settings, only)
-    verdict = worst(results)
+    results = run_checks(session.settings, only)
+    verdict = get_worst_status(results)
     if as_json:
-        show_object(
-            {"verdict": verdict.value, "checks": [_object(result, lang) for result in results]}
+        print_json_object(
+            {
+                "verdict": verdict.value,
+                "checks": [_serialize_check_result(result, lang) for result in results],
+            }
         )
     else:
-        _show(results, lang, quiet=quiet)
-    if verdict in (Verdict.WARNING, Verdict.WRONG):
+        _print_check_results(results, lang, quiet=quiet)
+    if verdict in (CheckStatus.WARNING, CheckStatus.WRONG):
         context.exit(1)
-    if verdict is Verdict.UNKNOWN:
+    if verdict is CheckStatus.UNKNOWN:
         context.exit(3)
 
 
-def _object(result: Answer, lang: Lang) -> Mapping[str, object]:
-    from axis.operations.doctor.values import subject_of, verdict_of
+def _serialize_check_result(result: CheckOutcome, lang: Lang) -> Mapping[str, object]:
+    from axis.operations.doctor.values import get_problem_status, get_problem_subject
 
     vi = lang == "vi"
     return {
@@ -77,8 +80,8 @@ def _object(result: Answer, lang: Lang) -> Mapping[str, object]:
         "found": [
             {
                 "code": problem.code,
-                "verdict": verdict_of(problem).value,
-                "subject": subject_of(problem),
+                "verdict": get_problem_status(problem).value,
+                "subject": get_problem_subject(problem),
                 "text": problem.refusal.text(lang),
                 "next": problem.refusal.hint(lang),
                 "facts": dict(problem.facts),
@@ -88,17 +91,18 @@ def _object(result: Answer, lang: Lang) -> Mapping[str, object]:
     }
 
 
-def _show(results: list[Answer], lang: Lang, *, quiet: bool) -> None:
-    from axis.errors import in_vietnam
-    from axis.operations.doctor.values import Verdict
+def _print_check_results(results: list[CheckOutcome], lang: Lang, *, quiet: bool) -> None:
+    from axis.errors import format_vietnam_time
+    from axis.operations.doctor.values import CheckStatus
 
-    shown = [result for result in results if not quiet or result.verdict is not Verdict.GOOD]
+    shown = [result for result in results if not quiet or result.verdict is not CheckStatus.GOOD]
     rows = [
         (
-            f"{_MARKS[result.verdict.value]} {result.check.name}",
+            f"{_STATUS_SYMBOLS[result.verdict.value]} {result.check.name}",
             translate(result.verdict.value),
             ", ".join(
-                f"{translate(name.replace('_', ' '))}: {translate(str(in_vietnam(value, lang)))}"
+                f"{translate(name.replace('_', ' '))}: "
+                f"{translate(str(format_vietnam_time(value, lang)))}"
                 for name, value in result.facts.items()
                 if value is not None
             ),
@@ -106,23 +110,25 @@ def _show(results: list[Answer], lang: Lang, *, quiet: bool) -> None:
         for result in shown
     ]
     if rows:
-        show_table(("check", "verdict", "found"), rows)
-    for line in _advice(shown, lang):
-        show_line(line)
-    if all(result.verdict is Verdict.GOOD for result in results):
-        say("all is well")
+        print_table(("check", "verdict", "found"), rows)
+    for line in _iter_advice_lines(shown, lang):
+        print_line(line)
+    if all(result.verdict is CheckStatus.GOOD for result in results):
+        print_message("all is well")
 
 
-def _advice(results: list[Answer], lang: Lang) -> Iterator[str]:
+def _iter_advice_lines(results: list[CheckOutcome], lang: Lang) -> Iterator[str]:
     why = (translate("Why: "), translate("Next: "))
     skipped = [
-        result for result in results if any(_is_skip(problem) for problem in result.troubles)
+        result
+        for result in results
+        if any(_is_skipped_check(problem) for problem in result.troubles)
     ]
     for result in results:
         if not result.troubles or result in skipped:
             continue
         yield ""
-        yield f"{_MARKS[result.verdict.value]} {result.check.name}"
+        yield f"{_STATUS_SYMBOLS[result.verdict.value]} {result.check.name}"
         for problem in result.troubles:
             yield f"  {problem.code}: {problem.refusal.text(lang)}"
             yield f"    {why[1]}{problem.refusal.hint(lang)}"
@@ -136,5 +142,5 @@ def _advice(results: list[Answer], lang: Lang) -> Iterator[str]:
         yield f"? {words} {needs}: {', '.join(names)}"
 
 
-def _is_skip(error: AxisError) -> bool:
+def _is_skipped_check(error: AxisError) -> bool:
     return error.code == "doctor.skipped"

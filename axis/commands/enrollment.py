@@ -7,12 +7,18 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.office.directory import by_option
-from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.selection import ENROLLMENT
-from axis.commands.support.session import Session
-from axis.commands.system.credentials import instant_now
+from axis.commands.office.directory import recorded_by_option
+from axis.commands.support.output import (
+    add_output_format_options,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.selection import ENROLLMENT_ID_TYPE
+from axis.commands.support.session import CommandSession
+from axis.commands.system.credentials import get_utc_now
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 
@@ -22,32 +28,36 @@ if TYPE_CHECKING:
 
     from cryptography import x509
 
-    from axis.store.enrollment import Enrollment
+    from axis.store.enrollment import EnrollmentRecord
     from axis.trust.certificates import Certificate
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 @click.command
 @click.argument("office")
 @click.option("--system", "system_id", help="Its system; default: made of the office's code.")
 @click.option("--url", required=True, help="Where the office reaches the axis.")
-@click.option("--ca", type=_FILE, help="Authority of the axis's own certificate (PEM), if private.")
+@click.option(
+    "--ca",
+    type=_EXISTING_FILE_TYPE,
+    help="Authority of the axis's own certificate (PEM), if private.",
+)
 @click.option("--days", type=click.IntRange(1, 90), default=7, help="How long the code counts.")
 @click.option(
     "--output",
     "-o",
     "out",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(dir_okay=False, path_type=Path),
     help="File to write.",
 )
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def new(
-    session: Session,
+    session: CommandSession,
     office: str,
     system_id: str | None,
     url: str,
@@ -69,17 +79,17 @@ def new(
     """
     import tomli_w
 
-    from axis.commands.support.ledger_files import newest_log, own_key
+    from axis.commands.support.ledger_files import get_local_verifier_key, resolve_log_year
     from axis.services.certificates.trust_source import open_trust_folder
-    from axis.services.installation.key_files import replace_private
-    from axis.services.systems.enrollment.steps import offer
-    from axis.trust.certificates import read_all
+    from axis.services.installation.key_files import replace_private_file
+    from axis.services.systems.enrollment.steps import offer_enrollment
+    from axis.trust.certificates import parse_certificates
 
-    settings, now = session.settings, instant_now()
+    settings, now = session.settings, get_utc_now()
     system = system_id or "agent-" + "".join(
         letter if letter.isalnum() else "-" for letter in office.lower()
     )
-    code = offer(
+    code = offer_enrollment(
         session.engine,
         office_code=office,
         system_id=system,
@@ -92,32 +102,34 @@ def new(
         "url": url,
         "office": office,
         "code": code.text,
-        "log_key": str(own_key(session, newest_log(session.engine, None))),
-        "ca": "".join(_as_pem(read_all(read_file(ca), source=str(ca)))) if ca else "",
+        "log_key": str(get_local_verifier_key(session, resolve_log_year(session.engine, None))),
+        "ca": "".join(_encode_as_pem(parse_certificates(read_file(ca), source=str(ca))))
+        if ca
+        else "",
         "crl_urls": list(settings.trust.crl_urls),
-        "anchors": _as_pem(material.anchors),
-        "intermediates": _as_pem(material.intermediates),
+        "anchors": _encode_as_pem(material.anchors),
+        "intermediates": _encode_as_pem(material.intermediates),
     }
     path = out or Path(f"{office}.toml")
-    replace_private(path, tomli_w.dumps(bundle).encode())
+    replace_private_file(path, tomli_w.dumps(bundle).encode())
     if as_json:
-        show_object({"id": code.id, "office": office, "system_id": system, "file": str(path)})
+        print_json_object({"id": code.id, "office": office, "system_id": system, "file": str(path)})
     else:
-        say(
+        print_message(
             "{path}: bundle {id} for {office}, counts for {days} days",
             path=path,
             id=code.id,
             office=office,
             days=days,
         )
-        say("at the office: axis agent enroll {name}", name=path.name)
+        print_message("at the office: axis agent enroll {name}", name=path.name)
 
 
 @click.command("list")
 @click.option("--request", "show_request", metavar="ID", help="Print what was asked, for a CA.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, show_request: str | None, as_json: bool) -> None:
+def list_(session: CommandSession, show_request: str | None, as_json: bool) -> None:
     """List who has asked for a place, with the fingerprint to compare over the telephone.
 
     \b
@@ -125,7 +137,7 @@ def list_(session: Session, show_request: str | None, as_json: bool) -> None:
       axis enrollment list
       axis enrollment list --request 4f1c9a20b7d3 > office.csr
     """
-    from axis.services.systems.enrollment.request import fingerprint_of
+    from axis.services.systems.enrollment.request import compute_key_fingerprint
     from axis.services.systems.enrollment.steps import list_enrollments
 
     enrollments = list_enrollments(session.engine)
@@ -138,14 +150,14 @@ def list_(session: Session, show_request: str | None, as_json: bool) -> None:
             raise AxisError("enrollment.unknown")
         click.echo(request_pem, nl=False)
         return
-    now = instant_now()
+    now = get_utc_now()
     rows = [
         {
             "id": enrollment.id,
             "office": enrollment.office_code,
             "system_id": enrollment.system_id,
-            "state": _state(enrollment, now),
-            "fingerprint": fingerprint_of(enrollment.spki) if enrollment.spki else None,
+            "state": _get_display_state(enrollment, now),
+            "fingerprint": compute_key_fingerprint(enrollment.spki) if enrollment.spki else None,
             "has_certificate": enrollment.certificate_der is not None,
             "requested_at": enrollment.requested_at,
             "expires_at": enrollment.expires_at,
@@ -154,23 +166,25 @@ def list_(session: Session, show_request: str | None, as_json: bool) -> None:
         for enrollment in enrollments
     ]
     columns = ("id", "office", "system_id", "state", "fingerprint", "requested_at")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
 
 
 @click.command
-@click.argument("enrollment_id", metavar="ID", type=ENROLLMENT)
+@click.argument("enrollment_id", metavar="ID", type=ENROLLMENT_ID_TYPE)
 @click.option("--fingerprint", required=True, help="As the office has read it out.")
-@click.option("--certificate", type=_FILE, help="What an authority made of the request.")
+@click.option(
+    "--certificate", type=_EXISTING_FILE_TYPE, help="What an authority made of the request."
+)
 @click.option(
     "--authority",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
     help="Folder of a trial authority (axis cert init-ca) that certifies the key here.",
 )
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def approve(
-    session: Session,
+    session: CommandSession,
     enrollment_id: str,
     fingerprint: str,
     certificate: Path | None,
@@ -186,17 +200,17 @@ def approve(
       axis enrollment approve 4f1c9a20b7d3 --fingerprint 9c41-e2aa-07b1-55d0-f3c2 --authority ca
     """
     from axis.services.systems.enrollment import steps
-    from axis.trust.certificates import read_one
-    from axis.trust.pki import certify
+    from axis.trust.certificates import parse_leaf_certificate
+    from axis.trust.pki import certify_public_key
 
-    now = instant_now()
+    now = get_utc_now()
 
-    def certificate_for(enrollment: Enrollment) -> Certificate:
+    def certificate_for(enrollment: EnrollmentRecord) -> Certificate:
         if certificate is not None:
-            return read_one(read_file(certificate), source=str(certificate))
+            return parse_leaf_certificate(read_file(certificate), source=str(certificate))
         if authority is None or enrollment.spki is None:
             raise AxisError("enrollment.certificate", reason="–")
-        return certify(
+        return certify_public_key(
             authority,
             enrollment.spki,
             name=enrollment.office_code,
@@ -204,7 +218,7 @@ def approve(
             now=now,
         )
 
-    approved = steps.approve(
+    approved = steps.approve_enrollment(
         session.engine,
         enrollment_id,
         fingerprint=fingerprint,
@@ -212,9 +226,11 @@ def approve(
         by=recorded_by,
         now=now,
     )
-    earlier = [found.id for found in steps.earlier_agents(session.engine, approved, now=now)]
+    earlier = [
+        found.id for found in steps.list_other_active_enrollments(session.engine, approved, now=now)
+    ]
     if as_json:
-        show_object(
+        print_json_object(
             {
                 "id": approved.id,
                 "office": approved.office_code,
@@ -223,13 +239,13 @@ def approve(
             }
         )
         return
-    say(
+    print_message(
         "{office_code} is approved as the system {system_id}; its agent collects the rest",
         office_code=approved.office_code,
         system_id=approved.system_id,
     )
     for earlier_id in earlier:
-        say(
+        print_message(
             "an earlier agent still has access; if this one takes its place:"
             " axis enrollment reject {id} --why REASON",
             id=earlier_id,
@@ -237,12 +253,14 @@ def approve(
 
 
 @click.command
-@click.argument("enrollment_id", metavar="ID", type=ENROLLMENT)
+@click.argument("enrollment_id", metavar="ID", type=ENROLLMENT_ID_TYPE)
 @click.option("--why", required=True, help="The reason, which the office is told.")
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
-def reject(session: Session, enrollment_id: str, why: str, recorded_by: str, as_json: bool) -> None:
+def reject(
+    session: CommandSession, enrollment_id: str, why: str, recorded_by: str, as_json: bool
+) -> None:
     """Say no to who asks for a place, call a bundle back, or end the token of an office's agent.
 
     \b
@@ -252,24 +270,24 @@ def reject(session: Session, enrollment_id: str, why: str, recorded_by: str, as_
     """
     from axis.services.systems.enrollment import steps
 
-    certificate = steps.reject(
-        session.engine, enrollment_id, why=why, by=recorded_by, now=instant_now()
+    certificate = steps.reject_enrollment(
+        session.engine, enrollment_id, why=why, by=recorded_by, now=get_utc_now()
     )
     digest = certificate.sha256.hex()[:12] if certificate else None
     if as_json:
-        show_object({"id": enrollment_id, "state": "rejected", "certificate": digest})
+        print_json_object({"id": enrollment_id, "state": "rejected", "certificate": digest})
         return
-    say("{enrollment_id} is rejected", enrollment_id=enrollment_id)
+    print_message("{enrollment_id} is rejected", enrollment_id=enrollment_id)
     if digest is not None:
-        say("if its key was lost too: axis cert revoke {digest}", digest=digest)
+        print_message("if its key was lost too: axis cert revoke {digest}", digest=digest)
 
 
-def _state(enrollment: Enrollment, now: datetime) -> str:
+def _get_display_state(enrollment: EnrollmentRecord, now: datetime) -> str:
     is_open = enrollment.state in {"offered", "requested"}
     return "over" if is_open and enrollment.expires_at <= now else enrollment.state
 
 
-def _as_pem(certificates: Iterable[x509.Certificate]) -> list[str]:
+def _encode_as_pem(certificates: Iterable[x509.Certificate]) -> list[str]:
     """Encode certificates as PEM, the format that agents read."""
     from cryptography.hazmat.primitives.serialization import Encoding
 

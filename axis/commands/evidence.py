@@ -7,15 +7,15 @@ from pathlib import Path
 import click
 
 from axis.commands.support.output import (
+    format_vietnam_time,
     json_option,
-    say,
-    show_line,
-    show_object,
-    tell,
-    vietnam_time,
+    print_json_object,
+    print_line,
+    print_message,
+    print_result,
 )
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 from axis.formats.bounded import read_file
 
 
@@ -25,14 +25,14 @@ from axis.formats.bounded import read_file
     "--output",
     "-o",
     "out",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(dir_okay=False, path_type=Path),
     required=True,
     help="File to write, such as 7816.asice.",
 )
 @click.pass_obj
-def make(session: Session, document: str, out: Path) -> None:
+def make(session: CommandSession, document: str, out: Path) -> None:
     """Write one ASiC-E container with packages, proofs, time stamps, certificates and a seal.
 
     \b
@@ -42,12 +42,14 @@ def make(session: Session, document: str, out: Path) -> None:
     """
     from datetime import UTC, datetime
 
-    from axis.services.audit.evidence.create import make_evidence
+    from axis.services.audit.evidence.create import create_evidence_package
 
     engine = session.engine
-    content = make_evidence(engine, session.settings, document, now=lambda: datetime.now(UTC))
+    content = create_evidence_package(
+        engine, session.settings, document, now=lambda: datetime.now(UTC)
+    )
     out.write_bytes(content)
-    say("{out}: {content} bytes", out=out, content=len(content))
+    print_message("{out}: {content} bytes", out=out, content=len(content))
 
 
 @click.command
@@ -76,17 +78,19 @@ def verify(
       axis evidence verify 7816.asice --key axis.vkey --seal 3f9a…
       axis evidence verify 7816.asice --key axis.vkey --tsa-roots tsa.pem --json
     """
-    from axis.commands.support.ledger_files import read_keys
+    from axis.commands.support.ledger_files import load_verifier_keys
     from axis.services.audit.evidence.container import load_container
     from axis.services.audit.evidence.verify import verify_evidence
-    from axis.trust.certificates import read_all
+    from axis.trust.certificates import parse_certificates
 
     evidence = verify_evidence(
         load_container(file),
-        read_keys(key),
-        witnesses=[witness_key for name in witnesses for witness_key in read_keys(name)],
+        load_verifier_keys(key),
+        witnesses=[witness_key for name in witnesses for witness_key in load_verifier_keys(name)],
         seal_sha256=seal,
-        tsa_roots=read_all(read_file(tsa_roots), source=str(tsa_roots)) if tsa_roots else (),
+        tsa_roots=parse_certificates(read_file(tsa_roots), source=str(tsa_roots))
+        if tsa_roots
+        else (),
     )
     row = {
         "good": True,
@@ -101,16 +105,18 @@ def verify(
         "stamped": {name: at.isoformat() for name, at in evidence.stamped.items()},
     }
     if as_json:
-        show_object(row)
+        print_json_object(row)
         return
-    tell(
+    print_result(
         "good: sealed by {subject} ({digest})",
         subject=evidence.seal_subject,
         digest=evidence.seal_sha256,
     )
     for name, receipt in evidence.receipts.items():
-        show_line(f"  {receipt.leaf.time}  {receipt.leaf.event}  {name}")
+        print_line(f"  {receipt.leaf.time}  {receipt.leaf.event}  {name}")
     for name, at in evidence.stamped.items():
-        show_line(f"  {vietnam_time(at)}  {name}")
+        print_line(f"  {format_vietnam_time(at)}  {name}")
     if seal is None:
-        say("compare the seal's fingerprint with the published one, or give it with --seal")
+        print_message(
+            "compare the seal's fingerprint with the published one, or give it with --seal"
+        )

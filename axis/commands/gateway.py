@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.option("--host", help="Address to listen on; default: [gateway] host.")
 @click.option("--port", type=click.IntRange(0, 65535), help="Port; default: [gateway] port.")
 @click.pass_obj
-def gateway(session: Session, host: str | None, port: int | None) -> None:
+def gateway(session: CommandSession, host: str | None, port: int | None) -> None:
     """Run the HTTP doors until told to stop; more of them may run behind a load balancer.
 
     \b
@@ -21,10 +21,10 @@ def gateway(session: Session, host: str | None, port: int | None) -> None:
     """
     import msgspec
 
-    from axis.workers.serve.startup import begin
+    from axis.workers.serve.startup import initialize_process
 
     settings = session.settings
-    begin(settings, "gateway")
+    initialize_process(settings, "gateway")
     gateway = settings.gateway
     session.adapters.serve_gateway(
         msgspec.structs.replace(

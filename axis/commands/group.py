@@ -7,10 +7,21 @@ from pathlib import Path
 
 import click
 
-from axis.commands.office.directory import at_option, by_option, instant_of, span_of
-from axis.commands.support.import_problems import show_remarks, showing_problems
-from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.support.session import Session
+from axis.commands.office.directory import (
+    as_of_time_option,
+    format_validity_period,
+    parse_time_option,
+    recorded_by_option,
+)
+from axis.commands.support.import_problems import print_import_warnings, report_import_problems
+from axis.commands.support.output import (
+    add_output_format_options,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.session import CommandSession
 
 
 @click.command("set")
@@ -26,11 +37,11 @@ from axis.commands.support.session import Session
 )
 @click.option("--except", "left_out", multiple=True, metavar="CODE", help="Left out by hand.")
 @click.option("--from", "from_text", metavar="DAY", help="From when on; default: now.")
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def set_(
-    session: Session,
+    session: CommandSession,
     group_id: str,
     name: str,
     rule: str,
@@ -50,18 +61,18 @@ def set_(
       axis group set to-cong-tac --members danh-sach.xlsx
     """
     from axis.directory.codes import split_codes
-    from axis.formats.reading import load_list
-    from axis.services.offices.groups import read_members, set_group
+    from axis.formats.reading import read_table_file
+    from axis.services.offices.groups import read_group_members, save_office_group
 
     if list_ is not None:
-        with showing_problems(session, as_json=as_json):
-            table = read_members(load_list(list_), source=list_.name)
-        show_remarks(table.remarks, session.lang)
+        with report_import_problems(session, as_json=as_json):
+            table = read_group_members(read_table_file(list_), source=list_.name)
+        print_import_warnings(table.remarks, session.lang)
         member += tuple(line.cells["code"] for line in table.lines)
-    _, version = set_group(
+    _, version = save_office_group(
         session.engine,
         group_id,
-        start=instant_of(from_text),
+        start=parse_time_option(from_text),
         by=recorded_by,
         at=datetime.now(UTC),
         name=name,
@@ -70,15 +81,15 @@ def set_(
         left_out=[code for text in left_out for code in split_codes(text)],
     )
     if as_json:
-        show_object({"group_id": group_id, "version": version})
+        print_json_object({"group_id": group_id, "version": version})
     else:
-        say("recorded; directory version {version}", version=version)
+        print_message("recorded; directory version {version}", version=version)
 
 
 @click.command("list")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, as_json: bool) -> None:
+def list_(session: CommandSession, as_json: bool) -> None:
     """List the groups, with what they were and will be.
 
     \b
@@ -89,19 +100,24 @@ def list_(session: Session, as_json: bool) -> None:
     from axis.services.offices.groups import list_groups
 
     rows = [
-        {"group_id": group.group_id, "name": group.name, "rule": group.rule, **span_of(group)}
+        {
+            "group_id": group.group_id,
+            "name": group.name,
+            "rule": group.rule,
+            **format_validity_period(group),
+        }
         for group in list_groups(session.engine)
     ]
     columns = ("group_id", "name", "rule", "valid_from", "valid_to")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
 
 
 @click.command
 @click.argument("group_id")
-@at_option
-@rows_option
+@as_of_time_option
+@add_output_format_options
 @click.pass_obj
-def show(session: Session, group_id: str, at_text: str | None, as_json: bool) -> None:
+def show(session: CommandSession, group_id: str, at_text: str | None, as_json: bool) -> None:
     """List the offices that a letter to a group goes to at an instant.
 
     \b
@@ -109,10 +125,10 @@ def show(session: Session, group_id: str, at_text: str | None, as_json: bool) ->
       axis group show xa-phu-tho
       axis group show xa-phu-tho --at 2025-06-30 --json
     """
-    from axis.services.offices.groups import list_members
+    from axis.services.offices.groups import list_group_members
 
     rows = [
         {"code": office.code, "name": office.name, "level": office.level, "id": office.office_id}
-        for office in list_members(session.engine, group_id, instant_of(at_text))
+        for office in list_group_members(session.engine, group_id, parse_time_option(at_text))
     ]
-    show_rows(rows, as_json=as_json, columns=("code", "name", "level"))
+    print_rows(rows, as_json=as_json, columns=("code", "name", "level"))

@@ -11,18 +11,24 @@ from uuid import UUID
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.selection import DELIVERY, known_system
-from axis.commands.support.session import Session
+from axis.commands.support.output import (
+    add_output_format_options,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.selection import DELIVERY_ID_TYPE, validate_system_option
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
-    from axis.ledger.entry import Sealer
-    from axis.store.bodies import Bodies
+    from axis.ledger.entry import EntrySealer
+    from axis.store.bodies import BodyStore
 
 
 @click.command
-@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
 @click.option("--office", "code", help="Only what is for the office with this code.")
 @click.option(
     "--limit",
@@ -31,9 +37,11 @@ if TYPE_CHECKING:
     type=click.IntRange(min=1),
     help="How many at most.",
 )
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def inbox(session: Session, system_id: str, code: str | None, limit: int, as_json: bool) -> None:
+def inbox(
+    session: CommandSession, system_id: str, code: str | None, limit: int, as_json: bool
+) -> None:
     """List what waits for SYSTEM: urgent first, then oldest.
 
     \b
@@ -41,13 +49,13 @@ def inbox(session: Session, system_id: str, code: str | None, limit: int, as_jso
       axis inbox vpubnd-h49
       axis inbox vpubnd-h49 --office H49.12 --json
     """
-    from axis.services.deliveries.mailbox import waiting, waiting_for_office
+    from axis.services.deliveries.mailbox import list_pending_deliveries, list_pending_for_office
 
     engine, now = session.engine, datetime.now(UTC)
     if code:
-        deliveries = waiting_for_office(engine, system_id, code, limit=limit, now=now)
+        deliveries = list_pending_for_office(engine, system_id, code, limit=limit, now=now)
     else:
-        deliveries = waiting(engine, system_id, limit=limit)
+        deliveries = list_pending_deliveries(engine, system_id, limit=limit)
     rows = [
         {
             "delivery_id": row.delivery.id,
@@ -68,7 +76,7 @@ def inbox(session: Session, system_id: str, code: str | None, limit: int, as_jso
         }
         for row in deliveries
     ]
-    show_rows(
+    print_rows(
         rows,
         as_json=as_json,
         columns=("delivery_id", "to", "from", "what", "sign", "subject", "lane", "state", "waits"),
@@ -81,13 +89,13 @@ def inbox(session: Session, system_id: str, code: str | None, limit: int, as_jso
 
 
 @click.command
-@click.argument("delivery_id", metavar="DELIVERY", type=DELIVERY)
+@click.argument("delivery_id", metavar="DELIVERY", type=DELIVERY_ID_TYPE)
 @click.option(
     "--system",
     "system_id",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--as"],
-    callback=known_system,
+    callback=validate_system_option,
     required=True,
     help="The system that takes it.",
 )
@@ -106,7 +114,7 @@ def inbox(session: Session, system_id: str, code: str | None, limit: int, as_jso
 @json_option
 @click.pass_obj
 def fetch(
-    session: Session,
+    session: CommandSession,
     delivery_id: UUID,
     system_id: str,
     output: Path | None,
@@ -125,13 +133,13 @@ def fetch(
     import hashlib
     from datetime import UTC, datetime
 
-    from axis.services.deliveries.mailbox import fetch as take
-    from axis.services.installation.resources import open_bodies, open_sealer
+    from axis.services.deliveries.mailbox import fetch_delivery
+    from axis.services.installation.resources import open_body_store, open_sealer
 
     settings = session.settings
-    bodies = open_bodies(settings)
+    bodies = open_body_store(settings)
     sealer = open_sealer(settings)
-    delivery, body = take(
+    delivery, body = fetch_delivery(
         session.engine,
         bodies,
         sealer,
@@ -146,7 +154,7 @@ def fetch(
     target = output or Path(f"{delivery_id}.edxml")
     if output != Path("-"):
         target.write_bytes(body)
-    downloaded = _take_parts(
+    downloaded = _download_attachments(
         session,
         bodies,
         sealer,
@@ -157,7 +165,7 @@ def fetch(
     if output == Path("-"):
         return
     if as_json:
-        show_object(
+        print_json_object(
             {
                 "delivery_id": delivery.id,
                 "package_id": delivery.package_id,
@@ -169,13 +177,13 @@ def fetch(
         )
     else:
         for attachment in downloaded:
-            say(
+            print_message(
                 "wrote {file} ({size_bytes} bytes), {name}",
                 file=attachment["file"],
                 size_bytes=attachment["size_bytes"],
                 name=attachment["name"] or translate("no name"),
             )
-        say(
+        print_message(
             "wrote {target} ({size_bytes} bytes); confirm it when it is safely stored",
             target=target,
             size_bytes=len(body),
@@ -183,20 +191,20 @@ def fetch(
 
 
 @click.command
-@click.argument("delivery_ids", metavar="DELIVERY…", type=DELIVERY, nargs=-1, required=True)
+@click.argument("delivery_ids", metavar="DELIVERY…", type=DELIVERY_ID_TYPE, nargs=-1, required=True)
 @click.option(
     "--system",
     "system_id",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--as"],
-    callback=known_system,
+    callback=validate_system_option,
     required=True,
     help="The system that keeps it.",
 )
 @json_option
 @click.pass_obj
 def confirm(
-    session: Session, delivery_ids: tuple[UUID, ...], system_id: str, as_json: bool
+    session: CommandSession, delivery_ids: tuple[UUID, ...], system_id: str, as_json: bool
 ) -> None:
     """Confirm that a system keeps what it fetched; confirming again is no news.
 
@@ -207,18 +215,18 @@ def confirm(
     """
     from datetime import UTC, datetime
 
-    from axis.services.deliveries.mailbox import confirm as keep
+    from axis.services.deliveries.mailbox import confirm_delivery
     from axis.services.installation.resources import open_sealer
 
     settings = session.settings
     engine = session.engine
     sealer = open_sealer(settings)
     for delivery_id in delivery_ids:
-        delivery = keep(
+        delivery = confirm_delivery(
             engine, sealer, delivery_id=delivery_id, system_id=system_id, now=datetime.now(UTC)
         )
         if as_json:
-            show_object(
+            print_json_object(
                 {
                     "delivery_id": delivery.id,
                     "package_id": delivery.package_id,
@@ -226,13 +234,13 @@ def confirm(
                 }
             )
         else:
-            say("{id}: confirmed", id=delivery.id)
+            print_message("{id}: confirmed", id=delivery.id)
 
 
-def _take_parts(
-    session: Session,
-    bodies: Bodies,
-    sealer: Sealer,
+def _download_attachments(
+    session: CommandSession,
+    bodies: BodyStore,
+    sealer: EntrySealer,
     folder: Path,
     *,
     delivery_id: UUID,
@@ -245,13 +253,16 @@ def _take_parts(
     """
     from datetime import UTC, datetime
 
-    from axis.envelope.filenames import file_name
-    from axis.services.deliveries.detached_attachments import fetch_part, parts
+    from axis.envelope.filenames import make_safe_filename
+    from axis.services.deliveries.detached_attachments import (
+        fetch_delivery_attachment,
+        list_delivery_attachments,
+    )
 
     downloaded: list[dict[str, object]] = []
-    listed = parts(session.engine, delivery_id=delivery_id, system_id=system_id)
+    listed = list_delivery_attachments(session.engine, delivery_id=delivery_id, system_id=system_id)
     for number, attachment in enumerate(listed, 1):
-        _, chunks = fetch_part(
+        _, chunks = fetch_delivery_attachment(
             session.engine,
             bodies,
             sealer,
@@ -261,7 +272,7 @@ def _take_parts(
             now=datetime.now(UTC),
         )
         folder.mkdir(parents=True, exist_ok=True)
-        target = folder / file_name(attachment.name, number)
+        target = folder / make_safe_filename(attachment.name, number)
         partial = target.with_name(f"{target.name}.part")
         with partial.open("wb") as opened:
             opened.writelines(chunks)

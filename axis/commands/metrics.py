@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.option("--host", help="Address to listen on; default: [metrics] host.")
 @click.option("--port", type=click.IntRange(1, 65535), help="Port; default: [metrics] port.")
 @click.pass_obj
-def metrics(session: Session, host: str | None, port: int | None) -> None:
+def metrics(session: CommandSession, host: str | None, port: int | None) -> None:
     """Show figures to Prometheus until told to stop: one on each machine; `axis serve` has it.
 
     \b
@@ -21,15 +21,17 @@ def metrics(session: Session, host: str | None, port: int | None) -> None:
     """
     import msgspec
 
-    from axis.commands.support.output import say
-    from axis.workers.serve.metrics import work
+    from axis.commands.support.output import print_message
+    from axis.workers.serve.metrics import run_metrics_server
 
     settings = session.settings
     configured = settings.metrics
     changed = msgspec.structs.replace(
         configured, host=host or configured.host, port=port or configured.port
     )
-    work(
+    run_metrics_server(
         msgspec.structs.replace(settings, metrics=changed),
-        told=lambda at: say("metrics at http://{host}:{port}/metrics", host=changed.host, port=at),
+        told=lambda at: print_message(
+            "metrics at http://{host}:{port}/metrics", host=changed.host, port=at
+        ),
     )

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import say
-from axis.commands.support.session import Session
+from axis.commands.support.output import print_message
+from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
 
@@ -24,35 +24,35 @@ def notary(context: click.Context, once: bool) -> None:
       axis notary --once
     """
     if context.invoked_subcommand is None:
-        _run(context.obj, once=once)
+        _run_notary(context.obj, once=once)
 
 
-def _run(session: Session, *, once: bool) -> None:
+def _run_notary(session: CommandSession, *, once: bool) -> None:
     import signal
     import threading
 
     from axis.services.installation.resources import check_database
-    from axis.workers.notary.process import run, sequence_pending
-    from axis.workers.serve.startup import begin
+    from axis.workers.notary.process import run_notary, sequence_pending_entries
+    from axis.workers.serve.startup import initialize_process
 
     engine = session.engine
     if once:
         check_database(engine)
-        say(
+        print_message(
             "{sequence_pending} entries got their place",
-            sequence_pending=sequence_pending(engine, session.settings),
+            sequence_pending=sequence_pending_entries(engine, session.settings),
         )
         return
-    begin(session.settings, "notary")
+    initialize_process(session.settings, "notary")
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
-    run(engine, session.settings, stop)
+    run_notary(engine, session.settings, stop)
 
 
 @notary.command
 @click.pass_obj
-def init(session: Session) -> None:
+def init(session: CommandSession) -> None:
     """Make the keys of the ledger, once; a key that is there is never replaced.
 
     A signing key in a PKCS#11 token is made with the token's own tool, never here.
@@ -63,13 +63,13 @@ def init(session: Session) -> None:
       AXIS_NOTARY_SALT_KEY=/etc/axis/salt.key axis notary init
     """
     from axis.ledger.tokenuri import is_token_uri
-    from axis.services.ledger.signing import make_missing_keys
+    from axis.services.ledger.signing import create_missing_keys
 
     notary = session.settings.notary
-    made = make_missing_keys(session.settings)
+    made = create_missing_keys(session.settings)
     if not made:
         existing = notary.salt_key if is_token_uri(notary.key) else notary.key
         raise AxisError("ledger.key-exists", path=str(session.settings.path(existing)))
     for path in made:
-        say("made {path}", path=path)
-    say("keep copies where only you can read them: receipts depend on both")
+        print_message("made {path}", path=path)
+    print_message("keep copies where only you can read them: receipts depend on both")

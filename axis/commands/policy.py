@@ -7,36 +7,36 @@ from typing import Any
 
 import click
 
-from axis.commands.office.directory import at_option, instant_of, parse_until
+from axis.commands.office.directory import as_of_time_option, parse_time_option, parse_until_option
 from axis.commands.support.language import translate
-from axis.commands.support.ledger_files import show_fields
+from axis.commands.support.ledger_files import print_fields
 from axis.commands.support.output import (
-    instant,
+    add_output_format_options,
+    format_utc_timestamp,
+    format_vietnam_time,
     json_option,
-    rows_option,
-    say,
-    show_object,
-    show_rows,
-    vietnam_time,
+    print_json_object,
+    print_message,
+    print_rows,
 )
-from axis.commands.support.renamed_options import reason_option
-from axis.commands.support.session import Session
+from axis.commands.support.renamed_options import legacy_reason_option
+from axis.commands.support.session import CommandSession
 
-_TYPES = click.Choice(["new", "recall", "update", "replace", "status"])
-_SIGNING = click.Choice(["strict", "legacy-sha1", "legacy-unsigned"])
+_MESSAGE_TYPE_CHOICES = click.Choice(["new", "recall", "update", "replace", "status"])
+_SIGNATURE_POLICY_CHOICES = click.Choice(["strict", "legacy-sha1", "legacy-unsigned"])
 
 
 @click.command
 @click.argument("sender", metavar="FROM")
 @click.argument("recipient", metavar="TO")
-@click.argument("message", metavar="TYPE", type=_TYPES)
-@at_option
+@click.argument("message", metavar="TYPE", type=_MESSAGE_TYPE_CHOICES)
+@as_of_time_option
 @json_option
 @click.pass_obj
 @click.pass_context
 def check(
     context: click.Context,
-    session: Session,
+    session: CommandSession,
     sender: str,
     recipient: str,
     message: str,
@@ -52,23 +52,25 @@ def check(
       axis policy check G22 H49 new
       axis policy check H49.12 G22 replace --at 2026-07-01 --json
     """
-    from axis.delivery.admission.policy import MessageType
-    from axis.services.systems.policies import check_policy
+    from axis.delivery.admission.policy import PolicyAction
+    from axis.services.systems.policies import check_sending_policy
 
-    at = instant_of(at_text)
+    at = parse_time_option(at_text)
     rules = session.settings.policy.rules
-    checked = check_policy(session.engine, rules, sender, recipient, MessageType(message), at=at)
+    checked = check_sending_policy(
+        session.engine, rules, sender, recipient, PolicyAction(message), at=at
+    )
     rule = checked.decision.rule
     reason = rule.reason or None if rule else "no rule fits: an office may send to any office"
     if rule is None and not as_json:
         reason = translate("no rule fits: an office may send to any office")
-    show_fields(
+    print_fields(
         {
             "allowed": checked.decision.is_allowed,
             "sender": checked.sender,
             "recipient": checked.recipient,
             "type": message,
-            "at": instant(at),
+            "at": format_utc_timestamp(at),
             "rule": rule.text if rule else None,
             "reason": reason,
         },
@@ -80,14 +82,14 @@ def check(
 
 @click.command
 @click.argument("system_id")
-@click.argument("policy", type=_SIGNING)
+@click.argument("policy", type=_SIGNATURE_POLICY_CHOICES)
 @click.option("--until", metavar="DAY", help="Last day of a legacy policy, which requires it.")
 @click.option("--why", help="The reason; needed for a legacy policy.")
-@reason_option
+@legacy_reason_option
 @json_option
 @click.pass_obj
 def signing(
-    session: Session,
+    session: CommandSession,
     system_id: str,
     policy: str,
     until: str | None,
@@ -112,19 +114,23 @@ def signing(
     justification = reason or why or ""
     if chosen is not SignaturePolicy.STRICT and not (until and justification):
         raise click.UsageError("a legacy policy needs --until and --why")
-    end = parse_until(until) if until else now
-    set_signature_policy(session.engine, system_id, chosen, until=end, reason=justification, now=now)
+    end = parse_until_option(until) if until else now
+    set_signature_policy(
+        session.engine, system_id, chosen, until=end, reason=justification, now=now
+    )
     if as_json:
-        show_object({"system_id": system_id, "policy": policy, "until": instant(end)})
+        print_json_object(
+            {"system_id": system_id, "policy": policy, "until": format_utc_timestamp(end)}
+        )
     else:
-        ends = "" if chosen is SignaturePolicy.STRICT else f" until {vietnam_time(end)}"
-        say(f"{system_id}: {policy}{ends}")
+        ends = "" if chosen is SignaturePolicy.STRICT else f" until {format_vietnam_time(end)}"
+        print_message(f"{system_id}: {policy}{ends}")
 
 
 @click.command("list")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, as_json: bool) -> None:
+def list_(session: CommandSession, as_json: bool) -> None:
     """List the rules of who may send what to whom, and the systems that may sign weakly.
 
     \b
@@ -144,9 +150,9 @@ def list_(session: Session, as_json: bool) -> None:
         {
             "kind": "signing",
             "what": f"{waiver.system_id} {waiver.policy} ({waiver.reason})",
-            "until": instant(waiver.until),
+            "until": format_utc_timestamp(waiver.until),
             "state": "active" if now < waiver.until else "over",
         }
         for waiver in list_signature_policies(session.engine)
     ]
-    show_rows(rows, as_json=as_json, columns=("kind", "what", "until", "state"))
+    print_rows(rows, as_json=as_json, columns=("kind", "what", "until", "state"))

@@ -8,30 +8,32 @@ from typing import TYPE_CHECKING
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.output import rows_option, say, show_rows
-from axis.commands.support.selection import known_system
-from axis.commands.support.session import Session
+from axis.commands.support.output import add_output_format_options, print_message, print_rows
+from axis.commands.support.selection import validate_system_option
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
-    from axis.services.systems.reachability import Question
+    from axis.services.systems.reachability import ReachabilityQuery
 
 #: Time allowed for systems to respond to the checks of ``--now``, in addition to one mailbox poll.
-_SPARE_S = 30.0
+_RESPONSE_MARGIN_S = 30.0
 
 
 @click.command
 @click.option("--province", help="List the offices of the province with this code.")
-@click.option("--system", "system_id", callback=known_system, help="List the offices of a system.")
+@click.option(
+    "--system", "system_id", callback=validate_system_option, help="List the offices of a system."
+)
 @click.option(
     "--state",
     type=click.Choice(["silent", "unknown", "no-system", "reached"]),
     help="List only the offices in this state, of all provinces.",
 )
 @click.option("--now", "check_now", is_flag=True, help="Check all systems now; takes a minute.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
 def reach(
-    session: Session,
+    session: CommandSession,
     *,
     province: str | None,
     system_id: str | None,
@@ -51,22 +53,24 @@ def reach(
       axis reach --province H41
       axis reach --now --json
     """
-    from axis.services.systems.reachability import Question
+    from axis.services.systems.reachability import ReachabilityQuery
 
-    grace_period = _check(session) if check_now else None
-    query = Question(clock=session.settings.clock, now=datetime.now(UTC), patience=grace_period)
+    grace_period = _check_all_connections(session) if check_now else None
+    query = ReachabilityQuery(
+        clock=session.settings.clock, now=datetime.now(UTC), patience=grace_period
+    )
     if province is None and system_id is None and state is None:
-        _show_provinces(session, query, as_json=as_json)
+        _print_province_summary(session, query, as_json=as_json)
         return
-    from axis.delivery.reach import Reach
-    from axis.services.systems.reachability import list_reach
+    from axis.delivery.reach import SystemReachability
+    from axis.services.systems.reachability import list_office_reachability
 
-    found = list_reach(
+    found = list_office_reachability(
         session.engine,
         query,
         province=province,
         system_id=system_id,
-        reach=Reach(state) if state else None,
+        reach=SystemReachability(state) if state else None,
     )
     rows = [
         {
@@ -82,17 +86,19 @@ def reach(
         for seen in found
     ]
     columns = ("office", "name", "province_name", "connection", "last_heard", "system")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
 
 
-def _show_provinces(session: Session, query: Question, *, as_json: bool) -> None:
+def _print_province_summary(
+    session: CommandSession, query: ReachabilityQuery, *, as_json: bool
+) -> None:
     from collections import Counter
 
-    from axis.delivery.reach import Reach
-    from axis.services.systems.reachability import count_reach
+    from axis.delivery.reach import SystemReachability
+    from axis.services.systems.reachability import count_offices_by_reachability
 
-    provinces = count_reach(session.engine, query)
-    all_ = Counter[Reach]()
+    provinces = count_offices_by_reachability(session.engine, query)
+    all_ = Counter[SystemReachability]()
     rows: list[dict[str, object]] = []
     for seen in provinces:
         all_.update(seen.offices)
@@ -102,32 +108,35 @@ def _show_provinces(session: Session, query: Question, *, as_json: bool) -> None
             "name": province.name if province else translate("central offices"),
             "offices": seen.total,
         }
-        row |= {key.value.replace("-", "_"): seen.offices.get(key, 0) for key in Reach}
+        row |= {key.value.replace("-", "_"): seen.offices.get(key, 0) for key in SystemReachability}
         rows.append(row)
     columns = ("province", "name", "offices", "silent", "unknown", "no_system", "reached")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
     if rows:
-        say(
+        print_message(
             "of {offices} offices {reached} can be reached; {silent} are silent"
             " (axis reach --state silent), {unknown} cannot be checked, {alone} have no system",
             offices=all_.total(),
-            reached=all_[Reach.REACHED],
-            silent=all_[Reach.SILENT],
-            unknown=all_[Reach.UNKNOWN],
-            alone=all_[Reach.NO_SYSTEM],
+            reached=all_[SystemReachability.REACHED],
+            silent=all_[SystemReachability.SILENT],
+            unknown=all_[SystemReachability.UNKNOWN],
+            alone=all_[SystemReachability.NO_SYSTEM],
         )
 
 
-def _check(session: Session) -> timedelta:
+def _check_all_connections(session: CommandSession) -> timedelta:
     """Run a connection check on all systems and wait for their responses.
 
     Return the remaining grace period for systems that have not responded, which is zero.
     """
-    from axis.services.systems.connection_checks import await_answers, check_all
+    from axis.services.systems.connection_checks import (
+        check_all_connections,
+        wait_for_check_responses,
+    )
 
-    count = check_all(session.engine, now=datetime.now(UTC))
-    say("{count} systems are to answer a connection check", count=count)
-    within_s = session.settings.gateway.poll_s + _SPARE_S
-    for _ in await_answers(session.engine, within_s=within_s):
+    count = check_all_connections(session.engine, now=datetime.now(UTC))
+    print_message("{count} systems are to answer a connection check", count=count)
+    within_s = session.settings.gateway.poll_s + _RESPONSE_MARGIN_S
+    for _ in wait_for_check_responses(session.engine, within_s=within_s):
         pass
     return timedelta(0)

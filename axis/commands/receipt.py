@@ -8,17 +8,17 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_output_format_options,
     json_option,
-    rows_option,
-    say,
-    show_line,
-    show_object,
-    show_refusal,
-    show_rows,
-    tell,
+    print_json_object,
+    print_line,
+    print_message,
+    print_refusal,
+    print_result,
+    print_rows,
 )
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 from axis.formats.bounded import read_file, read_package
 
@@ -27,7 +27,7 @@ from axis.formats.bounded import read_file, read_package
 @click.argument("document")
 @click.option(
     "--office",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--as"],
     required=True,
     help="Code of the office that asks.",
@@ -36,15 +36,15 @@ from axis.formats.bounded import read_file, read_package
     "--output",
     "-o",
     "folder",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--to"],
     type=click.Path(file_okay=False, path_type=Path),
     default=".",
     help="Folder for the files; default: here.",
 )
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def get(session: Session, document: str, office: str, folder: Path, as_json: bool) -> None:
+def get(session: CommandSession, document: str, office: str, folder: Path, as_json: bool) -> None:
     """Write a proof file for each step of DOCUMENT that the office is a party to.
 
     \b
@@ -53,11 +53,11 @@ def get(session: Session, document: str, office: str, folder: Path, as_json: boo
       axis receipt get 7816/VPCP-TTĐT --office 000.00.00.G22 --output receipts --json
     """
     from axis.ledger.entry import parse_leaf
-    from axis.services.ledger.receipts import receipts_of
+    from axis.services.ledger.receipts import iter_document_receipts
 
     engine = session.engine
     rows = []
-    for receipt in receipts_of(engine, session.settings, document, office):
+    for receipt in iter_document_receipts(engine, session.settings, document, office):
         leaf = parse_leaf(receipt.entry.leaf)
         path = None
         if receipt.proof is not None:
@@ -74,9 +74,9 @@ def get(session: Session, document: str, office: str, folder: Path, as_json: boo
         )
     if not rows:
         raise AxisError("ledger.unknown", name=f"{document} ({office})")
-    show_rows(rows, as_json=as_json, columns=("index", "time", "event", "file"))
+    print_rows(rows, as_json=as_json, columns=("index", "time", "event", "file"))
     if any(row["file"] is None for row in rows):
-        say("steps without a file are recorded and will be signed for within a second")
+        print_message("steps without a file are recorded and will be signed for within a second")
 
 
 @click.command
@@ -109,12 +109,12 @@ def verify(
       axis receipt verify *.tlog-proof --key axis.vkey
       axis receipt verify proof.tlog-proof --key axis.vkey --body package.edxml --json
     """
-    from axis.commands.support.ledger_files import read_keys
+    from axis.commands.support.ledger_files import load_verifier_keys
     from axis.errors import AxisError
-    from axis.ledger.receipt import VerifiedReceipt, verify_about, verify_receipt
+    from axis.ledger.receipt import VerifiedReceipt, verify_receipt, verify_receipt_body
 
-    log_key = read_keys(key)[0]
-    others = [witness_key for name in witnesses for witness_key in read_keys(name)]
+    log_key = load_verifier_keys(key)[0]
+    others = [witness_key for name in witnesses for witness_key in load_verifier_keys(name)]
     package = None if body is None else read_package(body)
     verified: dict[Path, VerifiedReceipt | AxisError] = {}
     for file in files:
@@ -133,14 +133,14 @@ def verify(
             if isinstance(result, AxisError):
                 raise result
             if package is not None:
-                verify_about(result, package, together)
+                verify_receipt_body(result, package, together)
         except AxisError as error:
             failed = True
             if as_json:
-                show_object({"file": str(file), "valid": False, "code": error.code})
+                print_json_object({"file": str(file), "valid": False, "code": error.code})
             else:
-                tell("NOT VALID: {file}", file=file)
-                show_refusal(error.refusal, context.obj.lang)
+                print_result("NOT VALID: {file}", file=file)
+                print_refusal(error.refusal, context.obj.lang)
             continue
         row = {
             "file": str(file),
@@ -154,12 +154,12 @@ def verify(
             "values": dict(result.values),
         }
         if as_json:
-            show_object(row)
+            print_json_object(row)
         else:
-            tell("valid: {file}", file=file)
+            print_result("valid: {file}", file=file)
             for name in ("event", "time", "index", "origin"):
-                show_line(f"  {translate(name)}: {row[name]}")
+                print_line(f"  {translate(name)}: {row[name]}")
             for name, value in result.values.items():
-                show_line(f"  {translate(name)}: {value}")
+                print_line(f"  {translate(name)}: {value}")
     if failed:
         context.exit(1)

@@ -7,26 +7,28 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.dates import DAY
-from axis.commands.support.import_problems import show_remarks, showing_problems
-from axis.commands.support.output import rows_option, say, show_rows
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.selection import known_system
-from axis.commands.support.session import Session
+from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.import_problems import print_import_warnings, report_import_problems
+from axis.commands.support.output import add_output_format_options, print_message, print_rows
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.selection import validate_system_option
+from axis.commands.support.session import CommandSession
 
 
 @click.command
-@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
 @click.argument("file", type=click.Path(exists=True, dir_okay=False, path_type=Path))
-@click.option("--from", "since", type=DAY, help="Only what was routed from this day on.")
+@click.option(
+    "--from", "since", type=DATE_PARAM_TYPE, help="Only what was routed from this day on."
+)
 @click.option(
     "--until",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--to"],
-    type=DAY,
+    type=DATE_PARAM_TYPE,
     help="Only what was routed up to this day.",
 )
-@rows_option
+@add_output_format_options
 @click.pass_context
 def reconcile(
     context: click.Context,
@@ -47,22 +49,22 @@ def reconcile(
       axis reconcile vpubnd-h49 so-van-ban-den.csv
       axis reconcile vpubnd-h49 so-van-ban-den.csv --from 2026-11-01 --until 2026-11-30 --json
     """
-    from axis.delivery.workdays import VIETNAM
-    from axis.formats.reading import load_list
-    from axis.services.deliveries.reconciliation import reconcile as compare
+    from axis.delivery.workdays import VIETNAM_TIMEZONE
+    from axis.formats.reading import read_table_file
+    from axis.services.deliveries.reconciliation import reconcile_register
 
-    session: Session = context.obj
-    with showing_problems(session, as_json=as_json):
-        found = compare(
+    session: CommandSession = context.obj
+    with report_import_problems(session, as_json=as_json):
+        found = reconcile_register(
             session.engine,
             system_id,
-            load_list(file),
+            read_table_file(file),
             source=file.name,
-            since=since.replace(tzinfo=VIETNAM) if since else None,
-            until=until.replace(tzinfo=VIETNAM) + timedelta(days=1) if until else None,
+            since=since.replace(tzinfo=VIETNAM_TIMEZONE) if since else None,
+            until=until.replace(tzinfo=VIETNAM_TIMEZONE) + timedelta(days=1) if until else None,
         )
-    show_remarks(found.remarks, session.lang)
-    show_rows(
+    print_import_warnings(found.remarks, session.lang)
+    print_rows(
         [
             {
                 "difference": difference.difference.value,
@@ -77,7 +79,7 @@ def reconcile(
         as_json=as_json,
         columns=("difference", "name", "line", "state", "to", "delivery_id"),
     )
-    say(
+    print_message(
         "{register} lines, {rows} deliveries, {found} differences",
         register=found.lines,
         rows=found.deliveries,

@@ -5,9 +5,9 @@ from __future__ import annotations
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.ledger_files import progress_bar
-from axis.commands.support.output import json_option, say, show_object
-from axis.commands.support.session import Session
+from axis.commands.support.ledger_files import show_progress_bar
+from axis.commands.support.output import json_option, print_json_object, print_message
+from axis.commands.support.session import CommandSession
 
 
 @click.command
@@ -31,37 +31,39 @@ def requeue(context: click.Context, system_ids: tuple[str, ...], yes: bool, as_j
     import asyncio
     from datetime import UTC, datetime
 
-    from axis.services.deliveries.requeue import requeue as rebuild
-    from axis.services.deliveries.stuck import count_unconfirmed
-    from axis.services.packages.pending import Resubmission
+    from axis.services.deliveries.requeue import requeue_deliveries
+    from axis.services.deliveries.stuck import count_unconfirmed_messages
+    from axis.services.packages.pending import PackageResubmitter
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     settings, engine = session.settings, session.engine
-    counts, packages = count_unconfirmed(engine, system_ids)
+    counts, packages = count_unconfirmed_messages(engine, system_ids)
     if not yes:
         if packages and as_json:
-            show_object({"packages": packages})
+            print_json_object({"packages": packages})
         elif packages:
-            say("packages that would be judged: {count}", count=packages)
+            print_message("packages that would be judged: {count}", count=packages)
         for system_id, count in counts.items():
             if as_json:
-                show_object({"system_id": system_id, "open": count})
+                print_json_object({"system_id": system_id, "open": count})
             else:
-                say(
+                print_message(
                     "{system_id}: would be told of {count} deliveries",
                     system_id=system_id,
                     count=count,
                 )
-        say("repeat it with --yes")
+        print_message("repeat it with --yes")
         return
-    resubmission = Resubmission(engine=engine, amqp=settings.amqp, clock=lambda: datetime.now(UTC))
-    packages = asyncio.run(resubmission.again(system_ids or None))
+    resubmission = PackageResubmitter(
+        engine=engine, amqp=settings.amqp, clock=lambda: datetime.now(UTC)
+    )
+    packages = asyncio.run(resubmission.resubmit_all(system_ids or None))
     if packages and as_json:
-        show_object({"packages": packages})
+        print_json_object({"packages": packages})
     elif packages:
-        say("packages that are judged now: {count}", count=packages)
+        print_message("packages that are judged now: {count}", count=packages)
     size = sum(counts.values())
-    with progress_bar(translate("requeue")) as progress:
+    with show_progress_bar(translate("requeue")) as progress:
         told = 0
 
         def on_told(count: int) -> None:
@@ -70,15 +72,17 @@ def requeue(context: click.Context, system_ids: tuple[str, ...], yes: bool, as_j
             progress(told, max(size, told))
 
         done = asyncio.run(
-            rebuild(engine, settings.amqp, counts, clock=lambda: datetime.now(UTC), told=on_told)
+            requeue_deliveries(
+                engine, settings.amqp, counts, clock=lambda: datetime.now(UTC), told=on_told
+            )
         )
     for rebuilt in done:
         if as_json:
-            show_object(
+            print_json_object(
                 {"system_id": rebuilt.system_id, "told": rebuilt.told, "untold": rebuilt.untold}
             )
         else:
-            say(
+            print_message(
                 "{system_id}: told of {told} deliveries, {untold} not taken",
                 system_id=rebuilt.system_id,
                 told=rebuilt.told,

@@ -5,9 +5,9 @@ from __future__ import annotations
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.ledger_files import progress_bar
-from axis.commands.support.output import json_option, say, show_object
-from axis.commands.support.session import Session
+from axis.commands.support.ledger_files import show_progress_bar
+from axis.commands.support.output import json_option, print_json_object, print_message
+from axis.commands.support.session import CommandSession
 
 
 @click.command
@@ -18,7 +18,7 @@ from axis.commands.support.session import Session
 @json_option
 @click.pass_obj
 def hold(
-    session: Session, document: str, why: str, who: str | None, lifted: bool, as_json: bool
+    session: CommandSession, document: str, why: str, who: str | None, lifted: bool, as_json: bool
 ) -> None:
     """Keep the bytes of DOCUMENT whatever their age: a DocumentId, a number/notation, or an id.
 
@@ -29,24 +29,23 @@ def hold(
     """
     from datetime import UTC, datetime
 
-    from axis.services.accounts.os_account import account
+    from axis.services.accounts.os_account import get_os_account
     from axis.services.installation.resources import open_sealer
-    from axis.services.retention.hold import hold as keep
-    from axis.services.retention.hold import lift
+    from axis.services.retention.hold import lift_legal_hold, place_legal_hold
 
     settings = session.settings
-    changed = (lift if lifted else keep)(
+    changed = (lift_legal_hold if lifted else place_legal_hold)(
         session.engine,
         open_sealer(settings),
         document,
-        who=who or account(),
+        who=who or get_os_account(),
         why=why,
         now=datetime.now(UTC),
     )
     if as_json:
-        show_object({"held": not lifted, "packages": changed})
+        print_json_object({"held": not lifted, "packages": changed})
     else:
-        say(
+        print_message(
             "{changed} packages {how}",
             changed=len(changed),
             how=translate("need not be kept any more") if lifted else translate("are kept"),
@@ -57,7 +56,7 @@ def hold(
 @click.option("--yes", is_flag=True, help="Do it; without it, only show what would go.")
 @json_option
 @click.pass_obj
-def purge(session: Session, yes: bool, as_json: bool) -> None:
+def purge(session: CommandSession, yes: bool, as_json: bool) -> None:
     """Remove bodies and records of readers whose time is over; digests, entries, receipts stay.
 
     How long each class is kept stands in [retention] of the settings; 0 keeps it for ever.
@@ -71,39 +70,44 @@ def purge(session: Session, yes: bool, as_json: bool) -> None:
     """
     from datetime import UTC, datetime
 
-    from axis.services.accounts.access_log_days import count_old, purge_readings
-    from axis.services.attachments.cleanup import collect
-    from axis.services.installation.resources import open_bodies, open_sealer
-    from axis.services.retention.purge import count_expired
-    from axis.services.retention.purge import purge as remove
+    from axis.services.accounts.access_log_days import count_expired_accesses, purge_access_log
+    from axis.services.attachments.cleanup import clean_up_attachments
+    from axis.services.installation.resources import open_body_store, open_sealer
+    from axis.services.retention.purge import count_expired_bodies, purge_expired_bodies
 
     settings, now = session.settings, datetime.now(UTC)
-    retentions, would_go, size_bytes = count_expired(session.engine, settings.retention, now=now)
+    retentions, would_go, size_bytes = count_expired_bodies(
+        session.engine, settings.retention, now=now
+    )
     if not yes:
-        readings = count_old(session.engine, settings.retention, now=now)
+        readings = count_expired_accesses(session.engine, settings.retention, now=now)
         if as_json:
-            show_object({"would_go": would_go, "size_bytes": size_bytes, "readings": readings})
+            print_json_object(
+                {"would_go": would_go, "size_bytes": size_bytes, "readings": readings}
+            )
         else:
-            say(
+            print_message(
                 "{count} bodies of {size} MB would go; repeat it with --yes",
                 count=would_go,
                 size=f"{size_bytes / 1e6:.1f}",
             )
-            say("{count} records of who looked at documents would go", count=readings)
+            print_message("{count} records of who looked at documents would go", count=readings)
         return
-    with progress_bar(translate("purge")) as progress:
-        result = remove(
+    with show_progress_bar(translate("purge")) as progress:
+        result = purge_expired_bodies(
             session.engine,
-            open_bodies(settings),
+            open_body_store(settings),
             open_sealer(settings),
             retentions,
             now=now,
             progress=lambda so_far: progress(so_far.removed + so_far.kept, would_go),
         )
-    attachments = collect(session.engine, open_bodies(settings), settings.parts, now=now)
-    readings = purge_readings(session.engine, open_sealer(settings), settings.retention, now=now)
+    attachments = clean_up_attachments(
+        session.engine, open_body_store(settings), settings.parts, now=now
+    )
+    readings = purge_access_log(session.engine, open_sealer(settings), settings.retention, now=now)
     if as_json:
-        show_object(
+        print_json_object(
             {
                 "recorded": result.recorded,
                 "parts": attachments.ended,
@@ -114,15 +118,15 @@ def purge(session: Session, yes: bool, as_json: bool) -> None:
             }
         )
     else:
-        say(
+        print_message(
             "{recorded} bodies recorded, {removed} removed, {kept} still needed",
             recorded=result.recorded,
             removed=result.removed,
             kept=result.kept,
         )
-        say(
+        print_message(
             "{ended} attachments that came apart ended, {removed} removed",
             ended=attachments.ended,
             removed=attachments.removed,
         )
-        say("{count} records of who looked at documents removed", count=readings)
+        print_message("{count} records of who looked at documents removed", count=readings)

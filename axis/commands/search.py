@@ -8,24 +8,36 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from axis.commands.support.dates import DAY
-from axis.commands.support.output import instant, rows_option, say, show_rows, vietnam_time
-from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.output import (
+    add_output_format_options,
+    format_utc_timestamp,
+    format_vietnam_time,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.renamed_options import RenamedOption
 
 if TYPE_CHECKING:
-    from axis.commands.support.session import Session
-    from axis.services.search.queries import Listed
+    from axis.commands.support.session import CommandSession
+    from axis.services.search.queries import DocumentSearchResult
 
 #: Maximum time that the scheduler takes to index new documents.
-_INDEXING_S: Final = 2.0
-_LOOK_AGAIN_S: Final = 0.5
+_MAX_INDEXING_DELAY_S: Final = 2.0
+_POLL_INTERVAL_S: Final = 0.5
 
 
 @click.command
 @click.argument("words", nargs=-1)
 @click.option("--office", help="Sent by or addressed to it: a code, or words of its name.")
-@click.option("--from", "since", type=DAY, help="From this day on, such as 2026-11-01.")
-@click.option("--until", cls=Renamed, formerly=["--to"], type=DAY, help="Up to and with this day.")
+@click.option("--from", "since", type=DATE_PARAM_TYPE, help="From this day on, such as 2026-11-01.")
+@click.option(
+    "--until",
+    cls=RenamedOption,
+    formerly=["--to"],
+    type=DATE_PARAM_TYPE,
+    help="Up to and with this day.",
+)
 @click.option(
     "--state",
     "standing",
@@ -33,7 +45,7 @@ _LOOK_AGAIN_S: Final = 0.5
     help="Only how far it got.",
 )
 @click.option("--limit", default=20, show_default=True, help="At most so many, the newest.")
-@rows_option
+@add_output_format_options
 @click.pass_context
 def search(
     context: click.Context,
@@ -56,42 +68,47 @@ def search(
     """
     from datetime import UTC
 
-    from axis.delivery.workdays import VIETNAM
+    from axis.delivery.workdays import VIETNAM_TIMEZONE
     from axis.directory.errors import OfficeUnknownError
     from axis.services.search.indexing import has_new_documents
-    from axis.services.search.queries import Standing, Wanted, find, offices_named
-    from axis.services.search.trace.summary import SUMS
+    from axis.services.search.queries import (
+        DocumentStatusFilter,
+        SearchQuery,
+        search_documents,
+        search_office_ids,
+    )
+    from axis.services.search.trace.summary import PROGRESS_LABELS
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     office_ids: tuple[str, ...] = ()
     if office is not None:
         now = datetime.now(UTC)
-        office_ids = offices_named(session.engine, office, now)
+        office_ids = search_office_ids(session.engine, office, now)
         if not office_ids:
-            raise OfficeUnknownError(code=office, at=instant(now))
-    query = Wanted(
+            raise OfficeUnknownError(code=office, at=format_utc_timestamp(now))
+    query = SearchQuery(
         text=" ".join(words),
         office_ids=office_ids,
-        since=since.replace(tzinfo=VIETNAM) if since else None,
-        until=until.replace(tzinfo=VIETNAM) + timedelta(days=1) if until else None,
-        standing=Standing(standing) if standing else None,
+        since=since.replace(tzinfo=VIETNAM_TIMEZONE) if since else None,
+        until=until.replace(tzinfo=VIETNAM_TIMEZONE) + timedelta(days=1) if until else None,
+        standing=DocumentStatusFilter(standing) if standing else None,
     )
-    index_s = session.settings.clock.interval_s + _INDEXING_S
+    index_s = session.settings.clock.interval_s + _MAX_INDEXING_DELAY_S
     newest, deadline = datetime.now(UTC) - timedelta(seconds=index_s), time.monotonic() + index_s
     while True:
         is_behind = has_new_documents(session.engine, since=newest)
-        matches = find(session.engine, query, limit=limit)
+        matches = search_documents(session.engine, query, limit=limit)
         is_found = bool(matches.named or matches.fitting)
         if is_found or not is_behind or time.monotonic() > deadline:
             break
-        time.sleep(_LOOK_AGAIN_S)  # a document that was just sent is indexed shortly
+        time.sleep(_POLL_INTERVAL_S)  # a document that was just sent is indexed shortly
     which = 1 if session.lang == "vi" else 0
     rows = [
-        _row(document) | {"progress": SUMS[document.sum][which]}
+        _build_result_row(document) | {"progress": PROGRESS_LABELS[document.sum][which]}
         for document in (*matches.named, *matches.fitting)
     ]
     if rows or as_json:
-        show_rows(
+        print_rows(
             rows,
             as_json=as_json,
             columns=("decided_at", "sign", "sender", "progress", "subject", "package_id"),
@@ -99,16 +116,16 @@ def search(
             spare=("package_id",),
         )
     if matches.looked_back_to is not None:
-        say(
+        print_message(
             "looked back to {instant}; --until an earlier day goes on",
-            instant=vietnam_time(matches.looked_back_to),
+            instant=format_vietnam_time(matches.looked_back_to),
         )
     if not rows:
-        say("nothing is found; try fewer words, or other days")
+        print_message("nothing is found; try fewer words, or other days")
         context.exit(1)
 
 
-def _row(document: Listed) -> dict[str, object]:
+def _build_result_row(document: DocumentSearchResult) -> dict[str, object]:
     package = document.package
     return {
         "package_id": package.id,

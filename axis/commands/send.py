@@ -10,22 +10,28 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from axis.commands.support.files import refusal_of
-from axis.commands.support.output import json_option, say, show_object, show_refusal, tell
-from axis.commands.support.selection import known_system
-from axis.commands.support.session import Session
-from axis.errors import AxisError, Fault
+from axis.commands.support.files import convert_file_error
+from axis.commands.support.output import (
+    json_option,
+    print_json_object,
+    print_message,
+    print_refusal,
+    print_result,
+)
+from axis.commands.support.selection import validate_system_option
+from axis.commands.support.session import CommandSession
+from axis.errors import AxisError, FaultCategory
 from axis.formats.bounded import read_package
 
 if TYPE_CHECKING:
     from axis.delivery.values import Package
     from axis.errors import Refusal
-    from axis.services.packages.intake import Ticket
+    from axis.services.packages.intake import SubmissionTicket
 
-_PIECE: Final = 1024 * 1024
+_CHUNK_BYTES: Final = 1024 * 1024
 
 #: Digest algorithms that a package may use besides SHA-256, which is always computed.
-_OTHERS: Final = {"sha384": b"xmldsig-more#sha384", "sha512": b"xmlenc#sha512"}
+_EXTRA_DIGEST_ALGORITHMS: Final = {"sha384": b"xmldsig-more#sha384", "sha512": b"xmlenc#sha512"}
 
 
 @click.command
@@ -35,7 +41,7 @@ _OTHERS: Final = {"sha384": b"xmldsig-more#sha384", "sha512": b"xmlenc#sha512"}
 @click.option(
     "--system",
     "system_id",
-    callback=known_system,
+    callback=validate_system_option,
     help="The system that sends; default: that of From.",
 )
 @click.option(
@@ -70,10 +76,10 @@ def send(
     """
     from datetime import UTC, datetime
 
-    from axis.services.packages.results import all_errors
-    from axis.services.packages.sending import send as send_packages
+    from axis.services.packages.results import list_envelope_errors
+    from axis.services.packages.sending import send_packages
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     settings = session.settings
     senders: dict[Path, str] = {}
     unsent: dict[Path, Refusal] = {}
@@ -88,9 +94,9 @@ def send(
             body = read(file)
             if not file.is_file():  # a pipe can be read only once
                 piped[file] = body
-            senders[file] = system_id or _find_system(session, body)
+            senders[file] = system_id or _find_sender_system(session, body)
         except AxisError as error:
-            if error.fault is not Fault.INPUT:
+            if error.fault is not FaultCategory.INPUT:
                 raise
             unsent[file] = error.refusal
     if attachments:
@@ -114,84 +120,84 @@ def send(
             exit_code = 3
         elif not package.accepted:
             exit_code = max(exit_code, 1)
-            faults = all_errors(package, partial(read, file), package_bytes=limit)
+            faults = list_envelope_errors(package, partial(read, file), package_bytes=limit)
         if as_json:
-            _show_json(file, ticket, package, faults)
+            _print_send_result_json(file, ticket, package, faults)
         else:
-            _show(session, file, ticket, package, faults)
+            _print_send_result(session, file, ticket, package, faults)
     for file, refusal in unsent.items():
         if as_json:
-            show_object(_unsent_row(file, refusal))
+            print_json_object(_build_unsent_row(file, refusal))
         else:
-            tell("{file}: not sent", file=file)
-            show_refusal(refusal, session.lang)
+            print_result("{file}: not sent", file=file)
+            print_refusal(refusal, session.lang)
     context.exit(exit_code)
 
 
-def _show(
-    session: Session,
+def _print_send_result(
+    session: CommandSession,
     file: Path,
-    ticket: Ticket,
+    ticket: SubmissionTicket,
     package: Package | None,
     faults: Sequence[Refusal],
 ) -> None:
     if package is None:
-        say(
+        print_message(
             "{file}: no answer yet; ask again with: axis trace {package_id}",
             file=file,
             package_id=ticket.package_id,
         )
     elif package.refusal is not None:
-        tell("{file}: refused  {package_id}", file=file, package_id=ticket.package_id)
+        print_result("{file}: refused  {package_id}", file=file, package_id=ticket.package_id)
         for fault in faults or [package.refusal]:
-            show_refusal(fault, session.lang)
+            print_refusal(fault, session.lang)
     else:
-        tell(
+        print_result(
             "{file}: accepted  {sign}  {package_id}",
             file=file,
             sign=package.sign or "",
             package_id=ticket.package_id,
         )
         if package.earlier_package_id is not None:
-            say(
+            print_message(
                 "an earlier package has the same DocumentId: {package_id}",
                 package_id=package.earlier_package_id,
             )
 
 
-def _show_json(
-    file: Path, ticket: Ticket, package: Package | None, faults: Sequence[Refusal]
+def _print_send_result_json(
+    file: Path, ticket: SubmissionTicket, package: Package | None, faults: Sequence[Refusal]
 ) -> None:
-    show_object(
+    print_json_object(
         {
             "file": str(file),
             "package_id": ticket.package_id,
             "sha256": ticket.digest,
             "verdict": None if package is None else "accepted" if package.accepted else "refused",
-            **_facts(package.refusal if package else None),
+            **_serialize_refusal(package.refusal if package else None),
             "earlier_package_id": package.earlier_package_id if package else None,
             "faults": [
-                {name: value for name, value in _facts(fault).items() if name != "hint"}
+                {name: value for name, value in _serialize_refusal(fault).items() if name != "hint"}
                 for fault in faults
             ],
         }
     )
 
 
-def _unsent_row(file: Path, refusal: Refusal) -> dict[str, object]:
+def _build_unsent_row(file: Path, refusal: Refusal) -> dict[str, object]:
     """Return the JSON output row for an unsent file, with the same fields as a sent file."""
     return {
         "file": str(file),
         "package_id": None,
         "sha256": None,
         "verdict": "not-sent",
-        **_facts(refusal),
+        **_serialize_refusal(refusal),
         "earlier_package_id": None,
         "faults": [],
     }
 
 
-def _facts(refusal: Refusal | None) -> dict[str, object]:
+def _serialize_refusal(refusal: Refusal | None) -> dict[str, object]:
     place = refusal.place if refusal else None
     return {
         "code": refusal.code if refusal else None,
@@ -203,7 +209,7 @@ def _facts(refusal: Refusal | None) -> dict[str, object]:
 
 
 def _store_attachments(
-    session: Session, files: Sequence[Path], *, system_id: str, packages: Iterable[bytes]
+    session: CommandSession, files: Sequence[Path], *, system_id: str, packages: Iterable[bytes]
 ) -> None:
     """Store files as attachments of a system, with a progress bar on a terminal.
 
@@ -214,19 +220,21 @@ def _store_attachments(
     import asyncio
     from datetime import UTC, datetime
 
-    from axis.services.attachments import store_part
-    from axis.services.installation.resources import open_bodies
+    from axis.services.attachments import store_attachment
+    from axis.services.installation.resources import open_body_store
 
-    extra_algorithms = sorted({name for body in packages for name, uri in _OTHERS.items() if uri in body})
-    bodies = open_bodies(session.settings)
+    extra_algorithms = sorted(
+        {name for body in packages for name, uri in _EXTRA_DIGEST_ALGORITHMS.items() if uri in body}
+    )
+    bodies = open_body_store(session.settings)
     for file in files:
         size = file.stat().st_size
         with click.progressbar(
             length=size, label=file.name, file=sys.stderr, hidden=not sys.stderr.isatty()
         ) as bar:
             attachment = asyncio.run(
-                store_part(
-                    _pieces(file, bar.update),
+                store_attachment(
+                    _read_chunks(file, bar.update),
                     system_id=system_id,
                     engine=session.engine,
                     bodies=bodies,
@@ -235,7 +243,7 @@ def _store_attachments(
                     also=extra_algorithms,
                 )
             )
-        say(
+        print_message(
             "{file}: brought ({size_bytes} bytes, sha256 {digest})",
             file=file,
             size_bytes=attachment.size_bytes,
@@ -247,9 +255,9 @@ async def _yield_package(read: Callable[[Path], bytes], file: Path) -> AsyncIter
     yield read(file)  # read lazily, so that not all packages are in memory at once
 
 
-async def _pieces(file: Path, progress: Callable[[int], None]) -> AsyncIterator[bytes]:
+async def _read_chunks(file: Path, progress: Callable[[int], None]) -> AsyncIterator[bytes]:
     with file.open("rb") as opened:
-        while chunk := opened.read(_PIECE):
+        while chunk := opened.read(_CHUNK_BYTES):
             yield chunk
             progress(len(chunk))
 
@@ -258,10 +266,10 @@ def _read_package(file: Path, limit: int) -> bytes:
     try:
         return read_package(file, limit)
     except OSError as error:
-        raise refusal_of(error, [str(file)]) or error from error
+        raise convert_file_error(error, [str(file)]) or error from error
 
 
-def _find_system(session: Session, body: bytes) -> str:
+def _find_sender_system(session: CommandSession, body: bytes) -> str:
     """Return the id of the eOffice system that represents the sender of a package.
 
     The sender is the office in ``From``. The relay checks this again.
@@ -271,14 +279,16 @@ def _find_system(session: Session, body: bytes) -> str:
     """
     from datetime import UTC, datetime
 
-    from axis.envelope.limits import Limits
-    from axis.envelope.prescan import prescan
-    from axis.envelope.reader import read
-    from axis.envelope.schema import validate
+    from axis.envelope.limits import PackageLimits
+    from axis.envelope.prescan import prescan_package
+    from axis.envelope.reader import read_envelope
+    from axis.envelope.schema import validate_schema
     from axis.envelope.tree import parse_tree
-    from axis.services.packages.sending import system_of_sender
+    from axis.services.packages.sending import get_sender_system_id
 
-    prescan(body, Limits(package_bytes=session.settings.limits.package_bytes))
+    prescan_package(body, PackageLimits(package_bytes=session.settings.limits.package_bytes))
     tree = parse_tree(body)
-    validate(tree)
-    return system_of_sender(session.engine, read(tree).sender.organ_id, now=datetime.now(UTC))
+    validate_schema(tree)
+    return get_sender_system_id(
+        session.engine, read_envelope(tree).sender.organ_id, now=datetime.now(UTC)
+    )

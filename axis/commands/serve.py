@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from axis.commands.support.output import say
-from axis.commands.support.session import Session
+from axis.commands.support.output import print_message
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
     from axis.settings import Settings
     from axis.workers.serve.processes import AdapterProcesses
 
 #: Number of consecutive ports to try, starting at the default port.
-_PORTS: Final = 20
+_MAX_PORT_ATTEMPTS: Final = 20
 
 
 @click.command
@@ -28,7 +28,7 @@ _PORTS: Final = 20
     help="Start a RabbitMQ of its own under the home folder, and stop it at the end.",
 )
 @click.pass_obj
-def serve(session: Session, private_broker: bool) -> None:
+def serve(session: CommandSession, private_broker: bool) -> None:
     """Run a whole axis in one process tree until it is told to stop.
 
     \b
@@ -38,44 +38,44 @@ def serve(session: Session, private_broker: bool) -> None:
     """
     import multiprocessing
 
-    from axis.services.installation.resources import console_url, open_database
-    from axis.settings import RUNNING
-    from axis.workers.process import keep_files_private
-    from axis.workers.serve.logs import begin_logging
-    from axis.workers.serve.prepare import prepare, tell_commands
-    from axis.workers.serve.processes import processes_of, processes_on_demand
-    from axis.workers.serve.startup import await_database, begin
-    from axis.workers.serve.supervise import Supervisor
+    from axis.services.installation.resources import get_console_url, open_database
+    from axis.settings import RUNNING_SETTINGS_FILE
+    from axis.workers.process import restrict_file_permissions
+    from axis.workers.serve.logs import configure_logging
+    from axis.workers.serve.prepare import prepare_installation, write_running_settings
+    from axis.workers.serve.processes import get_on_demand_targets, get_process_targets
+    from axis.workers.serve.startup import initialize_process, wait_for_database
+    from axis.workers.serve.supervise import ProcessSupervisor
 
-    keep_files_private()
-    stop = _told_to_stop()
-    settings = session.settings_anew()
+    restrict_file_permissions()
+    stop = _install_stop_handlers()
+    settings = session.load_configured_settings()
     if private_broker:
-        settings = _beside_other_programs(settings, session.adapters)
+        settings = _avoid_default_port_conflict(settings, session.adapters)
     session.adapters.check_gateway_address(settings)
-    settings = _with_free_ports(settings, session.lang)
+    settings = _assign_free_ports(settings, session.lang)
     with ExitStack() as stack:
         if private_broker:
-            settings = _with_private_broker(settings, stack)
-        begin_logging(settings.logs, "serve")
-        await_database(settings, "serve", tables=False)
-        prepare(settings)
+            settings = _start_private_broker(settings, stack)
+        configure_logging(settings.logs, "serve")
+        wait_for_database(settings, "serve", tables=False)
+        prepare_installation(settings)
         _check_queues_if_reachable(settings)
-        config = tell_commands(settings) if private_broker else None
+        config = write_running_settings(settings) if private_broker else None
         if config is None:
-            settings.path(RUNNING).unlink(missing_ok=True)
+            settings.path(RUNNING_SETTINGS_FILE).unlink(missing_ok=True)
         engine = open_database(settings.database_url)
         stack.callback(engine.dispose)
         listening = multiprocessing.get_context("spawn").Event()
-        supervisor = Supervisor(
+        supervisor = ProcessSupervisor(
             settings,
-            processes_of(settings, session.adapters, listening=listening),
-            before=begin,
-            on_demand=partial(processes_on_demand, adapters=session.adapters, engine=engine),
+            get_process_targets(settings, session.adapters, listening=listening),
+            before=initialize_process,
+            on_demand=partial(get_on_demand_targets, adapters=session.adapters, engine=engine),
         )
         supervisor.start()
         stack.callback(supervisor.stop)
-        say("the axis serves: {names}", names=", ".join(supervisor.process_ids()))
+        print_message("the axis serves: {names}", names=", ".join(supervisor.process_ids()))
         told = False
 
         def tell_address() -> None:
@@ -85,14 +85,16 @@ def serve(session: Session, private_broker: bool) -> None:
                 return
             if listening.is_set():
                 told = True
-                say("the console is at {console_url}", console_url=console_url(settings))
+                print_message(
+                    "the console is at {console_url}", console_url=get_console_url(settings)
+                )
                 if config is not None:
-                    say("use it with: AXIS_CONFIG={config} axis …", config=config)
+                    print_message("use it with: AXIS_CONFIG={config} axis …", config=config)
             elif "gateway" not in supervisor.process_ids():
                 session.adapters.check_gateway_address(settings)
 
         supervisor.watch(stop, also=tell_address)
-    say("stopped; nothing that was accepted is lost")
+    print_message("stopped; nothing that was accepted is lost")
 
 
 def _check_queues_if_reachable(settings: Settings) -> None:
@@ -109,7 +111,7 @@ def _check_queues_if_reachable(settings: Settings) -> None:
         asyncio.run(check_queues(settings))
 
 
-def _told_to_stop() -> threading.Event:
+def _install_stop_handlers() -> threading.Event:
     """Install SIGINT and SIGTERM handlers, and return the event that they set."""
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
@@ -117,7 +119,7 @@ def _told_to_stop() -> threading.Event:
     return stop
 
 
-def _with_private_broker(settings: Settings, stack: ExitStack) -> Settings:
+def _start_private_broker(settings: Settings, stack: ExitStack) -> Settings:
     """Start a private RabbitMQ server, and return settings with its addresses.
 
     The server runs until the exit stack is closed.
@@ -126,7 +128,7 @@ def _with_private_broker(settings: Settings, stack: ExitStack) -> Settings:
 
     from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 
-    say("starting RabbitMQ …")
+    print_message("starting RabbitMQ …")
     broker = stack.enter_context(PrivateRabbitMQ(settings.path("rabbitmq"), management=True))
     return msgspec.structs.replace(
         settings,
@@ -135,7 +137,7 @@ def _with_private_broker(settings: Settings, stack: ExitStack) -> Settings:
     )
 
 
-def _beside_other_programs(settings: Settings, adapters: AdapterProcesses) -> Settings:
+def _avoid_default_port_conflict(settings: Settings, adapters: AdapterProcesses) -> Settings:
     """Return settings with the next free port for the gateway if the default port is taken.
 
     A port that the user configured is never changed, because others may rely on it. It is an error
@@ -149,18 +151,20 @@ def _beside_other_programs(settings: Settings, adapters: AdapterProcesses) -> Se
     default_port = GatewaySettings().port
     if settings.gateway.port != default_port:
         return settings
-    for port in range(default_port, default_port + _PORTS):
+    for port in range(default_port, default_port + _MAX_PORT_ATTEMPTS):
         gateway = msgspec.structs.replace(settings.gateway, port=port)
         candidate = msgspec.structs.replace(settings, gateway=gateway)
         with suppress(AxisError):
             adapters.check_gateway_address(candidate)
             if port != default_port:
-                say("port {usual} is taken; the axis uses {port}", usual=default_port, port=port)
+                print_message(
+                    "port {usual} is taken; the axis uses {port}", usual=default_port, port=port
+                )
             return candidate
     return settings
 
 
-def _with_free_ports(settings: Settings, lang: str) -> Settings:
+def _assign_free_ports(settings: Settings, lang: str) -> Settings:
     """Return settings with a free port for the gateway if its port is 0.
 
     The metrics server also gets a free port if its port is in use, because a port conflict must not
@@ -168,29 +172,31 @@ def _with_free_ports(settings: Settings, lang: str) -> Settings:
     """
     import msgspec
 
-    from axis.commands.support.output import show_refusal
-    from axis.operations.embedded.ports import free_ports
+    from axis.commands.support.output import print_refusal
+    from axis.operations.embedded.ports import find_free_ports
     from axis.workers.serve.errors import MetricsAddressError
-    from axis.workers.serve.metrics import check_address
+    from axis.workers.serve.metrics import check_metrics_address
 
     gateway, metrics = settings.gateway, settings.metrics
     if gateway.port == 0:
-        gateway = msgspec.structs.replace(gateway, port=free_ports(1)[0])
+        gateway = msgspec.structs.replace(gateway, port=find_free_ports(1)[0])
     if metrics.port:
         try:
-            check_address(metrics)
+            check_metrics_address(metrics)
         except MetricsAddressError as error:
-            show_refusal(error.refusal, lang)
-            metrics = msgspec.structs.replace(metrics, port=free_ports(1)[0])
-            check_address(metrics)  # fails again if the host was the problem
-            say("metrics at http://{host}:{port}/metrics", host=metrics.host, port=metrics.port)
+            print_refusal(error.refusal, lang)
+            metrics = msgspec.structs.replace(metrics, port=find_free_ports(1)[0])
+            check_metrics_address(metrics)  # fails again if the host was the problem
+            print_message(
+                "metrics at http://{host}:{port}/metrics", host=metrics.host, port=metrics.port
+            )
     return msgspec.structs.replace(settings, gateway=gateway, metrics=metrics)
 
 
 @click.command
 @click.option("--workers", type=click.IntRange(min=1), help="How many processes; default: 1.")
 @click.pass_obj
-def relay(session: Session, workers: int | None) -> None:
+def relay(session: CommandSession, workers: int | None) -> None:
     """Run the relay: examine, record, publish, acknowledge, answer.
 
     \b
@@ -200,22 +206,22 @@ def relay(session: Session, workers: int | None) -> None:
     """
     import msgspec
 
-    from axis.workers.relay.run import work
-    from axis.workers.serve.startup import begin
-    from axis.workers.serve.supervise import Supervisor
+    from axis.workers.relay.run import run_relay_worker
+    from axis.workers.serve.startup import initialize_process
+    from axis.workers.serve.supervise import ProcessSupervisor
 
     settings = session.settings
     count = workers or settings.relay.workers
-    begin(settings, "relay")
+    initialize_process(settings, "relay")
     if count == 1:
-        work(settings)
+        run_relay_worker(settings)
         return
-    stop = _told_to_stop()
+    stop = _install_stop_handlers()
     settings = msgspec.structs.replace(
         settings, relay=msgspec.structs.replace(settings.relay, workers=count)
     )
-    targets = {f"relay-{number}": work for number in range(count)}
-    supervisor = Supervisor(settings, targets, before=begin)
+    targets = {f"relay-{number}": run_relay_worker for number in range(count)}
+    supervisor = ProcessSupervisor(settings, targets, before=initialize_process)
     supervisor.start()
     try:
         supervisor.watch(stop)

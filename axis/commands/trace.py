@@ -11,28 +11,28 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
-    instant,
+    format_utc_timestamp,
+    format_vietnam_time,
     json_option,
-    paged,
     pager_option,
-    say,
-    show_line,
-    show_object,
-    vietnam_time,
+    print_json_object,
+    print_line,
+    print_message,
+    use_pager,
 )
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine
 
     from axis.delivery.values import Delivery, Package
     from axis.errors import Lang
-    from axis.services.search.trace.timeline import Chapter
-    from axis.services.search.trace.waiting import Why
+    from axis.services.search.trace.timeline import PackageTimeline
+    from axis.services.search.trace.waiting import DeliveryExplanation
 
 
 #: Maximum number of a circular's addressees that are named for each reason.
-_NAMED: Final = 5
+_MAX_NAMED_ADDRESSEES: Final = 5
 
 
 @click.command
@@ -41,7 +41,7 @@ _NAMED: Final = 5
 @json_option
 @pager_option
 @click.pass_obj
-def trace(session: Session, document: str, every: bool, as_json: bool) -> None:
+def trace(session: CommandSession, document: str, every: bool, as_json: bool) -> None:
     """Tell the story of DOCUMENT: a DocumentId, a number/notation, an id, or the key of a story.
 
     Where several documents have the number they are listed, to ask again by DocumentId. A circular
@@ -55,74 +55,78 @@ def trace(session: Session, document: str, every: bool, as_json: bool) -> None:
       axis trace VPCP-2026-00127
       axis trace 000.00.00.G22,2015/09/30,7816/VPCP-TTĐT --json
     """
-    from axis.services.search.trace.history import candidates, gather
-    from axis.services.search.trace.timeline import tell
+    from axis.services.search.trace.history import find_candidate_documents, load_document_history
+    from axis.services.search.trace.timeline import build_timelines
 
     engine = session.engine
-    if len(among := candidates(engine, document, stories=True)) > 1:
-        _refuse(engine, document, among)
-    history = gather(engine, document, stories=True)
+    if len(among := find_candidate_documents(engine, document, stories=True)) > 1:
+        _raise_ambiguous_document(engine, document, among)
+    history = load_document_history(engine, document, stories=True)
     codes = {delivery.address for delivery in history.deliveries}
     codes |= {package.sender for package in history.packages if package.sender}
-    names: Callable[[str], str] = (lambda code: code) if as_json else _names(engine, codes)
-    timelines = tell(history, lang=session.lang, name_of=names)
+    names: Callable[[str], str] = (
+        (lambda code: code) if as_json else _make_office_name_lookup(engine, codes)
+    )
+    timelines = build_timelines(history, lang=session.lang, name_of=names)
     lang: Lang = "vi" if session.lang == "vi" else "en"
-    why = _reasons(engine, history.deliveries, lang=lang)
+    why = _explain_unconfirmed(engine, history.deliveries, lang=lang)
     if as_json:
         for chapter in timelines:
-            show_object(_as_object(chapter, why))
+            print_json_object(_serialize_timeline(chapter, why))
         return
-    with paged() as out:
+    with use_pager() as out:
         for chapter in timelines:
-            _tell(chapter, out, lang=lang, name_of=names, every=every)
-            _tell_why(session, chapter, why, out, name_of=names, every=every)
-            show_line("", out=out)
+            _print_timeline(chapter, out, lang=lang, name_of=names, every=every)
+            _print_unconfirmed_reasons(session, chapter, why, out, name_of=names, every=every)
+            print_line("", out=out)
 
 
-def _reasons(engine: Engine, deliveries: Sequence[Delivery], *, lang: Lang) -> Mapping[UUID, Why]:
-    from axis.delivery.states import State
+def _explain_unconfirmed(
+    engine: Engine, deliveries: Sequence[Delivery], *, lang: Lang
+) -> Mapping[UUID, DeliveryExplanation]:
+    from axis.delivery.states import DeliveryState
 
-    if all(delivery.state is State.CONFIRMED for delivery in deliveries):
+    if all(delivery.state is DeliveryState.CONFIRMED for delivery in deliveries):
         return {}  # skips importing the code that explains delays
-    from axis.services.search.trace.unconfirmed import reasons
+    from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
 
-    return reasons(engine, deliveries, now=datetime.now(UTC), lang=lang)
+    return explain_unconfirmed_deliveries(engine, deliveries, now=datetime.now(UTC), lang=lang)
 
 
-def _tell(
-    chapter: Chapter, out: TextIO, *, lang: Lang, name_of: Callable[[str], str], every: bool
+def _print_timeline(
+    chapter: PackageTimeline, out: TextIO, *, lang: Lang, name_of: Callable[[str], str], every: bool
 ) -> None:
-    from axis.services.search.trace.summary import is_summed_up, sum_up
+    from axis.services.search.trace.summary import has_many_receivers, summarize_deliveries
     from axis.trust.attachments import describe_report
 
     package = chapter.package
     sender = name_of(package.sender) if package.sender else package.system_id
-    show_line(f"{package.sign or package.id}  {chapter.title}  ({sender})", out=out)
+    print_line(f"{package.sign or package.id}  {chapter.title}  ({sender})", out=out)
     if package.subject:
-        show_line(f"  {package.subject}", out=out)
+        print_line(f"  {package.subject}", out=out)
     for kind, key in chapter.stories:
-        show_line(f"  → {kind} {key}", out=out)
+        print_line(f"  → {kind} {key}", out=out)
     for part in chapter.parts:
         name = part.name or f"cid:{part.content_id}"
         digest = part.digest.hex()[:12]
-        show_line(f"  + {name}  {part.size_bytes} B  sha256 {digest}", out=out)
+        print_line(f"  + {name}  {part.size_bytes} B  sha256 {digest}", out=out)
     for attachment in chapter.attachments:
         for text in describe_report(attachment, lang):
-            show_line(f"  {text}", out=out)
-    short = is_summed_up(chapter) and not every
+            print_line(f"  {text}", out=out)
+    short = has_many_receivers(chapter) and not every
     if short:  # the unconfirmed addressees are printed later, with the reasons
-        show_line(f"  {next(sum_up(chapter, lang=lang, name_of=name_of))}", out=out)
+        print_line(f"  {next(summarize_deliveries(chapter, lang=lang, name_of=name_of))}", out=out)
     for line in chapter.lines:
         if short and line.delivery_id is not None:
             continue
         place = f"#{line.index}" if line.index is not None else "#…"
-        show_line(f"  {vietnam_time(line.at)}  {line.text}  {place}", out=out)
+        print_line(f"  {format_vietnam_time(line.at)}  {line.text}  {place}", out=out)
 
 
-def _tell_why(
-    session: Session,
-    chapter: Chapter,
-    why: Mapping[UUID, Why],
+def _print_unconfirmed_reasons(
+    session: CommandSession,
+    chapter: PackageTimeline,
+    why: Mapping[UUID, DeliveryExplanation],
     out: TextIO,
     *,
     name_of: Callable[[str], str],
@@ -132,42 +136,48 @@ def _tell_why(
 
     The addressees of a circular are grouped by reason.
     """
-    from axis.services.search.trace.summary import is_summed_up
-    from axis.services.search.trace.unconfirmed import lateness
+    from axis.services.search.trace.summary import has_many_receivers
+    from axis.services.search.trace.unconfirmed import compute_lateness
 
     unconfirmed = [delivery for delivery in chapter.deliveries if delivery.id in why]
     if not unconfirmed:
         return
     template = translate("not confirmed by {count} of {all}:")
-    show_line(f"  {template.format(count=len(unconfirmed), all=len(chapter.deliveries))}", out=out)
-    due = lateness(chapter.deliveries, session.settings, now=datetime.now(UTC))
+    print_line(f"  {template.format(count=len(unconfirmed), all=len(chapter.deliveries))}", out=out)
+    due = compute_lateness(chapter.deliveries, session.settings, now=datetime.now(UTC))
     if due is not None:
         template = translate("late: {count}; due at {at}")
         if not due.late:
             template = translate("not late yet; due at {at}")
-        show_line(f"    {template.format(count=due.late, at=vietnam_time(due.due_at))}", out=out)
-    if every or not is_summed_up(chapter):
+        print_line(
+            f"    {template.format(count=due.late, at=format_vietnam_time(due.due_at))}", out=out
+        )
+    if every or not has_many_receivers(chapter):
         for delivery in unconfirmed:
             reason = why[delivery.id]
-            show_line(f"    {name_of(delivery.address)}: {reason.text}", out=out)
-            show_line(f"      → {reason.next}", out=out)
+            print_line(f"    {name_of(delivery.address)}: {reason.text}", out=out)
+            print_line(f"      → {reason.next}", out=out)
         return
     by_reason: dict[tuple[str, str], list[str]] = {}
     for delivery in unconfirmed:
         reason = why[delivery.id]
         by_reason.setdefault((reason.text, reason.next), []).append(delivery.address)
     for (text, next_step), codes in sorted(by_reason.items(), key=lambda item: -len(item[1])):
-        show_line(f"    {len(codes)}: {text}", out=out)
-        show_line(f"      → {next_step}", out=out)
-        for code in codes[:_NAMED]:
-            show_line(f"      {name_of(code)}", out=out)
-        if len(codes) > _NAMED:
+        print_line(f"    {len(codes)}: {text}", out=out)
+        print_line(f"      → {next_step}", out=out)
+        for code in codes[:_MAX_NAMED_ADDRESSEES]:
+            print_line(f"      {name_of(code)}", out=out)
+        if len(codes) > _MAX_NAMED_ADDRESSEES:
             template = translate("… and {count} more: --all tells of each")
-            show_line(f"      {template.format(count=len(codes) - _NAMED)}", out=out)
+            print_line(
+                f"      {template.format(count=len(codes) - _MAX_NAMED_ADDRESSEES)}", out=out
+            )
 
 
-def _as_object(chapter: Chapter, why: Mapping[UUID, Why]) -> dict[str, object]:
-    from axis.delivery.progress import sum_up as sum_of_states
+def _serialize_timeline(
+    chapter: PackageTimeline, why: Mapping[UUID, DeliveryExplanation]
+) -> dict[str, object]:
+    from axis.delivery.progress import summarize_progress
 
     package = chapter.package
     return {
@@ -184,7 +194,7 @@ def _as_object(chapter: Chapter, why: Mapping[UUID, Why]) -> dict[str, object]:
         "accepted": package.accepted,
         "refusal": package.refusal.code if package.refusal else None,
         "stories": [{"type": kind, "key": key} for kind, key in chapter.stories],
-        **_of_message(chapter),
+        **_serialize_message_fields(chapter),
         "parts": [
             {
                 "content_id": part.content_id,
@@ -196,7 +206,7 @@ def _as_object(chapter: Chapter, why: Mapping[UUID, Why]) -> dict[str, object]:
             for part in chapter.parts
         ],
         "attachments": chapter.attachments,
-        "sum": sum_of_states(delivery.state for delivery in chapter.deliveries).value,
+        "sum": summarize_progress(delivery.state for delivery in chapter.deliveries).value,
         "deliveries": [
             {
                 "delivery_id": delivery.id,
@@ -206,13 +216,13 @@ def _as_object(chapter: Chapter, why: Mapping[UUID, Why]) -> dict[str, object]:
                 "cause": delivery.held_reason,
                 "status_code": delivery.status_code,
                 "redirect_of": delivery.redirect_of,
-                "why": _reason(why.get(delivery.id)),
+                "why": _serialize_reason(why.get(delivery.id)),
             }
             for delivery in chapter.deliveries
         ],
         "timeline": [
             {
-                "at": instant(line.at),
+                "at": format_utc_timestamp(line.at),
                 "event": line.event,
                 "text": line.text,
                 "index": line.index,
@@ -223,13 +233,13 @@ def _as_object(chapter: Chapter, why: Mapping[UUID, Why]) -> dict[str, object]:
     }
 
 
-def _reason(why: Why | None) -> dict[str, str] | None:
+def _serialize_reason(why: DeliveryExplanation | None) -> dict[str, str] | None:
     if why is None:
         return None
     return {"text": why.text, "owner": why.owner.value, "next": why.next}
 
 
-def _of_message(chapter: Chapter) -> dict[str, object]:
+def _serialize_message_fields(chapter: PackageTimeline) -> dict[str, object]:
     message = chapter.message
     if message is None:
         return {}
@@ -237,26 +247,28 @@ def _of_message(chapter: Chapter) -> dict[str, object]:
         "version": message.version,
         "step": message.step,
         "revision": message.revision,
-        "due_at": instant(message.due_at) if message.due_at else None,
+        "due_at": format_utc_timestamp(message.due_at) if message.due_at else None,
         "facts": dict(message.facts),
         "fields": {field.key: field.value for field in chapter.fields},
     }
 
 
-def _refuse(engine: Engine, name: str, candidates: list[Package]) -> NoReturn:
+def _raise_ambiguous_document(engine: Engine, name: str, candidates: list[Package]) -> NoReturn:
     """List the documents that share a number, newest last, and raise an ambiguity error."""
-    from axis.services.search.trace.history import MOST_NAMED, ambiguous
+    from axis.services.search.trace.history import MAX_LISTED_CANDIDATES, build_ambiguity_error
 
-    newest = candidates[-MOST_NAMED:]
-    names = _names(engine, {package.sender for package in newest if package.sender})
+    newest = candidates[-MAX_LISTED_CANDIDATES:]
+    names = _make_office_name_lookup(
+        engine, {package.sender for package in newest if package.sender}
+    )
     for package in newest:
         sender = names(package.sender) if package.sender else package.system_id
-        say(f"{package.document_id}  {sender}  {package.subject or ''}")
-    raise ambiguous(name, candidates)
+        print_message(f"{package.document_id}  {sender}  {package.subject or ''}")
+    raise build_ambiguity_error(name, candidates)
 
 
-def _names(engine: Engine, codes: set[str]) -> Callable[[str], str]:
-    from axis.services.search.trace.history import office_names
+def _make_office_name_lookup(engine: Engine, codes: set[str]) -> Callable[[str], str]:
+    from axis.services.search.trace.history import load_office_names
 
-    names = office_names(engine, codes, at=datetime.now(UTC))
+    names = load_office_names(engine, codes, at=datetime.now(UTC))
     return lambda code: f"{code} {names[code]}" if code in names else code

@@ -4,13 +4,18 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import rows_option, say, show_object, show_rows
-from axis.commands.support.session import Session
+from axis.commands.support.output import (
+    add_output_format_options,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.pass_obj
-def init(session: Session) -> None:
+def init(session: CommandSession) -> None:
     """Make the witness's key, once, and print the verifier key that logs must know.
 
     \b
@@ -19,12 +24,12 @@ def init(session: Session) -> None:
       AXIS_WITNESS_NAME=witness.hanoi.gov.vn axis witness init
     """
     from axis.ledger.note import COSIGNATURE
-    from axis.services.installation.key_files import make_notary_key, read_signer
+    from axis.services.installation.key_files import create_notary_key, read_signer
 
     settings = session.settings
     path = settings.path(settings.witness.key)
-    make_notary_key(path)
-    say("made {path}; the log's operator needs this line:", path=path)
+    create_notary_key(path)
+    print_message("made {path}; the log's operator needs this line:", path=path)
     click.echo(str(read_signer(path, settings.witness.name, COSIGNATURE).verifier))
 
 
@@ -32,7 +37,7 @@ def init(session: Session) -> None:
 @click.option("--host", help="Address to listen on; default: [witness] host.")
 @click.option("--port", type=int, help="Port to listen on; default: [witness] port.")
 @click.pass_obj
-def serve(session: Session, host: str | None, port: int | None) -> None:
+def serve(session: CommandSession, host: str | None, port: int | None) -> None:
     """Answer add-checkpoint requests (C2SP tlog-witness) for the logs in [witness] logs.
 
     \b
@@ -46,28 +51,28 @@ def serve(session: Session, host: str | None, port: int | None) -> None:
 
     from axis.ledger.note import COSIGNATURE, parse_verifier_key
     from axis.services.installation.key_files import read_signer
-    from axis.services.ledger.witness.app import make_app
-    from axis.services.ledger.witness.records import open_records
-    from axis.services.ledger.witness.witness import Witness
-    from axis.workers.process import keep_files_private
+    from axis.services.ledger.witness.app import create_witness_app
+    from axis.services.ledger.witness.records import open_witness_database
+    from axis.services.ledger.witness.witness import CheckpointWitness
+    from axis.workers.process import restrict_file_permissions
 
-    keep_files_private()
+    restrict_file_permissions()
     settings = session.settings
     configured = settings.witness
     signer = read_signer(settings.path(configured.key), configured.name, COSIGNATURE)
-    witness = Witness(
-        open_records(str(settings.path(configured.records))),
+    witness = CheckpointWitness(
+        open_witness_database(str(settings.path(configured.records))),
         signer,
         [parse_verifier_key(text) for text in configured.logs],
         lambda: datetime.now(UTC),
     )
-    say(
+    print_message(
         "witness {verifier} follows {logs} logs",
         verifier=signer.verifier,
         logs=len(configured.logs),
     )
     uvicorn.run(
-        make_app(witness, signer.verifier),
+        create_witness_app(witness, signer.verifier),
         host=host or configured.host,
         port=port or configured.port,
         log_level="warning",
@@ -75,9 +80,9 @@ def serve(session: Session, host: str | None, port: int | None) -> None:
 
 
 @click.command("list")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, as_json: bool) -> None:
+def list_(session: CommandSession, as_json: bool) -> None:
     """List the logs that were cosigned, and how far.
 
     \b
@@ -85,14 +90,16 @@ def list_(session: Session, as_json: bool) -> None:
       axis witness list
       axis witness list --json
     """
-    from axis.services.ledger.witness.records import list_followed, open_records
+    from axis.services.ledger.witness.records import list_witnessed_logs, open_witness_database
 
     settings = session.settings
     rows = [
         {"origin": log.origin, "size": log.size, "at": log.at.isoformat()}
-        for log in list_followed(open_records(str(settings.path(settings.witness.records))))
+        for log in list_witnessed_logs(
+            open_witness_database(str(settings.path(settings.witness.records)))
+        )
     ]
-    show_rows(rows, as_json=as_json, columns=("origin", "size", "at"))
+    print_rows(rows, as_json=as_json, columns=("origin", "size", "at"))
 
 
 @click.command
@@ -105,11 +112,11 @@ def suspects(context: click.Context) -> None:
       axis witness suspects
       axis witness suspects > evidence.jsonl
     """
-    from axis.services.ledger.witness.records import list_contradictions, open_records
+    from axis.services.ledger.witness.records import list_contradictions, open_witness_database
 
     settings = context.obj.settings
-    found = list_contradictions(open_records(str(settings.path(settings.witness.records))))
+    found = list_contradictions(open_witness_database(str(settings.path(settings.witness.records))))
     for contradiction in found:
-        show_object(contradiction._asdict())
+        print_json_object(contradiction._asdict())
     if found:
         context.exit(1)

@@ -13,10 +13,10 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from axis.errors import Fault
+from axis.errors import FaultCategory
 
 
-class Circuit(StrEnum):
+class CircuitState(StrEnum):
     """State of a system's circuit breaker."""
 
     CLOSED = "closed"  #: deliveries are tried without restriction
@@ -24,7 +24,7 @@ class Circuit(StrEnum):
     HALF_OPEN = "half-open"  #: one delivery is tried
 
 
-class Class(StrEnum):
+class FailureClass(StrEnum):
     """The classification of a failure as permanent, transient or requiring an operator."""
 
     PERMANENT = "permanent"  #: the delivery ends
@@ -33,7 +33,7 @@ class Class(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Pace:
+class RetryPolicy:
     """Retry settings for a system."""
 
     first: timedelta = timedelta(seconds=30)
@@ -42,7 +42,7 @@ class Pace:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Health:
+class NotificationHealth:
     """The circuit breaker data of a system: consecutive failures and the next retry time."""
 
     failures: int = 0  #: consecutive failures
@@ -50,23 +50,23 @@ class Health:
     opened_at: datetime | None = None
 
 
-WELL: Final = Health()
+HEALTHY: Final = NotificationHealth()
 
 
 #: Longest possible wait: a later ``next_try_at`` was written by a clock that ran ahead.
-LONGEST_WAIT: Final = timedelta(days=1)
+MAX_RETRY_DELAY: Final = timedelta(days=1)
 
 
-def class_of(fault: Fault) -> Class:
+def classify_fault(fault: FaultCategory) -> FailureClass:
     """Classify a fault as permanent, transient or requiring an operator."""
     return {
-        Fault.INPUT: Class.PERMANENT,
-        Fault.OUTAGE: Class.TRANSIENT,
-        Fault.AXIS: Class.OPERATOR,
+        FaultCategory.INPUT: FailureClass.PERMANENT,
+        FaultCategory.OUTAGE: FailureClass.TRANSIENT,
+        FaultCategory.AXIS: FailureClass.OPERATOR,
     }[fault]
 
 
-def delay(failures: int, policy: Pace, *, chance: float) -> timedelta:
+def compute_backoff(failures: int, policy: RetryPolicy, *, chance: float) -> timedelta:
     """Return the backoff delay after a number of consecutive failures (at least 1).
 
     Args:
@@ -79,20 +79,22 @@ def delay(failures: int, policy: Pace, *, chance: float) -> timedelta:
     return min(doubled, policy.most) * (0.5 + chance)
 
 
-def failed(health: Health, policy: Pace, *, now: datetime, chance: Callable[[], float]) -> Health:
+def register_failure(
+    health: NotificationHealth, policy: RetryPolicy, *, now: datetime, chance: Callable[[], float]
+) -> NotificationHealth:
     """Return a system's updated circuit breaker data after a failed notification."""
     failures = health.failures + 1
     opened = health.opened_at or (now if failures >= policy.threshold else None)
     return replace(
         health,
         failures=failures,
-        next_try_at=now + delay(failures, policy, chance=chance()),
+        next_try_at=now + compute_backoff(failures, policy, chance=chance()),
         opened_at=opened,
     )
 
 
-def circuit(health: Health, *, now: datetime) -> Circuit:
+def get_circuit_state(health: NotificationHealth, *, now: datetime) -> CircuitState:
     """Return the current state of a system's circuit breaker."""
-    if health.next_try_at is not None and now < health.next_try_at <= now + LONGEST_WAIT:
-        return Circuit.OPEN
-    return Circuit.HALF_OPEN if health.opened_at is not None else Circuit.CLOSED
+    if health.next_try_at is not None and now < health.next_try_at <= now + MAX_RETRY_DELAY:
+        return CircuitState.OPEN
+    return CircuitState.HALF_OPEN if health.opened_at is not None else CircuitState.CLOSED

@@ -20,8 +20,14 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from uuid import UUID
 
-from axis.delivery.documents import RECALL, Addressed, documents, narrow, reached
-from axis.delivery.status_rules import REFUSED, Kind
+from axis.delivery.documents import (
+    BUSINESS_TYPE_RECALL,
+    DocumentDelivery,
+    filter_by_receivers,
+    filter_documents,
+    group_by_document,
+)
+from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType
 from axis.errors import AxisError
 
@@ -30,17 +36,17 @@ from axis.errors import AxisError
 class RequestedChange:
     """A delivery that a recall, update or replacement applies to, with the request kind."""
 
-    kind: Kind
-    target: Addressed
+    kind: ChangeKind
+    target: DocumentDelivery
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Plan:
+class ChangePlan:
     """The effects of a recall, update or replacement on earlier deliveries."""
 
     asked: tuple[RequestedChange, ...] = ()
     #: (a delivery of the original, the new address) for each added receiver
-    added: tuple[tuple[Addressed, str], ...] = ()
+    added: tuple[tuple[DocumentDelivery, str], ...] = ()
     back: tuple[str, ...] = ()  #: addresses that get this package instead of the original
     #: for a recall, the DocumentId of a document that has not arrived yet
     waits_for: str | None = None
@@ -48,14 +54,14 @@ class Plan:
     missing_original: str | None = None
 
 
-NOTHING = Plan()
+EMPTY_CHANGE_PLAN = ChangePlan()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Known:
+class ChangeContext:
     """Stored data about the documents that a recall, update or replacement may refer to."""
 
-    deliveries: Mapping[str, Sequence[Addressed]]  #: by DocumentId, oldest first
+    deliveries: Mapping[str, Sequence[DocumentDelivery]]  #: by DocumentId, oldest first
     taken_off: Collection[UUID] = ()  #: deliveries whose receivers were removed by an update
     #: deliveries that were recalled, except where the receiver refused
     asked_back: Collection[UUID] = ()
@@ -71,7 +77,7 @@ class Known:
     addressed_systems: Collection[str | None] = ()  #: the systems of the change's addressees
 
 
-def named_in(envelope: DocumentEnvelope) -> tuple[str, ...]:
+def list_referenced_documents(envelope: DocumentEnvelope) -> tuple[str, ...]:
     """Return every DocumentId or document number that a change package may refer to.
 
     The caller can then load all of them with a single query.
@@ -83,7 +89,7 @@ def named_in(envelope: DocumentEnvelope) -> tuple[str, ...]:
     return tuple(dict.fromkeys(document_id for document_id in ids if document_id))
 
 
-def receivers_in(envelope: DocumentEnvelope) -> tuple[str, ...]:
+def list_referenced_receivers(envelope: DocumentEnvelope) -> tuple[str, ...]:
     """Return every receiver address in a recall, update or replacement."""
     business = envelope.business
     codes: list[str] = [
@@ -98,10 +104,10 @@ def plan_change(
     envelope: DocumentEnvelope,
     *,
     senders: Collection[str],
-    known: Known,
+    known: ChangeContext,
     received_at: datetime | None = None,
     reachable: Sequence[str] | None = None,
-) -> Plan:
+) -> ChangePlan:
     """Return the effects of a recall, update or replacement on earlier packages.
 
     Args:
@@ -118,7 +124,9 @@ def plan_change(
         AxisError: ``change.not-addressed``: a recall is addressed to no receiver of the document.
     """
     before = {
-        document_id: [delivery for delivery in deliveries if _is_before(delivery, received_at)]
+        document_id: [
+            delivery for delivery in deliveries if _was_received_before(delivery, received_at)
+        ]
         for document_id, deliveries in known.deliveries.items()
     }
     from_sender = {
@@ -126,72 +134,79 @@ def plan_change(
         for document_id, deliveries in before.items()
     }
     if envelope.business.doc_type is BusinessType.REPLACE:
-        return _replace(envelope, from_sender=from_sender, all_=before, known=known)
+        return _plan_replacement(envelope, from_sender=from_sender, all_=before, known=known)
     is_recall = envelope.business.doc_type is BusinessType.RECALL
-    target = _target(envelope, from_sender=from_sender, all_=before)
+    target = _find_target_document_id(envelope, from_sender=from_sender, all_=before)
     if target is None:
         if is_recall:
-            return Plan(waits_for=_first_name(envelope))
-        added, original = _added(envelope, reachable), _first_name(envelope)
-        return Plan(
+            return ChangePlan(waits_for=_get_first_reference(envelope))
+        added, original = _list_added_receivers(envelope, reachable), _get_first_reference(envelope)
+        return ChangePlan(
             back=tuple(code for code in added if code not in envelope.addresses),
             missing_original=original if original != envelope.document_id else None,
         )
-    sent = _without_recalls(from_sender[target])
+    sent = _exclude_recalls(from_sender[target])
     if is_recall:
-        concerned = _deliveries_to(sent, envelope.addresses, known)
+        concerned = _filter_by_address(sent, envelope.addresses, known)
         if not concerned:
             raise AxisError("change.not-addressed", document_id=target)
-        document = _one(concerned, envelope, target, known)
-        return Plan(
-            asked=tuple(RequestedChange(kind=Kind.RECALL, target=delivery) for delivery in document)
+        document = _select_single_document(concerned, envelope, target, known)
+        return ChangePlan(
+            asked=tuple(
+                RequestedChange(kind=ChangeKind.RECALL, target=delivery) for delivery in document
+            )
         )
-    return _update(envelope, _one(sent, envelope, target, known), known, reachable)
+    return _plan_update(
+        envelope, _select_single_document(sent, envelope, target, known), known, reachable
+    )
 
 
-def _is_before(delivery: Addressed, received_at: datetime | None) -> bool:
+def _was_received_before(delivery: DocumentDelivery, received_at: datetime | None) -> bool:
     return (
         received_at is None or delivery.received_at is None or delivery.received_at <= received_at
     )
 
 
-def _first_name(envelope: DocumentEnvelope) -> str:
+def _get_first_reference(envelope: DocumentEnvelope) -> str:
     named = [response.name for response in envelope.response_for if response.name]
     return envelope.business.document_id or next(iter(named), envelope.document_id)
 
 
-def _added(envelope: DocumentEnvelope, reachable: Sequence[str] | None) -> list[str]:
+def _list_added_receivers(envelope: DocumentEnvelope, reachable: Sequence[str] | None) -> list[str]:
     """Return the receivers that an update adds, if this axis serves them."""
     return list(dict.fromkeys(envelope.added if reachable is None else reachable))
 
 
-def _target(
+def _find_target_document_id(
     envelope: DocumentEnvelope,
     *,
-    from_sender: Mapping[str, Sequence[Addressed]],
-    all_: Mapping[str, Sequence[Addressed]],
+    from_sender: Mapping[str, Sequence[DocumentDelivery]],
+    all_: Mapping[str, Sequence[DocumentDelivery]],
 ) -> str | None:
     named = envelope.business.document_id
     if named and all_.get(named):
-        if not _without_recalls(from_sender.get(named, ())):
+        if not _exclude_recalls(from_sender.get(named, ())):
             raise AxisError("change.not-sender", sender=envelope.sender.organ_id, document_id=named)
         return named
     for answered in envelope.response_for:
-        if answered.name and _without_recalls(from_sender.get(answered.name, ())):
+        if answered.name and _exclude_recalls(from_sender.get(answered.name, ())):
             return answered.name
     itself = envelope.document_id
-    if _without_recalls(from_sender.get(itself, ())):
+    if _exclude_recalls(from_sender.get(itself, ())):
         return itself
     # An id that begins with the sender's code belongs to it, even if another office used it too.
     foreign = not itself.startswith(f"{envelope.sender.organ_id},")
-    if not named and foreign and _without_recalls(all_.get(itself, ())):
+    if not named and foreign and _exclude_recalls(all_.get(itself, ())):
         raise AxisError("change.not-sender", sender=envelope.sender.organ_id, document_id=itself)
     return None
 
 
-def _one(
-    deliveries: Sequence[Addressed], envelope: DocumentEnvelope, document_id: str, known: Known
-) -> list[Addressed]:
+def _select_single_document(
+    deliveries: Sequence[DocumentDelivery],
+    envelope: DocumentEnvelope,
+    document_id: str,
+    known: ChangeContext,
+) -> list[DocumentDelivery]:
     """Return the deliveries of the single document that a change package refers to.
 
     Documents that were recalled, or that nobody has or will receive, count only if no other
@@ -200,18 +215,19 @@ def _one(
     Raises:
         AxisError: ``change.ambiguous``: several documents match.
     """
-    groups = documents(deliveries)
+    groups = group_by_document(deliveries)
     left = [
         group
         for group in groups
         if any(
-            delivery.is_left and delivery.delivery_id not in known.asked_back for delivery in group
+            delivery.may_reach_receiver and delivery.delivery_id not in known.asked_back
+            for delivery in group
         )
     ]
     signs = {response.code for response in envelope.response_for if response.code} | {
         envelope.code.sign
     }
-    groups = narrow(left or groups[-1:], signs=signs, subject=envelope.subject)
+    groups = filter_documents(left or groups[-1:], signs=signs, subject=envelope.subject)
     if len(groups) > 1:
         raise AxisError(
             "change.ambiguous",
@@ -222,31 +238,33 @@ def _one(
     return groups[0]
 
 
-def _update(
+def _plan_update(
     envelope: DocumentEnvelope,
-    document: Sequence[Addressed],
-    known: Known,
+    document: Sequence[DocumentDelivery],
+    known: ChangeContext,
     reachable: Sequence[str] | None,
-) -> Plan:
+) -> ChangePlan:
     receivers = envelope.business.receivers
     added = {r.organ_id for r in receivers if r.receiver_type is ReceiverType.ADDED}
     # Some eOffice systems resend the whole list, so remaining receivers are listed as both removed
     # and added.
     removed = {r.organ_id for r in receivers if r.receiver_type is ReceiverType.REMOVED} - added
-    removed_deliveries = _deliveries_to(document, removed, known)
+    removed_deliveries = _filter_by_address(document, removed, known)
     remaining = [
         delivery
         for delivery in document
         if delivery.delivery_id not in known.taken_off and delivery not in removed_deliveries
     ]
     having = [
-        delivery for delivery in remaining if delivery.is_left and delivery.status_code != REFUSED
+        delivery
+        for delivery in remaining
+        if delivery.may_reach_receiver and delivery.status_code != REFUSED_STATUS
     ]
     has = {delivery.address for delivery in having}
     offices = {delivery.office_id for delivery in having}
     had = {delivery.address for delivery in document} - has
-    new = _added(envelope, reachable)
-    stays = _deliveries_to(remaining, {*envelope.addresses, *added, *new}, known)
+    new = _list_added_receivers(envelope, reachable)
+    stays = _filter_by_address(remaining, {*envelope.addresses, *added, *new}, known)
     wanted = [
         code
         for code in new
@@ -257,17 +275,17 @@ def _update(
         code: original
         for code in wanted
         if code not in had
-        and (original := _version_for(code, document, known))
+        and (original := _find_earlier_version(code, document, known))
         and original.package_id not in known.purged
     }
-    return Plan(
+    return ChangePlan(
         asked=(
             *(
-                RequestedChange(kind=Kind.REMOVAL, target=delivery)
+                RequestedChange(kind=ChangeKind.REMOVAL, target=delivery)
                 for delivery in removed_deliveries
                 if delivery.delivery_id not in known.taken_off
             ),
-            *(RequestedChange(kind=Kind.UPDATE, target=delivery) for delivery in stays),
+            *(RequestedChange(kind=ChangeKind.UPDATE, target=delivery) for delivery in stays),
         ),
         added=tuple((original, code) for code, original in originals.items()),
         back=tuple(
@@ -276,7 +294,9 @@ def _update(
     )
 
 
-def _version_for(address: str, document: Sequence[Addressed], known: Known) -> Addressed | None:
+def _find_earlier_version(
+    address: str, document: Sequence[DocumentDelivery], known: ChangeContext
+) -> DocumentDelivery | None:
     """Find the delivery of an earlier document version to send to an added receiver.
 
     Another axis routes by signed data alone, and earlier versions do not name the receiver. That
@@ -289,21 +309,23 @@ def _version_for(address: str, document: Sequence[Addressed], known: Known) -> A
     if peer not in known.addressed_systems:
         return None
     at_peer = (delivery for delivery in reversed(document) if delivery.system_id == peer)
-    return next((delivery for delivery in at_peer if delivery.fetched or delivery.is_left), None)
+    return next(
+        (delivery for delivery in at_peer if delivery.fetched or delivery.may_reach_receiver), None
+    )
 
 
-def _replace(
+def _plan_replacement(
     envelope: DocumentEnvelope,
     *,
-    from_sender: Mapping[str, Sequence[Addressed]],
-    all_: Mapping[str, Sequence[Addressed]],
-    known: Known,
-) -> Plan:
+    from_sender: Mapping[str, Sequence[DocumentDelivery]],
+    all_: Mapping[str, Sequence[DocumentDelivery]],
+    known: ChangeContext,
+) -> ChangePlan:
     requests: dict[UUID, RequestedChange] = {}
     for replacement in envelope.business.replacements:
         if not all_.get(replacement.document_id):
             continue
-        sent = _without_recalls(from_sender.get(replacement.document_id, ()))
+        sent = _exclude_recalls(from_sender.get(replacement.document_id, ()))
         if not sent:
             raise AxisError(
                 "change.not-sender",
@@ -311,20 +333,22 @@ def _replace(
                 document_id=replacement.document_id,
             )
         if replacement.organ_ids:
-            sent = _deliveries_to(sent, replacement.organ_ids, known)
+            sent = _filter_by_address(sent, replacement.organ_ids, known)
         if sent:
-            for delivery in _one(sent, envelope, replacement.document_id, known):
-                requests[delivery.delivery_id] = RequestedChange(kind=Kind.REPLACE, target=delivery)
-    return Plan(asked=tuple(requests.values()))
+            for delivery in _select_single_document(sent, envelope, replacement.document_id, known):
+                requests[delivery.delivery_id] = RequestedChange(
+                    kind=ChangeKind.REPLACE, target=delivery
+                )
+    return ChangePlan(asked=tuple(requests.values()))
 
 
-def _deliveries_to(
-    deliveries: Sequence[Addressed], addresses: Collection[str], known: Known
-) -> list[Addressed]:
+def _filter_by_address(
+    deliveries: Sequence[DocumentDelivery], addresses: Collection[str], known: ChangeContext
+) -> list[DocumentDelivery]:
     """Return the deliveries to the given addresses, including redirected deliveries."""
     offices = {code: known.offices.get(code, ()) for code in addresses}
-    return reached(deliveries, addresses=offices, by_group=known.by_group)
+    return filter_by_receivers(deliveries, addresses=offices, by_group=known.by_group)
 
 
-def _without_recalls(deliveries: Sequence[Addressed]) -> list[Addressed]:
-    return [delivery for delivery in deliveries if delivery.business_type != RECALL]
+def _exclude_recalls(deliveries: Sequence[DocumentDelivery]) -> list[DocumentDelivery]:
+    return [delivery for delivery in deliveries if delivery.business_type != BUSINESS_TYPE_RECALL]

@@ -15,15 +15,15 @@ from types import MappingProxyType
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.states import FINAL, State
-from axis.delivery.status_rules import may_have
+from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.delivery.status_rules import may_have_document
 
-RECALL: Final = 1  #: BussinessDocType of a recall
-UPDATE: Final = 2  #: BussinessDocType of an update
+BUSINESS_TYPE_RECALL: Final = 1  #: BussinessDocType of a recall
+BUSINESS_TYPE_UPDATE: Final = 2  #: BussinessDocType of an update
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Addressed:
+class DocumentDelivery:
     """A delivery of a document, with the fields needed to match statuses and changes."""
 
     package_id: UUID
@@ -35,7 +35,7 @@ class Addressed:
     address: str  #: OrganId as the document's sender wrote it
     type: str  #: the message type of its package
     system_id: str | None = None
-    state: State = State.ROUTED
+    state: DeliveryState = DeliveryState.ROUTED
     fetched: bool = False  #: whether its system ever fetched the bytes
     status_code: str | None = None  #: current business status
     redirect_of: UUID | None = None
@@ -47,22 +47,22 @@ class Addressed:
     changed: UUID | None = None  #: for an update or replacement, the package that it changed
 
     @property
-    def is_left(self) -> bool:
+    def may_reach_receiver(self) -> bool:
         """Whether the receiver may already have the document, or may still get it."""
-        return self.state not in FINAL or (
-            self.state is not State.RECALLED
-            and may_have(self.state, self.status_code, fetched=self.fetched)
+        return self.state not in FINAL_STATES or (
+            self.state is not DeliveryState.RECALLED
+            and may_have_document(self.state, self.status_code, fetched=self.fetched)
         )
 
 
-def documents(deliveries: Sequence[Addressed]) -> list[list[Addressed]]:
+def group_by_document(deliveries: Sequence[DocumentDelivery]) -> list[list[DocumentDelivery]]:
     """Group deliveries by the document that they belong to, oldest first."""
-    groups: list[list[Addressed]] = []
-    of_package: dict[UUID, list[Addressed]] = {}
+    groups: list[list[DocumentDelivery]] = []
+    of_package: dict[UUID, list[DocumentDelivery]] = {}
     for delivery in deliveries:
         group = of_package.get(delivery.package_id)
         if group is None:
-            group = _group_of(delivery, groups, of_package)
+            group = _find_document_group(delivery, groups, of_package)
             if group is None:
                 group = []
                 groups.append(group)
@@ -71,9 +71,11 @@ def documents(deliveries: Sequence[Addressed]) -> list[list[Addressed]]:
     return groups
 
 
-def _group_of(
-    delivery: Addressed, groups: list[list[Addressed]], of_package: dict[UUID, list[Addressed]]
-) -> list[Addressed] | None:
+def _find_document_group(
+    delivery: DocumentDelivery,
+    groups: list[list[DocumentDelivery]],
+    of_package: dict[UUID, list[DocumentDelivery]],
+) -> list[DocumentDelivery] | None:
     if delivery.business_type:
         if delivery.changed in of_package:
             return of_package[delivery.changed]
@@ -83,41 +85,44 @@ def _group_of(
         return from_sender[-1] if from_sender else None
     for group in groups:
         original = next((sent for sent in group if not sent.business_type), None)
-        if is_same(original or group[0], delivery) or (
+        if is_same_document(original or group[0], delivery) or (
             original is None and _is_update_of(group[0], delivery)
         ):
             return group
     return None
 
 
-def _is_update_of(update: Addressed, document: Addressed) -> bool:
+def _is_update_of(update: DocumentDelivery, document: DocumentDelivery) -> bool:
     """Return whether an update with its own DocumentId arrived before this document."""
     return (
-        update.business_type == UPDATE
+        update.business_type == BUSINESS_TYPE_UPDATE
         and update.sender_office == document.sender_office
         and update.document_id != document.document_id
-        and is_numbered(document.sign)
+        and is_real_document_number(document.sign)
     )
 
 
-def is_same(first: Addressed, second: Addressed) -> bool:
+def is_same_document(first: DocumentDelivery, second: DocumentDelivery) -> bool:
     """Return whether two packages with the same DocumentId contain the same document."""
     return (
         first.sender_office == second.sender_office
         and first.sign == second.sign
         and first.subject == second.subject
-        and (is_numbered(first.sign) or first.contents == second.contents)
+        and (is_real_document_number(first.sign) or first.contents == second.contents)
     )
 
 
-def is_numbered(sign: str | None) -> bool:
+def is_real_document_number(sign: str | None) -> bool:
     """Return whether a document number is real, not a placeholder such as ``N/A``."""
     return any(char.isdigit() for char in (sign or "").partition("/")[0])
 
 
-def narrow(
-    groups: list[list[Addressed]], *, signs: Collection[str | None], subject: str | None = None
-) -> list[list[Addressed]]:
+def filter_documents(
+    groups: list[list[DocumentDelivery]],
+    *,
+    signs: Collection[str | None],
+    subject: str | None = None,
+) -> list[list[DocumentDelivery]]:
     """Filter documents by number, then by subject, skipping a filter that matches nothing."""
     for fits in (lambda sent: sent.sign in signs, lambda sent: sent.subject == subject):
         if len(groups) > 1:
@@ -125,12 +130,12 @@ def narrow(
     return groups
 
 
-def reached(
-    deliveries: Sequence[Addressed],
+def filter_by_receivers(
+    deliveries: Sequence[DocumentDelivery],
     *,
     addresses: Mapping[str, Collection[str]],
     by_group: Mapping[str, Collection[UUID]] = MappingProxyType({}),
-) -> list[Addressed]:
+) -> list[DocumentDelivery]:
     """Return the deliveries to the given receivers, including redirected replacements.
 
     Args:
@@ -140,7 +145,7 @@ def reached(
     """
     offices = {office for served in addresses.values() for office in served}
     members = {delivery_id for code in addresses for delivery_id in by_group.get(code, ())}
-    chosen: list[Addressed] = []
+    chosen: list[DocumentDelivery] = []
     ids = set()
     for delivery in deliveries:
         if (

@@ -20,7 +20,7 @@ class DeliveryUnknownError(AxisError):
     code = "delivery.unknown"
 
 
-class DeliveryOverError(AxisError):
+class DeliveryEndedError(AxisError):
     """The delivery has ended; its notice can be dropped."""
 
     code = "delivery.over"

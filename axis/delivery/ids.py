@@ -9,14 +9,14 @@ from __future__ import annotations
 import uuid
 from typing import Final
 
-NAMESPACE: Final = uuid.UUID("8c9d5a3e-6f1b-5d0e-9a44-1c7d0b5e2f10")
+PACKAGE_ID_NAMESPACE: Final = uuid.UUID("8c9d5a3e-6f1b-5d0e-9a44-1c7d0b5e2f10")
 
 
-def package_id_of(system_id: str, digest: bytes) -> uuid.UUID:
+def derive_package_id(system_id: str, digest: bytes) -> uuid.UUID:
     """Return the id of a package: UUIDv5 of the submitting system and the SHA-256 of the bytes."""
-    return uuid.uuid5(NAMESPACE, f"{system_id}|{digest.hex()}")
+    return uuid.uuid5(PACKAGE_ID_NAMESPACE, f"{system_id}|{digest.hex()}")
 
 
-def delivery_id_of(package_id: uuid.UUID, address: str) -> uuid.UUID:
+def derive_delivery_id(package_id: uuid.UUID, address: str) -> uuid.UUID:
     """Return the id of a package's delivery to one address (the OrganId as written)."""
     return uuid.uuid5(package_id, address)

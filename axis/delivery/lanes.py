@@ -8,13 +8,13 @@ from __future__ import annotations
 from enum import StrEnum
 
 
-class Lane(StrEnum):
+class PriorityLane(StrEnum):
     """The priority class of a delivery: express or normal."""
 
     EXPRESS = "express"  #: Priority 1 khẩn … 4 hỏa tốc hẹn giờ
     NORMAL = "normal"  #: Priority 0 thường
 
 
-def lane_of(priority: int) -> Lane:
+def get_priority_lane(priority: int) -> PriorityLane:
     """Return the delivery lane for an edXML Priority value (0 to 4)."""
-    return Lane.EXPRESS if priority >= 1 else Lane.NORMAL
+    return PriorityLane.EXPRESS if priority >= 1 else PriorityLane.NORMAL

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from enum import StrEnum
 
-from axis.delivery.states import FINAL, State
+from axis.delivery.states import FINAL_STATES, DeliveryState
 
 
-class Sum(StrEnum):
+class DocumentProgress(StrEnum):
     """The overall delivery progress of a document across all its receivers."""
 
     NOWHERE = "nowhere"  #: no deliveries: the package was refused, or is a status
@@ -20,19 +20,23 @@ class Sum(StrEnum):
     RECALLED = "recalled"  #: recalled before any receiver fetched it
 
 
-def sum_up(states: Iterable[State]) -> Sum:
+def summarize_progress(states: Iterable[DeliveryState]) -> DocumentProgress:
     """Return the overall progress of a document from the states of its deliveries.
 
     A redirected delivery is ignored, because its replacement is counted.
     """
-    counted = [state for state in states if state is not State.REDIRECTED]
+    counted = [state for state in states if state is not DeliveryState.REDIRECTED]
     if not counted:
-        return Sum.NOWHERE
-    confirmed = counted.count(State.CONFIRMED)
+        return DocumentProgress.NOWHERE
+    confirmed = counted.count(DeliveryState.CONFIRMED)
     if confirmed == len(counted):
-        return Sum.DELIVERED
-    if any(state not in FINAL for state in counted):
-        return Sum.PARTLY if confirmed else Sum.UNDER_WAY
+        return DocumentProgress.DELIVERED
+    if any(state not in FINAL_STATES for state in counted):
+        return DocumentProgress.PARTLY if confirmed else DocumentProgress.UNDER_WAY
     if confirmed:
-        return Sum.ENDED
-    return Sum.RECALLED if set(counted) == {State.RECALLED} else Sum.FAILED
+        return DocumentProgress.ENDED
+    return (
+        DocumentProgress.RECALLED
+        if set(counted) == {DeliveryState.RECALLED}
+        else DocumentProgress.FAILED
+    )

@@ -8,14 +8,14 @@ from typing import Final
 
 import msgspec
 
-from axis.delivery.states import FINAL
+from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery
 from axis.envelope.screening import AttachmentFinding, FindingCode, ScreenedAttachment
 
-QUARANTINED: Final = "quarantined"  #: the cause of a parked delivery
+QUARANTINED_CAUSE: Final = "quarantined"  #: the cause of a parked delivery
 
 #: Findings that stop a delivery only if the operator has chosen to quarantine executables.
-_OPTIONAL: Final = frozenset({FindingCode.EXECUTABLE, FindingCode.ARCHIVE_UNREADABLE})
+_OPTIONAL_FINDINGS: Final = frozenset({FindingCode.EXECUTABLE, FindingCode.ARCHIVE_UNREADABLE})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,20 +43,22 @@ class QuarantinePolicy:
         if finding is None:
             return attachment
         stops = finding.code is not FindingCode.ARCHIVE_UNSUPPORTED and (
-            self.quarantines_executables or finding.code not in _OPTIONAL or scanned is not None
+            self.quarantines_executables
+            or finding.code not in _OPTIONAL_FINDINGS
+            or scanned is not None
         )
         return msgspec.structs.replace(attachment, finding=finding, quarantined=stops)
 
 
 def can_quarantine(delivery: Delivery) -> bool:
     """Return whether a delivery is unfinished and not yet in quarantine."""
-    return delivery.state not in FINAL and delivery.held_reason != QUARANTINED
+    return delivery.state not in FINAL_STATES and delivery.held_reason != QUARANTINED_CAUSE
 
 
-def selects_quarantine(selection: Mapping[str, object]) -> bool:
+def is_quarantine_selected(selection: Mapping[str, object]) -> bool:
     """Return whether an operator's filter explicitly selects quarantined deliveries.
 
     A release of everything for an office or a system must not release malware along with it.
     """
     is_specific = not selection.keys().isdisjoint({"ids", "package_id", "document"})
-    return is_specific or selection.get("cause") == QUARANTINED
+    return is_specific or selection.get("cause") == QUARANTINED_CAUSE

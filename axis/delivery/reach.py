@@ -17,13 +17,13 @@ from uuid import UUID
 CONNECTION_CHECK: Final = "connection-check"
 
 #: A system that was active within this time counts as reachable.
-RECENT: Final = timedelta(hours=1)
+RECENT_ACTIVITY_WINDOW: Final = timedelta(hours=1)
 
 #: The UUID version of connection check ids. Package and delivery ids have version 5.
-_VERSION: Final = 8
+_CHECK_UUID_VERSION: Final = 8
 
 
-class Reach(StrEnum):
+class SystemReachability(StrEnum):
     """The current reachability of an office's system."""
 
     SILENT = "silent"  #: its system supports connection checks, but missed the last one
@@ -33,7 +33,7 @@ class Reach(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class LastCall:
+class LastSystemActivity:
     """The time and API of a system's last request, and the times of its latest actions."""
 
     at: datetime
@@ -62,9 +62,9 @@ class LastCall:
         )
 
 
-def reach_of(
-    call: LastCall | None, *, now: datetime, patience: timedelta
-) -> tuple[Reach, datetime | None]:
+def compute_reachability(
+    call: LastSystemActivity | None, *, now: datetime, patience: timedelta
+) -> tuple[SystemReachability, datetime | None]:
     """Return whether a connected system is reachable, and when it was last active.
 
     Args:
@@ -73,24 +73,26 @@ def reach_of(
         patience: the time in which a connection check must be answered.
     """
     if call is None:
-        return Reach.UNKNOWN, None
+        return SystemReachability.UNKNOWN, None
     checked_at = call.checked_at if call.answers_checks and call.is_unanswered else None
     if checked_at is not None and now - checked_at >= patience:
-        return Reach.SILENT, call.received_at
+        return SystemReachability.SILENT, call.received_at
     active_at = max(call.at, call.received_at or call.at)
-    if now - active_at <= RECENT:
-        return Reach.REACHED, active_at
-    return (Reach.SILENT if call.answers_checks else Reach.UNKNOWN), active_at
+    if now - active_at <= RECENT_ACTIVITY_WINDOW:
+        return SystemReachability.REACHED, active_at
+    return (
+        SystemReachability.SILENT if call.answers_checks else SystemReachability.UNKNOWN
+    ), active_at
 
 
-def check_id(system_id: str, sent_at: datetime) -> UUID:
+def derive_connection_check_id(system_id: str, sent_at: datetime) -> UUID:
     """Return the id of a connection check, which is used to match its answer."""
     digest = hashlib.sha256(f"{system_id} {sent_at.timestamp()}".encode()).digest()
     number = int.from_bytes(digest[:16], "big")
     number &= ~(0xF << 76 | 0x3 << 62)
-    return UUID(int=number | _VERSION << 76 | 0x2 << 62)
+    return UUID(int=number | _CHECK_UUID_VERSION << 76 | 0x2 << 62)
 
 
-def is_check_id(delivery_id: UUID) -> bool:
+def is_connection_check_id(delivery_id: UUID) -> bool:
     """Return whether an id belongs to a connection check, and not to a delivery."""
-    return delivery_id.version == _VERSION
+    return delivery_id.version == _CHECK_UUID_VERSION

@@ -9,11 +9,11 @@ from axis.delivery.admission.admit import NO_SYSTEM
 from axis.delivery.values import Delivery
 from axis.directory.errors import RecipientNotYetError, RecipientUnknownError
 from axis.directory.snapshot import Directory
-from axis.directory.values import Held, HeldReason
+from axis.directory.values import HeldAddress, HoldReason
 
 
 @dataclass(frozen=True, slots=True)
-class Way:
+class RoutingResult:
     """The route of a delivery, or the reason why it must be held."""
 
     delivery: Delivery  #: with the office and the system that receive it
@@ -21,13 +21,13 @@ class Way:
     held_reason: str | None = None  #: why no system can receive it now
 
 
-def route_now(
+def route_delivery(
     delivery: Delivery,
     directory: Directory,
     now: datetime,
     *,
     document_type: str | None = None,
-) -> Way:
+) -> RoutingResult:
     """Return the route of a delivery according to the directory at the time ``now``.
 
     ``document_type``, such as ``Công văn``, may decide between the successors of a divided office.
@@ -35,13 +35,15 @@ def route_now(
     try:
         resolution = directory.resolve(delivery.address, now, document_type=document_type)
     except (RecipientUnknownError, RecipientNotYetError):
-        return Way(delivery, held_reason=HeldReason.NO_SUCCESSOR.value)
-    if isinstance(resolution, Held):
-        return Way(delivery, held_reason=resolution.reason.value)
-    system = directory.system_of(resolution.office_id, now)
+        return RoutingResult(delivery, held_reason=HoldReason.NO_SUCCESSOR.value)
+    if isinstance(resolution, HeldAddress):
+        return RoutingResult(delivery, held_reason=resolution.reason.value)
+    system = directory.get_office_system(resolution.office_id, now)
     if system is None or not system.connected:
-        return Way(replace(delivery, office_id=resolution.office_id), held_reason=NO_SYSTEM)
-    return Way(
+        return RoutingResult(
+            replace(delivery, office_id=resolution.office_id), held_reason=NO_SYSTEM
+        )
+    return RoutingResult(
         replace(delivery, office_id=resolution.office_id, system_id=system.system_id),
         served=resolution.code if resolution.office_id != resolution.written_office_id else None,
     )

@@ -10,10 +10,10 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Final
 
-from axis.delivery.errors import DeliveryOverError, TransitionRefusedError
+from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
 
 
-class State(StrEnum):
+class DeliveryState(StrEnum):
     """The transport state of a delivery."""
 
     HELD = "held"  #: the office has no system now that could fetch the document
@@ -29,7 +29,7 @@ class State(StrEnum):
     PARKED = "parked"  #: parked with a cause and an owner; not handed out until released
 
 
-class Event(StrEnum):
+class DeliveryEvent(StrEnum):
     """Events that change the state of a delivery."""
 
     RELEASE = "release"  #: the delivery has a system now, or its system is notified again
@@ -47,131 +47,137 @@ class Event(StrEnum):
 
 
 #: A system may confirm a delivery at any time after fetching it, which
-#: :func:`axis.delivery.transitions.move` checks. A delivery that ended without handover reopens
-#: when the sender sends the package again.
-TRANSITIONS: Final[Mapping[State, Mapping[Event, State]]] = {
-    State.HELD: {
-        Event.RELEASE: State.ROUTED,
-        Event.CONFIRM: State.CONFIRMED,
-        Event.HOLD: State.HELD,
-        Event.PARK: State.PARKED,
-        Event.EXPIRE: State.EXPIRED,
-        Event.RECALL: State.RECALLED,
-        Event.REDIRECT: State.REDIRECTED,
-        Event.GIVE_UP: State.UNDELIVERABLE,
+#: :func:`axis.delivery.transitions.apply_event` checks. A delivery that ended without handover
+#: reopens when the sender sends the package again.
+TRANSITIONS: Final[Mapping[DeliveryState, Mapping[DeliveryEvent, DeliveryState]]] = {
+    DeliveryState.HELD: {
+        DeliveryEvent.RELEASE: DeliveryState.ROUTED,
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.HOLD: DeliveryState.HELD,
+        DeliveryEvent.PARK: DeliveryState.PARKED,
+        DeliveryEvent.EXPIRE: DeliveryState.EXPIRED,
+        DeliveryEvent.RECALL: DeliveryState.RECALLED,
+        DeliveryEvent.REDIRECT: DeliveryState.REDIRECTED,
+        DeliveryEvent.GIVE_UP: DeliveryState.UNDELIVERABLE,
     },
-    State.ROUTED: {
-        Event.RELEASE: State.ROUTED,
-        Event.CONFIRM: State.CONFIRMED,
-        Event.OFFER: State.OFFERED,
-        Event.FETCH: State.FETCHED,
-        Event.REFUSE: State.REFUSED,
-        Event.HOLD: State.HELD,
-        Event.PARK: State.PARKED,
-        Event.EXPIRE: State.EXPIRED,
-        Event.RECALL: State.RECALLED,
-        Event.REDIRECT: State.REDIRECTED,
-        Event.GIVE_UP: State.UNDELIVERABLE,
+    DeliveryState.ROUTED: {
+        DeliveryEvent.RELEASE: DeliveryState.ROUTED,
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.OFFER: DeliveryState.OFFERED,
+        DeliveryEvent.FETCH: DeliveryState.FETCHED,
+        DeliveryEvent.REFUSE: DeliveryState.REFUSED,
+        DeliveryEvent.HOLD: DeliveryState.HELD,
+        DeliveryEvent.PARK: DeliveryState.PARKED,
+        DeliveryEvent.EXPIRE: DeliveryState.EXPIRED,
+        DeliveryEvent.RECALL: DeliveryState.RECALLED,
+        DeliveryEvent.REDIRECT: DeliveryState.REDIRECTED,
+        DeliveryEvent.GIVE_UP: DeliveryState.UNDELIVERABLE,
     },
-    State.OFFERED: {
-        Event.RELEASE: State.ROUTED,
-        Event.CONFIRM: State.CONFIRMED,
-        Event.OFFER: State.OFFERED,  # a notification may be published twice
-        Event.FETCH: State.FETCHED,
-        Event.REFUSE: State.REFUSED,
-        Event.HOLD: State.HELD,
-        Event.PARK: State.PARKED,
-        Event.EXPIRE: State.EXPIRED,
-        Event.RECALL: State.RECALLED,
-        Event.REDIRECT: State.REDIRECTED,
-        Event.GIVE_UP: State.UNDELIVERABLE,
+    DeliveryState.OFFERED: {
+        DeliveryEvent.RELEASE: DeliveryState.ROUTED,
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.OFFER: DeliveryState.OFFERED,  # a notification may be published twice
+        DeliveryEvent.FETCH: DeliveryState.FETCHED,
+        DeliveryEvent.REFUSE: DeliveryState.REFUSED,
+        DeliveryEvent.HOLD: DeliveryState.HELD,
+        DeliveryEvent.PARK: DeliveryState.PARKED,
+        DeliveryEvent.EXPIRE: DeliveryState.EXPIRED,
+        DeliveryEvent.RECALL: DeliveryState.RECALLED,
+        DeliveryEvent.REDIRECT: DeliveryState.REDIRECTED,
+        DeliveryEvent.GIVE_UP: DeliveryState.UNDELIVERABLE,
     },
-    State.FETCHED: {
-        Event.RELEASE: State.FETCHED,  # notified again, because it was not confirmed
-        Event.OFFER: State.FETCHED,
-        Event.FETCH: State.FETCHED,  # a system may fetch again until it has confirmed, and after
-        Event.CONFIRM: State.CONFIRMED,
-        Event.REFUSE: State.REFUSED,
-        Event.PARK: State.PARKED,
-        Event.EXPIRE: State.EXPIRED,
-        Event.GIVE_UP: State.UNDELIVERABLE,
-        Event.SEND_AGAIN: State.ROUTED,  # after the office returned it, by 02 or 15
+    DeliveryState.FETCHED: {
+        # notified again, because it was not confirmed
+        DeliveryEvent.RELEASE: DeliveryState.FETCHED,
+        DeliveryEvent.OFFER: DeliveryState.FETCHED,
+        # a system may fetch again until it has confirmed, and after
+        DeliveryEvent.FETCH: DeliveryState.FETCHED,
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.REFUSE: DeliveryState.REFUSED,
+        DeliveryEvent.PARK: DeliveryState.PARKED,
+        DeliveryEvent.EXPIRE: DeliveryState.EXPIRED,
+        DeliveryEvent.GIVE_UP: DeliveryState.UNDELIVERABLE,
+        DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,  # after the office returned it, by 02 or 15
     },
-    State.CONFIRMED: {
-        Event.OFFER: State.CONFIRMED,  # a notification that was already in transit
-        Event.FETCH: State.CONFIRMED,
-        Event.CONFIRM: State.CONFIRMED,
-        Event.SEND_AGAIN: State.ROUTED,
+    DeliveryState.CONFIRMED: {
+        DeliveryEvent.OFFER: DeliveryState.CONFIRMED,  # a notification that was already in transit
+        DeliveryEvent.FETCH: DeliveryState.CONFIRMED,
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,
     },
-    State.REFUSED: {
-        Event.REFUSE: State.REFUSED,
-        Event.CONFIRM: State.CONFIRMED,
-        Event.SEND_AGAIN: State.ROUTED,
+    DeliveryState.REFUSED: {
+        DeliveryEvent.REFUSE: DeliveryState.REFUSED,
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,
     },
-    State.EXPIRED: {
-        Event.CONFIRM: State.CONFIRMED,
-        Event.SEND_AGAIN: State.ROUTED,
+    DeliveryState.EXPIRED: {
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,
     },
-    State.RECALLED: {
-        Event.RECALL: State.RECALLED,
-        Event.SEND_AGAIN: State.ROUTED,
+    DeliveryState.RECALLED: {
+        DeliveryEvent.RECALL: DeliveryState.RECALLED,
+        DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,
     },
-    State.UNDELIVERABLE: {
-        Event.GIVE_UP: State.UNDELIVERABLE,
-        Event.CONFIRM: State.CONFIRMED,
-        Event.SEND_AGAIN: State.ROUTED,
+    DeliveryState.UNDELIVERABLE: {
+        DeliveryEvent.GIVE_UP: DeliveryState.UNDELIVERABLE,
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,
     },
-    State.REDIRECTED: {
-        Event.CONFIRM: State.CONFIRMED,
-        Event.SEND_AGAIN: State.ROUTED,  # an operator redirected it back
+    DeliveryState.REDIRECTED: {
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,  # an operator redirected it back
     },
-    State.PARKED: {
-        Event.RELEASE: State.ROUTED,
-        Event.CONFIRM: State.CONFIRMED,
-        Event.PARK: State.PARKED,
-        Event.EXPIRE: State.EXPIRED,
-        Event.RECALL: State.RECALLED,
-        Event.REDIRECT: State.REDIRECTED,
-        Event.GIVE_UP: State.UNDELIVERABLE,
+    DeliveryState.PARKED: {
+        DeliveryEvent.RELEASE: DeliveryState.ROUTED,
+        DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
+        DeliveryEvent.PARK: DeliveryState.PARKED,
+        DeliveryEvent.EXPIRE: DeliveryState.EXPIRED,
+        DeliveryEvent.RECALL: DeliveryState.RECALLED,
+        DeliveryEvent.REDIRECT: DeliveryState.REDIRECTED,
+        DeliveryEvent.GIVE_UP: DeliveryState.UNDELIVERABLE,
     },
 }
 
 #: States in which a delivery is available to its system.
-OPEN: Final = frozenset({State.ROUTED, State.OFFERED, State.FETCHED})
+OPEN_STATES: Final = frozenset({DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED})
 
 #: States in which the bytes have not been handed over yet, but still can be.
-UNDELIVERED: Final = frozenset({State.HELD, State.ROUTED, State.OFFERED, State.PARKED})
+UNDELIVERED_STATES: Final = frozenset(
+    {DeliveryState.HELD, DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.PARKED}
+)
 
 #: Final states, which change only when a user or a system acts.
-FINAL: Final = frozenset(
+FINAL_STATES: Final = frozenset(
     {
-        State.CONFIRMED,
-        State.REFUSED,
-        State.EXPIRED,
-        State.RECALLED,
-        State.UNDELIVERABLE,
-        State.REDIRECTED,
+        DeliveryState.CONFIRMED,
+        DeliveryState.REFUSED,
+        DeliveryState.EXPIRED,
+        DeliveryState.RECALLED,
+        DeliveryState.UNDELIVERABLE,
+        DeliveryState.REDIRECTED,
     }
 )
 
 #: Final states in which the bytes are no longer handed out.
-OVER: Final = FINAL - {State.CONFIRMED}
+ENDED_STATES: Final = FINAL_STATES - {DeliveryState.CONFIRMED}
 
 
-def advance(state: State, event: Event) -> State:
+def get_next_state(state: DeliveryState, event: DeliveryEvent) -> DeliveryState:
     """Return the state of a delivery after ``event``.
 
     Raises:
-        DeliveryOverError: the delivery has already ended in another way; nothing changes.
+        DeliveryEndedError: the delivery has already ended in another way; nothing changes.
         TransitionRefusedError: the event is not allowed in this state; nothing changes.
     """
     new_state = TRANSITIONS[state].get(event)
     if new_state is None:
-        raise refusal_of(state, event)
+        raise build_transition_error(state, event)
     return new_state
 
 
-def refusal_of(state: State, event: Event) -> DeliveryOverError | TransitionRefusedError:
+def build_transition_error(
+    state: DeliveryState, event: DeliveryEvent
+) -> DeliveryEndedError | TransitionRefusedError:
     """Return the error for an event that is not allowed in a delivery's state."""
-    kind = DeliveryOverError if state in OVER else TransitionRefusedError
+    kind = DeliveryEndedError if state in ENDED_STATES else TransitionRefusedError
     return kind(state=state.value, event=event.value)

@@ -14,55 +14,55 @@ from enum import StrEnum
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.states import UNDELIVERED, State
+from axis.delivery.states import UNDELIVERED_STATES, DeliveryState
 from axis.errors import AxisError
 
 #: The error code for a status that arrives before the registration (03).
-UNREGISTERED: Final = "status.before-registration"
+BEFORE_REGISTRATION_ERROR: Final = "status.before-registration"
 
 
-class Effect(StrEnum):
+class StatusEffect(StrEnum):
     """The effect of an incoming business status: it advances or repeats the current one."""
 
     ADVANCE = "advance"  #: this is now the delivery's status
     REPEAT = "repeat"  #: accepted and recorded; nothing changes
 
 
-Cell = Effect | str  #: a string is the code of the refusal
+StatusRuleResult = StatusEffect | str  #: a string is the code of the refusal
 
-_ADVANCE, _REPEAT = Effect.ADVANCE, Effect.REPEAT
-_REGISTERED = "status.registered-before"
-_REFUSED = "status.refused-before"
+_ADVANCE, _REPEAT = StatusEffect.ADVANCE, StatusEffect.REPEAT
+_ALREADY_REGISTERED = "status.registered-before"
+_ALREADY_REFUSED = "status.refused-before"
 
 #: The receiver's statuses: (current status, incoming status) → effect.
-COURSE: Final[Mapping[str | None, Mapping[str, Cell]]] = {
+STATUS_RULES: Final[Mapping[str | None, Mapping[str, StatusRuleResult]]] = {
     None: {
         "01": _ADVANCE,
         "02": _ADVANCE,
         "03": _ADVANCE,
-        "04": UNREGISTERED,
-        "05": UNREGISTERED,
-        "06": UNREGISTERED,
+        "04": BEFORE_REGISTRATION_ERROR,
+        "05": BEFORE_REGISTRATION_ERROR,
+        "06": BEFORE_REGISTRATION_ERROR,
     },
     "01": {
         "01": _REPEAT,
         "02": _ADVANCE,
         "03": _ADVANCE,
-        "04": UNREGISTERED,
-        "05": UNREGISTERED,
-        "06": UNREGISTERED,
+        "04": BEFORE_REGISTRATION_ERROR,
+        "05": BEFORE_REGISTRATION_ERROR,
+        "06": BEFORE_REGISTRATION_ERROR,
     },
     "02": {
         "01": _REPEAT,  # late
         "02": _REPEAT,
-        "03": _REFUSED,
-        "04": _REFUSED,
-        "05": _REFUSED,
-        "06": _REFUSED,
+        "03": _ALREADY_REFUSED,
+        "04": _ALREADY_REFUSED,
+        "05": _ALREADY_REFUSED,
+        "06": _ALREADY_REFUSED,
     },
     "03": {
         "01": _REPEAT,
-        "02": _REGISTERED,
+        "02": _ALREADY_REGISTERED,
         "03": _REPEAT,
         "04": _ADVANCE,
         "05": _ADVANCE,
@@ -70,7 +70,7 @@ COURSE: Final[Mapping[str | None, Mapping[str, Cell]]] = {
     },
     "04": {
         "01": _REPEAT,
-        "02": _REGISTERED,
+        "02": _ALREADY_REGISTERED,
         "03": _REPEAT,
         "04": _REPEAT,  # assigned to another official
         "05": _ADVANCE,
@@ -78,7 +78,7 @@ COURSE: Final[Mapping[str | None, Mapping[str, Cell]]] = {
     },
     "05": {
         "01": _REPEAT,
-        "02": _REGISTERED,
+        "02": _ALREADY_REGISTERED,
         "03": _REPEAT,
         "04": _REPEAT,
         "05": _REPEAT,
@@ -86,7 +86,7 @@ COURSE: Final[Mapping[str | None, Mapping[str, Cell]]] = {
     },
     "06": {
         "01": _REPEAT,
-        "02": _REGISTERED,
+        "02": _ALREADY_REGISTERED,
         "03": _REPEAT,
         "04": _REPEAT,
         "05": _REPEAT,
@@ -94,15 +94,15 @@ COURSE: Final[Mapping[str | None, Mapping[str, Cell]]] = {
     },
 }
 
-REFUSED: Final = "02"  #: the receiving office refuses a document
+REFUSED_STATUS: Final = "02"  #: the receiving office refuses a document
 #: Statuses of an office that has entered the document into its register.
-REGISTERED: Final = frozenset({"03", "04", "05", "06"})
+REGISTERED_STATUSES: Final = frozenset({"03", "04", "05", "06"})
 
 #: The receiver's answers to a recall, an update or a replacement.
-ANSWERS: Final = frozenset({"15", "16"})
+ANSWER_STATUSES: Final = frozenset({"15", "16"})
 
 
-class Outcome(StrEnum):
+class ChangeOutcome(StrEnum):
     """The outcome of a recall, update or replacement for one receiver."""
 
     PENDING = "pending"  #: the receiver has the document; its answer (15 or 16) is outstanding
@@ -112,7 +112,7 @@ class Outcome(StrEnum):
     MOOT = "moot"  #: the delivery had already ended for another reason
 
 
-class Kind(StrEnum):
+class ChangeKind(StrEnum):
     """The kind of change that a sender requests from a receiver, such as a recall."""
 
     RECALL = "recall"  #: a package with BussinessDocType 1
@@ -123,53 +123,61 @@ class Kind(StrEnum):
 
 
 #: Kinds that stop deliveries which have not been handed over yet.
-STOPS: Final = frozenset({Kind.RECALL, Kind.REMOVAL, Kind.TAKE_BACK})
+STOPPING_CHANGE_KINDS: Final = frozenset(
+    {ChangeKind.RECALL, ChangeKind.REMOVAL, ChangeKind.TAKE_BACK}
+)
 
 
 #: (outcome of the request so far, incoming answer) → effect.
-ANSWERING: Final[Mapping[Outcome | None, Mapping[str, Cell]]] = {
+ANSWER_RULES: Final[Mapping[ChangeOutcome | None, Mapping[str, StatusRuleResult]]] = {
     None: {"15": "status.no-request", "16": "status.no-request"},
-    Outcome.PENDING: {"15": _ADVANCE, "16": _ADVANCE},
-    Outcome.STOPPED: {"15": _REPEAT, "16": _REPEAT},
-    Outcome.AGREED: {"15": _REPEAT, "16": "status.answered-before"},
-    Outcome.REFUSED: {"15": "status.answered-before", "16": _REPEAT},
-    Outcome.MOOT: {"15": _REPEAT, "16": _REPEAT},
+    ChangeOutcome.PENDING: {"15": _ADVANCE, "16": _ADVANCE},
+    ChangeOutcome.STOPPED: {"15": _REPEAT, "16": _REPEAT},
+    ChangeOutcome.AGREED: {"15": _REPEAT, "16": "status.answered-before"},
+    ChangeOutcome.REFUSED: {"15": "status.answered-before", "16": _REPEAT},
+    ChangeOutcome.MOOT: {"15": _REPEAT, "16": _REPEAT},
 }
 
 #: States in which a receiver cannot have the document, unless it has already reported a status.
-NEVER_GIVEN_OUT: Final = frozenset(
-    {State.HELD, State.PARKED, State.RECALLED, State.REDIRECTED, State.UNDELIVERABLE}
+NOT_HANDED_OVER_STATES: Final = frozenset(
+    {
+        DeliveryState.HELD,
+        DeliveryState.PARKED,
+        DeliveryState.RECALLED,
+        DeliveryState.REDIRECTED,
+        DeliveryState.UNDELIVERABLE,
+    }
 )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Request:
+class ChangeRequest:
     """A recall, update or replacement, as a request to the receiver of one delivery."""
 
     package_id: UUID  #: the package that requests the change
     target_package_id: UUID
     delivery_id: UUID  #: the delivery of the target package
-    kind: Kind
-    outcome: Outcome
+    kind: ChangeKind
+    outcome: ChangeOutcome
 
-    def goes_with(self, other: Request) -> bool:
+    def is_answered_with(self, other: ChangeRequest) -> bool:
         """Return whether a receiver's single answer covers both change requests.
 
         This is the case if both recall the document, or if both come from the same package.
         """
-        both_stop = self.kind in STOPS and other.kind in STOPS
+        both_stop = self.kind in STOPPING_CHANGE_KINDS and other.kind in STOPPING_CHANGE_KINDS
         return both_stop or self.package_id == other.package_id
 
 
-def follow(
+def evaluate_status(
     status_code: str | None,
     *,
     comes: str,
-    state: State,
+    state: DeliveryState,
     document_id: str,
     reporter: str,
     fetched: bool = False,
-) -> Effect:
+) -> StatusEffect:
     """Return the effect of a receiver's business status (01 … 06) on a delivery.
 
     Args:
@@ -183,7 +191,7 @@ def follow(
     Raises:
         AxisError: the status contradicts an earlier one; the error code identifies the conflict.
     """
-    if status_code is None and state in NEVER_GIVEN_OUT and not fetched:
+    if status_code is None and state in NOT_HANDED_OVER_STATES and not fetched:
         raise AxisError(
             "status.never-given",
             document_id=document_id,
@@ -191,12 +199,14 @@ def follow(
             status=comes,
             state=state.value,
         )
-    return _effect(COURSE[status_code][comes], status_code, comes, document_id, reporter)
+    return _get_effect_or_raise(
+        STATUS_RULES[status_code][comes], status_code, comes, document_id, reporter
+    )
 
 
-def answer(
-    requests: Sequence[Request], *, comes: str, document_id: str, reporter: str
-) -> tuple[Effect, Request]:
+def evaluate_change_answer(
+    requests: Sequence[ChangeRequest], *, comes: str, document_id: str, reporter: str
+) -> tuple[StatusEffect, ChangeRequest]:
     """Return the effect of status 15 (agree) or 16 (refuse), and the request it answers.
 
     The status answers the latest pending change request, if there is one.
@@ -211,45 +221,59 @@ def answer(
         AxisError: ``status.no-request``: there is no request to answer.
         AxisError: ``status.answered-before``: the receiver already gave the opposite answer.
     """
-    pending = [request for request in requests if request.outcome is Outcome.PENDING]
-    same = Outcome.AGREED if comes == "15" else Outcome.REFUSED
+    pending = [request for request in requests if request.outcome is ChangeOutcome.PENDING]
+    same = ChangeOutcome.AGREED if comes == "15" else ChangeOutcome.REFUSED
     known = [
-        request for request in requests if request.outcome in {same, Outcome.STOPPED, Outcome.MOOT}
+        request
+        for request in requests
+        if request.outcome in {same, ChangeOutcome.STOPPED, ChangeOutcome.MOOT}
     ]
     candidates = pending or known or list(requests)
     outcome = candidates[-1].outcome if candidates else None
-    effect = _effect(ANSWERING[outcome][comes], outcome, comes, document_id, reporter)
+    effect = _get_effect_or_raise(
+        ANSWER_RULES[outcome][comes], outcome, comes, document_id, reporter
+    )
     return effect, candidates[-1]
 
 
-def may_have(state: State, status_code: str | None, *, fetched: bool = False) -> bool:
+def may_have_document(
+    state: DeliveryState, status_code: str | None, *, fetched: bool = False
+) -> bool:
     """Return whether a receiver may have a document, given the delivery's state and status.
 
     After a refusal the result is False, because the system has declared that it did not keep the
     document.
     """
-    if state in {State.FETCHED, State.CONFIRMED} or status_code is not None:
+    if state in {DeliveryState.FETCHED, DeliveryState.CONFIRMED} or status_code is not None:
         return True
-    return fetched and state is not State.REFUSED
+    return fetched and state is not DeliveryState.REFUSED
 
 
-def initial_outcome(
-    kind: Kind, state: State, status_code: str | None, *, fetched: bool = False
-) -> Outcome:
+def get_initial_outcome(
+    kind: ChangeKind, state: DeliveryState, status_code: str | None, *, fetched: bool = False
+) -> ChangeOutcome:
     """Return the initial outcome of a change request, given the delivery's state."""
-    if may_have(state, status_code, fetched=fetched):
-        return Outcome.PENDING
-    if state in UNDELIVERED:
-        return Outcome.STOPPED if kind in STOPS else Outcome.PENDING
-    return Outcome.STOPPED if state is State.RECALLED and kind in STOPS else Outcome.MOOT
+    if may_have_document(state, status_code, fetched=fetched):
+        return ChangeOutcome.PENDING
+    if state in UNDELIVERED_STATES:
+        return ChangeOutcome.STOPPED if kind in STOPPING_CHANGE_KINDS else ChangeOutcome.PENDING
+    return (
+        ChangeOutcome.STOPPED
+        if state is DeliveryState.RECALLED and kind in STOPPING_CHANGE_KINDS
+        else ChangeOutcome.MOOT
+    )
 
 
-def statuses() -> Collection[str]:
+def list_receiver_statuses() -> Collection[str]:
     """Return the status codes that a receiver can report on a document (01 … 06)."""
-    return COURSE[None].keys()
+    return STATUS_RULES[None].keys()
 
 
-def _effect(cell: Cell, before: str | None, incoming: str, document_id: str, reporter: str) -> Effect:
-    if isinstance(cell, Effect):
+def _get_effect_or_raise(
+    cell: StatusRuleResult, before: str | None, incoming: str, document_id: str, reporter: str
+) -> StatusEffect:
+    if isinstance(cell, StatusEffect):
         return cell
-    raise AxisError(cell, document_id=document_id, reporter=reporter, status=incoming, before=before)
+    raise AxisError(
+        cell, document_id=document_id, reporter=reporter, status=incoming, before=before
+    )

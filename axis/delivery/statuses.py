@@ -18,40 +18,54 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.documents import RECALL, Addressed, documents, narrow, reached
-from axis.delivery.status_rules import ANSWERS, REFUSED, Effect, Outcome, Request, answer, follow
+from axis.delivery.documents import (
+    BUSINESS_TYPE_RECALL,
+    DocumentDelivery,
+    filter_by_receivers,
+    filter_documents,
+    group_by_document,
+)
+from axis.delivery.status_rules import (
+    ANSWER_STATUSES,
+    REFUSED_STATUS,
+    ChangeOutcome,
+    ChangeRequest,
+    StatusEffect,
+    evaluate_change_answer,
+    evaluate_status,
+)
 from axis.errors import AxisError
 
 #: Statuses that the document's sender reports; all others come from receivers.
-FROM_SENDER: Final = frozenset({"13"})
+SENDER_STATUSES: Final = frozenset({"13"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Meaning:
+class StatusMatch:
     """The delivery that a business status refers to, and the effect of the status."""
 
     package_id: UUID  #: the document package
     delivery_id: UUID
-    effect: Effect
-    request: Request | None = None  #: for 15 and 16, the request that is answered
+    effect: StatusEffect
+    request: ChangeRequest | None = None  #: for 15 and 16, the request that is answered
     document: frozenset[UUID] = frozenset()  #: for 15 and 16, the packages of the document
     #: for 13, the deliveries that this receiver is asked to return
-    asks: tuple[Addressed, ...] = ()
+    asks: tuple[DocumentDelivery, ...] = ()
 
 
-def relate(
+def match_status(
     *,
     status_code: str,
     document_id: str,
     reporter: str,
     reporter_office: str,
     target: Mapping[str, Collection[str]],
-    deliveries: Sequence[Addressed],
-    requests: Sequence[Request],
+    deliveries: Sequence[DocumentDelivery],
+    requests: Sequence[ChangeRequest],
     inherited: Collection[str] = (),
     sign: str | None = None,
     received_at: datetime | None = None,
-) -> Meaning:
+) -> StatusMatch:
     """Return the delivery that a business status refers to, and the status's effect.
 
     Args:
@@ -77,14 +91,14 @@ def relate(
     """
     if not deliveries:
         raise AxisError("status.unknown-document", document_id=document_id)
-    if status_code in FROM_SENDER:
+    if status_code in SENDER_STATUSES:
         senders = {reporter_office, *inherited}
         before = [
             d
             for d in deliveries
             if received_at is None or d.received_at is None or d.received_at <= received_at
         ]
-        return _ask_back(document_id, reporter, senders, target, before, sign)
+        return _match_take_back_request(document_id, reporter, senders, target, before, sign)
     # An update with a DocumentId of its own has statuses of its own.
     named = {d.package_id: d.document_id for d in deliveries}
     deliveries = [
@@ -97,37 +111,43 @@ def relate(
     ]
     received += [d for d in deliveries if d.office_id == reporter_office]
     received.sort(key=lambda delivery: delivery.address == reporter)
-    if not received and not (requests and status_code in ANSWERS):
+    if not received and not (requests and status_code in ANSWER_STATUSES):
         raise AxisError("status.not-addressed", document_id=document_id, reporter=reporter)
-    if status_code in ANSWERS:
-        return _answer(status_code, document_id, reporter, deliveries, requests, sign)
-    return _report(status_code, document_id, reporter, received, sign)
+    if status_code in ANSWER_STATUSES:
+        return _match_change_answer(status_code, document_id, reporter, deliveries, requests, sign)
+    return _match_receiver_status(status_code, document_id, reporter, received, sign)
 
 
-def _answer(
+def _match_change_answer(
     status_code: str,
     document_id: str,
     reporter: str,
-    deliveries: Sequence[Addressed],
-    requests: Sequence[Request],
+    deliveries: Sequence[DocumentDelivery],
+    requests: Sequence[ChangeRequest],
     sign: str | None,
-) -> Meaning:
+) -> StatusMatch:
     """Match status 15 or 16 to the change request that it answers.
 
     The status must identify a single document.
     """
-    pending = {request.target_package_id for request in requests if request.outcome is Outcome.PENDING}
-    all_groups = documents(deliveries)
+    pending = {
+        request.target_package_id
+        for request in requests
+        if request.outcome is ChangeOutcome.PENDING
+    }
+    all_groups = group_by_document(deliveries)
     groups = [group for group in all_groups if any(d.package_id in pending for d in group)]
     if len(groups) > 1:
-        groups = narrow(groups, signs=(sign,))
+        groups = filter_documents(groups, signs=(sign,))
         if len(groups) > 1:
-            raise _ambiguous(document_id, groups)
+            raise _build_ambiguous_error(document_id, groups)
         package_ids = {d.package_id for d in groups[0]}
         requests = [request for request in requests if request.target_package_id in package_ids]
-    effect, request = answer(requests, comes=status_code, document_id=document_id, reporter=reporter)
+    effect, request = evaluate_change_answer(
+        requests, comes=status_code, document_id=document_id, reporter=reporter
+    )
     packages = [frozenset(d.package_id for d in group) for group in all_groups]
-    return Meaning(
+    return StatusMatch(
         package_id=request.target_package_id,
         delivery_id=request.delivery_id,
         effect=effect,
@@ -139,7 +159,9 @@ def _answer(
     )
 
 
-def _ambiguous(document_id: str, groups: Sequence[Sequence[Addressed]]) -> AxisError:
+def _build_ambiguous_error(
+    document_id: str, groups: Sequence[Sequence[DocumentDelivery]]
+) -> AxisError:
     return AxisError(
         "status.ambiguous",
         document_id=document_id,
@@ -148,45 +170,45 @@ def _ambiguous(document_id: str, groups: Sequence[Sequence[Addressed]]) -> AxisE
     )
 
 
-def _report(
+def _match_receiver_status(
     status_code: str,
     document_id: str,
     reporter: str,
-    received: Sequence[Addressed],
+    received: Sequence[DocumentDelivery],
     sign: str | None,
-) -> Meaning:
+) -> StatusMatch:
     """Return the effect of a receiver's status on the one document that it refers to.
 
     Documents that the receiver's system has not fetched count only if it has fetched none. If the
     status would advance several documents, it applies to the latest, but a refusal (02) is then
     ambiguous.
     """
-    groups = narrow(documents(received), signs=(sign,))
+    groups = filter_documents(group_by_document(received), signs=(sign,))
     groups = [group for group in groups if any(d.fetched for d in group)] or groups
-    matches: list[Meaning] = []
+    matches: list[StatusMatch] = []
     refusal: AxisError | None = None
     for document in reversed(groups):
         try:
-            matches.append(_follow(status_code, document_id, reporter, document))
+            matches.append(_match_within_document(status_code, document_id, reporter, document))
         except AxisError as error:
             refusal = refusal or error
-    advanced = [found for found in matches if found.effect is Effect.ADVANCE]
-    if len(advanced) > 1 and status_code == REFUSED:
-        raise _ambiguous(document_id, groups)
+    advanced = [found for found in matches if found.effect is StatusEffect.ADVANCE]
+    if len(advanced) > 1 and status_code == REFUSED_STATUS:
+        raise _build_ambiguous_error(document_id, groups)
     if matches:
         return (advanced or matches)[0]
     assert refusal is not None  # noqa: S101  each of them was refused
     raise refusal
 
 
-def _follow(
-    status_code: str, document_id: str, reporter: str, document: Sequence[Addressed]
-) -> Meaning:
-    repeats: Meaning | None = None
+def _match_within_document(
+    status_code: str, document_id: str, reporter: str, document: Sequence[DocumentDelivery]
+) -> StatusMatch:
+    repeats: StatusMatch | None = None
     refusal: AxisError | None = None
     for delivery in reversed(document):
         try:
-            effect = follow(
+            effect = evaluate_status(
                 delivery.status_code,
                 comes=status_code,
                 state=delivery.state,
@@ -197,10 +219,10 @@ def _follow(
         except AxisError as error:
             refusal = refusal or error
             continue
-        found = Meaning(
+        found = StatusMatch(
             package_id=delivery.package_id, delivery_id=delivery.delivery_id, effect=effect
         )
-        if effect is Effect.ADVANCE:
+        if effect is StatusEffect.ADVANCE:
             return found
         repeats = repeats or found
     if repeats is None:
@@ -209,30 +231,32 @@ def _follow(
     return repeats
 
 
-def _ask_back(
+def _match_take_back_request(
     document_id: str,
     reporter: str,
     senders: Collection[str],
     target: Mapping[str, Collection[str]],
-    deliveries: Sequence[Addressed],
+    deliveries: Sequence[DocumentDelivery],
     sign: str | None,
-) -> Meaning:
+) -> StatusMatch:
     sent = [d for d in deliveries if d.sender_office in senders]
     if not sent:
         raise AxisError("status.not-sender", document_id=document_id, reporter=reporter)
-    targets = reached(sent, addresses=target)
+    targets = filter_by_receivers(sent, addresses=target)
     if not targets:
         raise AxisError("status.not-addressed", document_id=document_id, reporter=reporter)
-    groups = documents([d for d in targets if d.business_type != RECALL]) or [targets[-1:]]
+    groups = group_by_document([d for d in targets if d.business_type != BUSINESS_TYPE_RECALL]) or [
+        targets[-1:]
+    ]
     # Documents that nobody has or will receive need no request, unless there is no other.
-    left = [group for group in groups if any(d.is_left for d in group)]
-    groups = narrow(left or groups[-1:], signs=(sign,))
+    left = [group for group in groups if any(d.may_reach_receiver for d in group)]
+    groups = filter_documents(left or groups[-1:], signs=(sign,))
     if len(groups) > 1:
-        raise _ambiguous(document_id, groups)
+        raise _build_ambiguous_error(document_id, groups)
     (document,) = groups
-    return Meaning(
+    return StatusMatch(
         package_id=document[-1].package_id,
         delivery_id=document[-1].delivery_id,
-        effect=Effect.ADVANCE,
+        effect=StatusEffect.ADVANCE,
         asks=tuple(document),
     )

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from datetime import date, datetime
 from uuid import UUID
 
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
 from axis.errors import Refusal
 
 
@@ -56,8 +56,8 @@ class Delivery:
     address: str  #: OrganId as the sender wrote it
     office_id: str  #: the office that receives it
     system_id: str | None
-    lane: Lane
-    state: State
+    lane: PriorityLane
+    state: DeliveryState
     held_reason: str | None
     routed_at: datetime
     last_entry: UUID  #: the latest ledger entry about this delivery; the next one links to it

@@ -13,78 +13,80 @@ from datetime import date, datetime, time, timedelta, timezone
 from functools import cache, lru_cache
 from typing import TYPE_CHECKING, Final
 
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 from axis.sections import WorkdaySettings
 
 if TYPE_CHECKING:
     import holidays
 
-VIETNAM: Final = timezone(timedelta(hours=7), "ICT")
+VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7), "ICT")
 NOON: Final = time(12)
 
 
 @cache
-def _calendar(year: int) -> holidays.HolidayBase:
+def _load_holidays(year: int) -> holidays.HolidayBase:
     import holidays  # slow to load; most commands need only the time zone
 
     return holidays.country_holidays("VN", years=year)
 
 
 @lru_cache(maxsize=4096)
-def _is_known_as_working(day: date) -> bool:
-    return _calendar(day.year).is_working_day(day)
+def _is_official_working_day(day: date) -> bool:
+    return _load_holidays(day.year).is_working_day(day)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Workdays:
+class WorkdayCalendar:
     """The calendar of working days, with the operator's overrides of public holidays."""
 
     off: frozenset[date] = field(default_factory=frozenset)  #: additional days off
     on: frozenset[date] = field(default_factory=frozenset)  #: additional working days
 
     @classmethod
-    def of(cls, settings: WorkdaySettings) -> Workdays:
+    def from_settings(cls, settings: WorkdaySettings) -> WorkdayCalendar:
         """Create the working day calendar from an installation's settings."""
         return cls(off=frozenset(settings.off), on=frozenset(settings.worked))
 
-    def is_working(self, day: date) -> bool:
+    def is_working_day(self, day: date) -> bool:
         """Return whether a date is a working day."""
         if day in self.on or day in self.off:
             return day in self.on
-        return _is_known_as_working(day)
+        return _is_official_working_day(day)
 
-    def next_after(self, day: date) -> date:
+    def get_next_working_day(self, day: date) -> date:
         """Return the first working day after a date."""
         after = day + timedelta(days=1)
-        while not self.is_working(after):
+        while not self.is_working_day(after):
             after += timedelta(days=1)
         return after
 
-    def later(self, at: datetime, days: int) -> datetime:
+    def add_working_days(self, at: datetime, days: int) -> datetime:
         """Add a number of working days to a timestamp, keeping the time of day."""
-        local = at.astimezone(VIETNAM)
+        local = at.astimezone(VIETNAM_TIMEZONE)
         day = local.date()
         for _ in range(days):
-            day = self.next_after(day)
-        return datetime.combine(day, local.time(), VIETNAM)
+            day = self.get_next_working_day(day)
+        return datetime.combine(day, local.time(), VIETNAM_TIMEZONE)
 
-    def next_morning(self, day: date) -> datetime:
+    def get_next_noon_deadline(self, day: date) -> datetime:
         """Return noon of the next working day, the deadline for documents signed on ``day``."""
-        return datetime.combine(self.next_after(day), NOON, VIETNAM)
+        return datetime.combine(self.get_next_working_day(day), NOON, VIETNAM_TIMEZONE)
 
 
-def due_at(lane: Lane, routed_at: datetime, *, express: timedelta, days: Workdays) -> datetime:
+def compute_delivery_deadline(
+    lane: PriorityLane, routed_at: datetime, *, express: timedelta, days: WorkdayCalendar
+) -> datetime:
     """Return the deadline by which a delivery must be confirmed.
 
     Urgent documents are due ``express`` after routing, on any day; others by noon of the next
     working day (QĐ 28/2018/QĐ-TTg).
     """
-    if lane is Lane.EXPRESS:
+    if lane is PriorityLane.EXPRESS:
         return routed_at + express
-    return days.next_morning(routed_at.astimezone(VIETNAM).date())
+    return days.get_next_noon_deadline(routed_at.astimezone(VIETNAM_TIMEZONE).date())
 
 
-def is_sent_late(signed_on: date, received_at: datetime, *, days: Workdays) -> bool:
+def is_sent_late(signed_on: date, received_at: datetime, *, days: WorkdayCalendar) -> bool:
     """Return whether a document was sent after noon of the working day that follows its signing."""
-    received_on = received_at.astimezone(VIETNAM).date()
-    return received_on > signed_on and received_at > days.next_morning(signed_on)
+    received_on = received_at.astimezone(VIETNAM_TIMEZONE).date()
+    return received_on > signed_on and received_at > days.get_next_noon_deadline(signed_on)

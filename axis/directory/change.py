@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from msgspec import Struct
 
-from axis.directory.records import Recorded
+from axis.directory.records import StoredFact
 from axis.directory.values import (
     ActingFact,
     CodeFact,
@@ -21,7 +21,7 @@ from axis.directory.values import (
 )
 
 
-class Facts(Struct, frozen=True, kw_only=True):
+class DirectoryFacts(Struct, frozen=True, kw_only=True):
     """The facts that a directory snapshot is built from.
 
     Each field may be a generator that is read once.
@@ -42,17 +42,17 @@ class Facts(Struct, frozen=True, kw_only=True):
     instants: Iterable[object] | None = None
 
 
-class Change(Struct, frozen=True, kw_only=True):
+class DirectoryChange(Struct, frozen=True, kw_only=True):
     """A change to the directory, consisting of added facts and retired facts."""
 
-    added: tuple[Recorded, ...] = ()
-    retired: tuple[Recorded, ...] = ()
+    added: tuple[StoredFact, ...] = ()
+    retired: tuple[StoredFact, ...] = ()
 
     def __bool__(self) -> bool:
         return bool(self.added or self.retired)
 
 
-def instants_of(facts: Iterable[Recorded]) -> set[int]:
+def collect_change_times(facts: Iterable[StoredFact]) -> set[int]:
     """Return the timestamps (microseconds) at which directory facts begin or end."""
     times: set[int] = set()
     for fact in facts:

@@ -6,16 +6,21 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 
-from axis.directory.codes import full_code, other_form, readings_of, scheme_of
+from axis.directory.codes import (
+    get_equivalent_code,
+    guess_code_scheme,
+    list_code_corrections,
+    restore_leading_zeros,
+)
 from axis.directory.office_rows import OfficeRow
-from axis.directory.records import code_at, name_at, standing_at
+from axis.directory.records import get_code_at, get_name_at, get_status_at
 from axis.directory.snapshot import Directory
-from axis.directory.values import Level, Scheme, State, micros
+from axis.directory.values import CodeScheme, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError, Refusal
-from axis.formats.spelling import comparable
+from axis.formats.spelling import to_comparison_key
 
 
-def settle_codes(
+def normalize_codes(
     rows: Sequence[OfficeRow], directory: Directory
 ) -> tuple[list[OfficeRow], list[Refusal]]:
     """Return the rows with normalised codes, and a warning for each restored leading zero.
@@ -26,23 +31,25 @@ def settle_codes(
     settled, remarks = [], []
     for row in rows:
         code = "".join(row.code.split())
-        if scheme_of(code.upper()) == Scheme.OTHER:
+        if guess_code_scheme(code.upper()) == CodeScheme.OTHER:
             code = row.code
         if code.isdecimal() and not row.line.cells.get("scheme"):
-            code = full_code(code, row.level)
-            if code != row.code and _has(directory, row.code, row.level):
+            code = restore_leading_zeros(code, row.level)
+            if code != row.code and _has_office_at_level(directory, row.code, row.level):
                 code = row.code
-        elif not code.isupper() and scheme_of(code.upper()) != Scheme.OTHER:
+        elif not code.isupper() and guess_code_scheme(code.upper()) != CodeScheme.OTHER:
             code = code.upper()
         if code != row.code and code.isdecimal():
             place = row.line.place("code")
             remark = AxisError("table.restored-zeros", place=place, got=row.code, code=code)
             remarks.append(remark.refusal)
-        settled.append(row if code == row.code else replace(row, code=code, scheme=scheme_of(code)))
+        settled.append(
+            row if code == row.code else replace(row, code=code, scheme=guess_code_scheme(code))
+        )
     return settled, remarks
 
 
-def settle_parents(
+def resolve_parent_codes(
     rows: Sequence[OfficeRow], directory: Directory, now: datetime
 ) -> list[OfficeRow]:
     """Resolve each row's parent office, which may be given by name, to its code."""
@@ -51,38 +58,45 @@ def settle_parents(
     names: dict[str, set[str]] = {}
     for index, row in enumerate(rows):
         parent = row.parent_code
-        if not parent or parent in codes or directory.holders(parent):
+        if not parent or parent in codes or directory.get_code_holders(parent):
             continue
-        resolved = next((code for code in readings_of(parent) if code in codes), "")
+        resolved = next((code for code in list_code_corrections(parent) if code in codes), "")
         if not resolved and " " in parent:
-            for code, name in () if names else _names(rows, directory, micros(now)):
-                names.setdefault(comparable(name), set()).add(code)
-            named = names.get(comparable(parent), set())
+            for code, name in () if names else _iter_office_names(rows, directory, to_micros(now)):
+                names.setdefault(to_comparison_key(name), set()).add(code)
+            named = names.get(to_comparison_key(parent), set())
             resolved = next(iter(named)) if len(named) == 1 else ""
         if resolved:
             settled[index] = replace(row, parent_code=resolved)
     return settled
 
 
-def _names(rows: Sequence[OfficeRow], directory: Directory, t: int) -> Iterator[tuple[str, str]]:
+def _iter_office_names(
+    rows: Sequence[OfficeRow], directory: Directory, t: int
+) -> Iterator[tuple[str, str]]:
     """Yield the code and name of every imported office and every open directory office."""
     yield from ((row.code, row.name) for row in rows)
-    for record in directory.records():
-        standing = standing_at(record, t)
-        if standing and standing.state != State.CLOSED:
-            yield code_at(record, t), name_at(record, t)
+    for record in directory.iter_records():
+        standing = get_status_at(record, t)
+        if standing and standing.state != OfficeState.CLOSED:
+            yield get_code_at(record, t), get_name_at(record, t)
 
 
-def fold_forms(rows: Sequence[OfficeRow]) -> tuple[list[OfficeRow], list[Refusal]]:
+def merge_duplicate_code_forms(rows: Sequence[OfficeRow]) -> tuple[list[OfficeRow], list[Refusal]]:
     """Merge rows that list one office under both forms of its code, with a warning each."""
     kept: list[OfficeRow] = []
     places: dict[str, int] = {}
     merged_codes: dict[str, str] = {}
     remarks = []
     for row in rows:
-        at = places.get(other_form(row.code))
+        at = places.get(get_equivalent_code(row.code))
         duplicate = None if at is None else kept[at]
-        if at is None or duplicate is None or duplicate.end <= row.start or row.end <= duplicate.start:
+        if (
+            at is None
+            or duplicate is None
+            or duplicate.end <= row.start
+            or row.end <= duplicate.start
+        ):
             places[row.code] = len(kept)
             kept.append(row)
             continue
@@ -99,6 +113,10 @@ def fold_forms(rows: Sequence[OfficeRow]) -> tuple[list[OfficeRow], list[Refusal
     return kept, remarks
 
 
-def _has(directory: Directory, code: str, level: Level) -> bool:
-    records = (directory.record(f.office_id) for f in directory.holders(code) if f.code == code)
+def _has_office_at_level(directory: Directory, code: str, level: OfficeLevel) -> bool:
+    records = (
+        directory.get_record(f.office_id)
+        for f in directory.get_code_holders(code)
+        if f.code == code
+    )
     return any(fact.level == level for record in records if record for fact in record.standings)

@@ -5,61 +5,71 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from axis.directory.values import Level, Scheme
+from axis.directory.values import CodeScheme, OfficeLevel
 
-_FORMS: Final = {
-    Scheme.QCVN102: re.compile(r"\d{3}\.\d{2}\.\d{2}\.[A-Z]\d{2}", re.ASCII),
-    Scheme.QD20: re.compile(r"[A-Z]\d{2}(\.[0-9A-Z]+)*", re.ASCII),
-    Scheme.STATISTICS: re.compile(r"\d{2}|\d{3}|\d{5}|\d{2}\.\d{3}(\.\d{5})?", re.ASCII),
+_SCHEME_PATTERNS: Final = {
+    CodeScheme.QCVN102: re.compile(r"\d{3}\.\d{2}\.\d{2}\.[A-Z]\d{2}", re.ASCII),
+    CodeScheme.QD20: re.compile(r"[A-Z]\d{2}(\.[0-9A-Z]+)*", re.ASCII),
+    CodeScheme.STATISTICS: re.compile(r"\d{2}|\d{3}|\d{5}|\d{2}\.\d{3}(\.\d{5})?", re.ASCII),
 }
 #: Patterns for the separators between codes, and for a single code.
-_BETWEEN: Final = re.compile(r"\s*[,;+&\n]\s*|\s+(?:và|and)\s+")
-_WORD: Final = re.compile(r"\S*\d\S*")
+_SEPARATOR_PATTERN: Final = re.compile(r"\s*[,;+&\n]\s*|\s+(?:và|and)\s+")
+_CODE_PATTERN: Final = re.compile(r"\S*\d\S*")
 #: The prefix that QCVN 102 adds to the QĐ 20 code of a ministry or province.
-_TOP: Final = "000.00.00."
+_TOP_LEVEL_PREFIX: Final = "000.00.00."
 #: Digits of a statistics code.
-_DIGITS: Final = {Level.PROVINCIAL: 2, Level.DISTRICT: 3, Level.COMMUNE: 5}
+_DIGITS_BY_LEVEL: Final = {
+    OfficeLevel.PROVINCIAL: 2,
+    OfficeLevel.DISTRICT: 3,
+    OfficeLevel.COMMUNE: 5,
+}
 
 
-def scheme_of(code: str) -> Scheme:
+def guess_code_scheme(code: str) -> CodeScheme:
     """Guess the numbering scheme of an office code from its format.
 
     The result is informational only.
     """
-    for scheme, form in _FORMS.items():
+    for scheme, form in _SCHEME_PATTERNS.items():
         if form.fullmatch(code):
             return scheme
-    return Scheme.OTHER
+    return CodeScheme.OTHER
 
 
 def split_codes(text: str) -> tuple[str, ...]:
     """Split a list such as ``H62.1, H62.2 và H62.3`` into codes, keeping names whole."""
     codes: list[str] = []
-    for part in filter(None, _BETWEEN.split(text.strip())):
+    for part in filter(None, _SEPARATOR_PATTERN.split(text.strip())):
         words = part.split()
-        codes += words if all(map(_WORD.fullmatch, words)) else [part]
+        codes += words if all(map(_CODE_PATTERN.fullmatch, words)) else [part]
     return tuple(codes)
 
 
-def readings_of(code: str) -> tuple[str, ...]:
+def list_code_corrections(code: str) -> tuple[str, ...]:
     """Return the possible corrections of an unknown office code, most likely first."""
     if code.isdecimal():
-        return tuple(code.zfill(digits) for digits in _DIGITS.values() if digits > len(code))
+        return tuple(
+            code.zfill(digits) for digits in _DIGITS_BY_LEVEL.values() if digits > len(code)
+        )
     upper = "".join(code.split()).strip(",;").upper()  # as typed in a list: H62.1, H62.2
-    return tuple(candidate for candidate in (upper, other_form(upper)) if candidate not in ("", code))
+    return tuple(
+        candidate
+        for candidate in (upper, get_equivalent_code(upper))
+        if candidate not in ("", code)
+    )
 
 
-def other_form(code: str) -> str:
+def get_equivalent_code(code: str) -> str:
     """Convert between the equivalent office codes ``H41`` and ``000.00.00.H41``.
 
     Returns an empty string if the code has no equivalent form.
     """
-    short = code.removeprefix(_TOP)
-    if "." in short or scheme_of(short) != Scheme.QD20:
+    short = code.removeprefix(_TOP_LEVEL_PREFIX)
+    if "." in short or guess_code_scheme(short) != CodeScheme.QD20:
         return ""
-    return short if short != code else f"{_TOP}{code}"
+    return short if short != code else f"{_TOP_LEVEL_PREFIX}{code}"
 
 
-def full_code(code: str, level: Level) -> str:
+def restore_leading_zeros(code: str, level: OfficeLevel) -> str:
     """Restore the leading zeros that a spreadsheet removed from a statistics code."""
-    return code.zfill(_DIGITS.get(level, 0)) if code.isdecimal() else code
+    return code.zfill(_DIGITS_BY_LEVEL.get(level, 0)) if code.isdecimal() else code

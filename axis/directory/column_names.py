@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Final, TypeVar
 
-from axis.directory.values import Kind, Level, Scheme, State, SuccessionKind
-from axis.formats.problems import Line, Problems
-from axis.formats.spelling import fold
+from axis.directory.values import CodeScheme, OfficeKind, OfficeLevel, OfficeState, SuccessionKind
+from axis.formats.problems import TableErrorCollector, TableLine
+from axis.formats.spelling import fold_diacritics
 
 E = TypeVar("E", bound=StrEnum)
 
@@ -57,26 +57,26 @@ PLAN_COLUMNS: Final[Mapping[str, str]] = {
 }
 
 #: Pairs instead of a mapping, in which equal values of two enumerations would share one key.
-_VALUES: Final[tuple[tuple[StrEnum, str], ...]] = (
-    (Level.CENTRAL, "trung ương; cấp trung ương; tw; cấp tw"),
-    (Level.PROVINCIAL, "tỉnh; cấp tỉnh; tỉnh, thành phố; cấp tỉnh, thành phố"),
-    (Level.DISTRICT, "huyện; cấp huyện; quận; thị xã; quận, huyện"),
-    (Level.COMMUNE, "xã; cấp xã; phường; thị trấn; đặc khu; xã, phường; xã, phường, đặc khu"),
-    (Kind.COMMITTEE, "ubnd; ủy ban nhân dân; people's committee"),
-    (Kind.COUNCIL, "hđnd; hội đồng nhân dân; people's council"),
-    (Kind.MINISTRY, "bộ; bộ, ngành; cơ quan ngang bộ"),
-    (Kind.DEPARTMENT, "sở; phòng; ban; sở, ban, ngành; sở, ban, phòng"),
-    (Kind.CENTRAL_BODY, "cơ quan trung ương"),
-    (Kind.PARTY, "đảng; cơ quan đảng"),
-    (Kind.ENTERPRISE, "doanh nghiệp; công ty"),
-    (Kind.OTHER, "khác"),
-    (Scheme.QCVN102, "qcvn 102; qcvn 102:2016"),
-    (Scheme.QD20, "qđ 20; qđ 20/2020; qđ 20/2020/qđ-ttg"),
-    (Scheme.STATISTICS, "thống kê; mã thống kê; tổng cục thống kê"),
-    (Scheme.OTHER, "khác"),
-    (State.PLANNED, "dự kiến; chưa hoạt động"),
-    (State.ACTIVE, "hoạt động; đang hoạt động"),
-    (State.SUSPENDED, "tạm ngừng; tạm dừng"),
+_VALUE_SYNONYMS: Final[tuple[tuple[StrEnum, str], ...]] = (
+    (OfficeLevel.CENTRAL, "trung ương; cấp trung ương; tw; cấp tw"),
+    (OfficeLevel.PROVINCIAL, "tỉnh; cấp tỉnh; tỉnh, thành phố; cấp tỉnh, thành phố"),
+    (OfficeLevel.DISTRICT, "huyện; cấp huyện; quận; thị xã; quận, huyện"),
+    (OfficeLevel.COMMUNE, "xã; cấp xã; phường; thị trấn; đặc khu; xã, phường; xã, phường, đặc khu"),
+    (OfficeKind.COMMITTEE, "ubnd; ủy ban nhân dân; people's committee"),
+    (OfficeKind.COUNCIL, "hđnd; hội đồng nhân dân; people's council"),
+    (OfficeKind.MINISTRY, "bộ; bộ, ngành; cơ quan ngang bộ"),
+    (OfficeKind.DEPARTMENT, "sở; phòng; ban; sở, ban, ngành; sở, ban, phòng"),
+    (OfficeKind.CENTRAL_BODY, "cơ quan trung ương"),
+    (OfficeKind.PARTY, "đảng; cơ quan đảng"),
+    (OfficeKind.ENTERPRISE, "doanh nghiệp; công ty"),
+    (OfficeKind.OTHER, "khác"),
+    (CodeScheme.QCVN102, "qcvn 102; qcvn 102:2016"),
+    (CodeScheme.QD20, "qđ 20; qđ 20/2020; qđ 20/2020/qđ-ttg"),
+    (CodeScheme.STATISTICS, "thống kê; mã thống kê; tổng cục thống kê"),
+    (CodeScheme.OTHER, "khác"),
+    (OfficeState.PLANNED, "dự kiến; chưa hoạt động"),
+    (OfficeState.ACTIVE, "hoạt động; đang hoạt động"),
+    (OfficeState.SUSPENDED, "tạm ngừng; tạm dừng"),
     (SuccessionKind.MERGE, "hợp nhất; sáp nhập; nhập; sáp nhập, hợp nhất"),
     (SuccessionKind.SPLIT, "chia; tách; chia tách; chia, tách"),
     (SuccessionKind.RENAME, "đổi tên"),
@@ -84,36 +84,40 @@ _VALUES: Final[tuple[tuple[StrEnum, str], ...]] = (
     (SuccessionKind.MOVE, "chuyển; chuyển cấp trên"),
     (SuccessionKind.CLOSE, "giải thể; chấm dứt; chấm dứt hoạt động"),
 )
-_BY_WORD: Final = {
-    (type(value), fold(word)): value for value, words in _VALUES for word in words.split(";")
+_VALUES_BY_WORD: Final = {
+    (type(value), fold_diacritics(word)): value
+    for value, words in _VALUE_SYNONYMS
+    for word in words.split(";")
 }
 #: The word that error messages suggest for each value. Enumerations may share values and words.
-_FIRST_WORD: Final = {str(value): words.split(";")[0] for value, words in _VALUES}
-_BY_WORD.update(
+_PREFERRED_WORDS: Final = {str(value): words.split(";")[0] for value, words in _VALUE_SYNONYMS}
+_VALUES_BY_WORD.update(
     {
         (kind, word): value
-        for kind in (Kind, Level, Scheme, State, SuccessionKind)
+        for kind in (OfficeKind, OfficeLevel, CodeScheme, OfficeState, SuccessionKind)
         for value in kind
-        for word in (str(value), fold(value))
+        for word in (str(value), fold_diacritics(value))
     }
 )
 
 
-def meant(kind: type[E], word: str) -> E | None:
+def find_enum_value(kind: type[E], word: str) -> E | None:
     """Return the enum member for a word such as ``Commune`` or ``Cấp xã``, or None."""
-    known = _BY_WORD.get((kind, word)) or _BY_WORD.get((kind, fold(word)))
+    known = _VALUES_BY_WORD.get((kind, word)) or _VALUES_BY_WORD.get((kind, fold_diacritics(word)))
     return known if isinstance(known, kind) else None
 
 
-def expected(kind: type[E]) -> str:
+def format_allowed_values(kind: type[E]) -> str:
     """Return the allowed values of an enum with their Vietnamese names, for an error."""
-    return ", ".join(f"{value} ({_FIRST_WORD[value]})" for value in kind)
+    return ", ".join(f"{value} ({_PREFERRED_WORDS[value]})" for value in kind)
 
 
-def choose(line: Line, column: str, kind: type[E], got: str, problems: Problems) -> E | None:
+def parse_enum_cell(
+    line: TableLine, column: str, kind: type[E], got: str, problems: TableErrorCollector
+) -> E | None:
     """Parse a table cell as an enum member, or record a problem and return None."""
-    known = meant(kind, got)
+    known = find_enum_value(kind, got)
     if known is None:
-        facts = {"got": got, "expected": expected(kind)}
-        problems.at(line, column, "directory.unknown-value", **facts)
+        facts = {"got": got, "expected": format_allowed_values(kind)}
+        problems.add_cell_error(line, column, "directory.unknown-value", **facts)
     return known

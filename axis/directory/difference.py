@@ -6,15 +6,21 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
 
-from axis.directory.records import Record, code_at, name_at, office_at, standing_at
+from axis.directory.records import (
+    OfficeRecord,
+    get_code_at,
+    get_name_at,
+    get_office_at,
+    get_status_at,
+)
 from axis.directory.snapshot import Directory
-from axis.directory.values import Office, State, micros
+from axis.directory.values import Office, OfficeState, to_micros
 
-_WORKS = (State.ACTIVE, State.SUSPENDED)
+_OPERATING_STATES = (OfficeState.ACTIVE, OfficeState.SUSPENDED)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Difference:
+class OfficeDifference:
     """One changed property of an office, with the old and the new value."""
 
     office_id: str
@@ -24,36 +30,40 @@ class Difference:
     after: str | None
 
 
-def differences(directory: Directory, old: datetime, new: datetime) -> Iterator[Difference]:
+def iter_differences(
+    directory: Directory, old: datetime, new: datetime
+) -> Iterator[OfficeDifference]:
     """Yield the changes to offices between two points in time, in directory order."""
-    t, u = micros(old), micros(new)
-    for record in directory.records():
-        if _touched(record, min(t, u), max(t, u)):
-            yield from _changes_of(directory, record, t, u)
+    t, u = to_micros(old), to_micros(new)
+    for record in directory.iter_records():
+        if _has_changes_between(record, min(t, u), max(t, u)):
+            yield from _iter_office_differences(directory, record, t, u)
 
 
-def successors_of(directory: Directory, record: Record, at: datetime) -> dict[str, list[str]]:
+def find_successor_chains(
+    directory: Directory, record: OfficeRecord, at: datetime
+) -> dict[str, list[str]]:
     """Return an office's final active successors, each with the chain that leads to it."""
-    t = micros(at)
+    t = to_micros(at)
     chains: dict[str, list[str]] = {}
-    queue: list[tuple[Record, list[str]]] = [(record, [])]
+    queue: list[tuple[OfficeRecord, list[str]]] = [(record, [])]
     seen = {record.office_id}
     while queue:
         current, chain = queue.pop(0)
-        status = standing_at(current, t)
-        if chain and status is not None and status.state in _WORKS:
+        status = get_status_at(current, t)
+        if chain and status is not None and status.state in _OPERATING_STATES:
             chains[current.office_id] = chain
             continue
         for fact in current.successions:
-            successor = directory.record(fact.successor_id or "")
+            successor = directory.get_record(fact.successor_id or "")
             if successor is None or fact.effective > t or successor.office_id in seen:
                 continue
             seen.add(successor.office_id)
-            queue.append((successor, [*chain, code_at(successor, t)]))
+            queue.append((successor, [*chain, get_code_at(successor, t)]))
     return chains
 
 
-def _touched(record: Record, t: int, u: int) -> bool:
+def _has_changes_between(record: OfficeRecord, t: int, u: int) -> bool:
     return any(
         t < fact.start <= u or t < fact.end <= u
         for facts in (record.standings, record.names, record.codes, record.parents)
@@ -61,61 +71,68 @@ def _touched(record: Record, t: int, u: int) -> bool:
     )
 
 
-def _changes_of(directory: Directory, record: Record, t: int, u: int) -> Iterator[Difference]:
-    old, new = _view(record, t), _view(record, u)
-    code = code_at(record, u)
+def _iter_office_differences(
+    directory: Directory, record: OfficeRecord, t: int, u: int
+) -> Iterator[OfficeDifference]:
+    old, new = _get_operating_office(record, t), _get_operating_office(record, u)
+    code = get_code_at(record, u)
     if old is None or new is None:
         if new is not None:
-            yield _difference(record, "founded", code, None, new.name)
+            yield _build_difference(record, "founded", code, None, new.name)
         elif old is not None:
-            yield _difference(
-                record, "closed", old.code, old.name, _successor_codes(directory, record, u)
+            yield _build_difference(
+                record, "closed", old.code, old.name, _format_successor_codes(directory, record, u)
             )
         return
     if old.name != new.name:
-        yield _difference(record, "name", code, old.name, new.name)
+        yield _build_difference(record, "name", code, old.name, new.name)
     if old.level != new.level:
-        yield _difference(record, "level", code, old.level, new.level)
+        yield _build_difference(record, "level", code, old.level, new.level)
     if old.state != new.state:
-        yield _difference(record, "state", code, old.state, new.state)
+        yield _build_difference(record, "state", code, old.state, new.state)
     if old.parent_id != new.parent_id:
         before, after = (
-            _code(directory, old.parent_id, t),
-            _code(directory, new.parent_id, u),
+            _get_code_or_name(directory, old.parent_id, t),
+            _get_code_or_name(directory, new.parent_id, u),
         )
-        yield _difference(record, "parent", code, before, after)
+        yield _build_difference(record, "parent", code, before, after)
     before_codes = {f.code for f in record.codes if f.start <= t < f.end}
     after_codes = {f.code for f in record.codes if f.start <= u < f.end}
     if before_codes != after_codes:
         removed = " ".join(sorted(before_codes - after_codes))
         added = " ".join(sorted(after_codes - before_codes))
-        yield _difference(record, "code", code, removed or None, added or None)
+        yield _build_difference(record, "code", code, removed or None, added or None)
 
 
-def _view(record: Record, t: int) -> Office | None:
-    status = standing_at(record, t)
-    is_operating = status is not None and status.state in _WORKS
-    return office_at(record, t) if is_operating else None
+def _get_operating_office(record: OfficeRecord, t: int) -> Office | None:
+    status = get_status_at(record, t)
+    is_operating = status is not None and status.state in _OPERATING_STATES
+    return get_office_at(record, t) if is_operating else None
 
 
-def _successor_codes(directory: Directory, record: Record, u: int) -> str | None:
+def _format_successor_codes(directory: Directory, record: OfficeRecord, u: int) -> str | None:
     successor_ids = [
         f.successor_id for f in record.successions if f.effective <= u and f.successor_id
     ]
     return (
         " ".join(
-            filter(None, (_code(directory, successor_id, u) for successor_id in successor_ids))
+            filter(
+                None,
+                (_get_code_or_name(directory, successor_id, u) for successor_id in successor_ids),
+            )
         )
         or None
     )
 
 
-def _code(directory: Directory, office_id: str | None, t: int) -> str | None:
-    record = directory.record(office_id) if office_id else None
-    return (code_at(record, t) or name_at(record, t)) if record else None
+def _get_code_or_name(directory: Directory, office_id: str | None, t: int) -> str | None:
+    record = directory.get_record(office_id) if office_id else None
+    return (get_code_at(record, t) or get_name_at(record, t)) if record else None
 
 
-def _difference(
-    record: Record, what: str, code: str, before: str | None, after: str | None
-) -> Difference:
-    return Difference(office_id=record.office_id, what=what, code=code, before=before, after=after)
+def _build_difference(
+    record: OfficeRecord, what: str, code: str, before: str | None, after: str | None
+) -> OfficeDifference:
+    return OfficeDifference(
+        office_id=record.office_id, what=what, code=code, before=before, after=after
+    )

@@ -11,13 +11,20 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from axis.directory.errors import RecipientUnknownError
-from axis.directory.records import Record, code_at, in_force, name_at, office_at, standing_at
+from axis.directory.records import (
+    OfficeRecord,
+    find_valid_fact,
+    get_code_at,
+    get_name_at,
+    get_office_at,
+    get_status_at,
+)
 from axis.directory.snapshot import Directory
-from axis.directory.values import Held, Served, State, micros, moment
+from axis.directory.values import HeldAddress, OfficeState, ResolvedAddress, from_micros, to_micros
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class LostCode:
+class LostOfficeCode:
     """A code that an office loses in a reorganisation."""
 
     code: str
@@ -26,7 +33,7 @@ class LostCode:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Rehoming:
+class SystemReassignment:
     """An office that moves to another system, or loses its system, in a reorganisation."""
 
     code: str
@@ -36,7 +43,7 @@ class Rehoming:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Undelivered:
+class UndeliveredDocument:
     """An undelivered document that a reorganisation may affect.
 
     The caller reads these from the deliveries in the database.
@@ -48,7 +55,7 @@ class Undelivered:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Redirection:
+class RedirectionPreview:
     """The effect of a reorganisation on an undelivered document."""
 
     delivery_id: str
@@ -58,7 +65,7 @@ class Redirection:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CertificateHeld:
+class OfficeCertificateRef:
     """A certificate and the office that it is bound to.
 
     The caller reads these from the certificate registry.
@@ -69,7 +76,7 @@ class CertificateHeld:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ExpiringName:
+class ClosingOfficeCertificate:
     """A certificate that may no longer sign after ``until``, because its office closes."""
 
     certificate: str
@@ -79,121 +86,128 @@ class ExpiringName:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Rehearsal:
+class ReorganisationPreview:
     """The previewed effects of a reorganisation plan."""
 
-    lost_codes: tuple[LostCode, ...]
-    rehomed: tuple[Rehoming, ...]
+    lost_codes: tuple[LostOfficeCode, ...]
+    rehomed: tuple[SystemReassignment, ...]
     idle_systems: tuple[str, ...]  #: systems left without an office; their queues must be emptied
-    redirections: tuple[Redirection, ...]
-    expiring: tuple[ExpiringName, ...]
+    redirections: tuple[RedirectionPreview, ...]
+    expiring: tuple[ClosingOfficeCertificate, ...]
 
 
-def rehearse(
+def preview_reorganisation(
     before: Directory,
     after: Directory,
     *,
     on: datetime,
     grace: timedelta,
-    undelivered: Iterable[Undelivered] = (),
-    certificates: Iterable[CertificateHeld] = (),
-) -> Rehearsal:
+    undelivered: Iterable[UndeliveredDocument] = (),
+    certificates: Iterable[OfficeCertificateRef] = (),
+) -> ReorganisationPreview:
     """Compare the directory before and after a reorganisation plan, at the time ``on``."""
-    t = micros(on)
+    t = to_micros(on)
     touched = [
-        (old, new) for new in after.records() if (old := before.record(new.office_id)) != new
+        (old, new)
+        for new in after.iter_records()
+        if (old := before.get_record(new.office_id)) != new
     ]
-    rehomed = tuple(_rehomed(before, after, touched, on))
+    rehomed = tuple(_iter_reassignments(before, after, touched, on))
     lost = tuple(
-        lost for old, new in touched if old is not None for lost in _lost(after, old, new, on, t)
+        lost
+        for old, new in touched
+        if old is not None
+        for lost in _iter_lost_codes(after, old, new, on, t)
     )
-    return Rehearsal(
+    return ReorganisationPreview(
         lost_codes=lost,
         rehomed=rehomed,
-        idle_systems=_idle(before, after, on),
-        redirections=tuple(_redirections(after, undelivered, on)),
-        expiring=tuple(_expiring(after, certificates, t, grace)),
+        idle_systems=_list_idle_systems(before, after, on),
+        redirections=tuple(_iter_redirections(after, undelivered, on)),
+        expiring=tuple(_iter_expiring_certificates(after, certificates, t, grace)),
     )
 
 
-def _lost(after: Directory, old: Record, new: Record, on: datetime, t: int) -> Iterator[LostCode]:
+def _iter_lost_codes(
+    after: Directory, old: OfficeRecord, new: OfficeRecord, on: datetime, t: int
+) -> Iterator[LostOfficeCode]:
     kept = {fact.code for fact in new.codes if fact.start <= t < fact.end}
     for fact in old.codes:
         if fact.start <= t < fact.end and fact.code not in kept:
             resolved = after.resolve(fact.code, on)
-            served = resolved.code if isinstance(resolved, Served) else None
-            yield LostCode(code=fact.code, name=name_at(old, t), served_by=served)
+            served = resolved.code if isinstance(resolved, ResolvedAddress) else None
+            yield LostOfficeCode(code=fact.code, name=get_name_at(old, t), served_by=served)
 
 
-def _rehomed(
+def _iter_reassignments(
     before: Directory,
     after: Directory,
-    touched: Iterable[tuple[Record | None, Record]],
+    touched: Iterable[tuple[OfficeRecord | None, OfficeRecord]],
     on: datetime,
-) -> Iterator[Rehoming]:
-    t = micros(on)
+) -> Iterator[SystemReassignment]:
+    t = to_micros(on)
     for old, new in touched:
-        status = standing_at(new, t)
-        is_operating = status is not None and status.state != State.CLOSED
-        was = before.system_of(new.office_id, on) if old else None
-        now = after.system_of(new.office_id, on) if is_operating else None
+        status = get_status_at(new, t)
+        is_operating = status is not None and status.state != OfficeState.CLOSED
+        was = before.get_office_system(new.office_id, on) if old else None
+        now = after.get_office_system(new.office_id, on) if is_operating else None
         if (was and was.system_id) != (now and now.system_id):
-            yield Rehoming(
-                code=code_at(new, t) if is_operating else code_at(new, t - 1),
-                name=name_at(new, t),
+            yield SystemReassignment(
+                code=get_code_at(new, t) if is_operating else get_code_at(new, t - 1),
+                name=get_name_at(new, t),
                 before=was.system_id if was else None,
                 after=now.system_id if now else None,
             )
 
 
-def _idle(before: Directory, after: Directory, on: datetime) -> tuple[str, ...]:
-    return tuple(sorted(_busy(before, on) - _busy(after, on)))
+def _list_idle_systems(before: Directory, after: Directory, on: datetime) -> tuple[str, ...]:
+    return tuple(sorted(_find_systems_in_use(before, on) - _find_systems_in_use(after, on)))
 
 
-def _busy(directory: Directory, on: datetime) -> set[str]:
-    t = micros(on)
+def _find_systems_in_use(directory: Directory, on: datetime) -> set[str]:
+    t = to_micros(on)
     busy = set()
-    for record in directory.records():
-        acting = in_force(record.actings, t)
-        if acting is not None and office_at(record, t).state != State.CLOSED:
+    for record in directory.iter_records():
+        acting = find_valid_fact(record.actings, t)
+        if acting is not None and get_office_at(record, t).state != OfficeState.CLOSED:
             busy.add(acting.system_id)
     return busy
 
 
-def _redirections(
-    after: Directory, undelivered: Iterable[Undelivered], on: datetime
-) -> Iterator[Redirection]:
+def _iter_redirections(
+    after: Directory, undelivered: Iterable[UndeliveredDocument], on: datetime
+) -> Iterator[RedirectionPreview]:
     for delivery in undelivered:
         try:
             resolved = after.resolve(delivery.address, on)
         except RecipientUnknownError:
             outcome, to = "unknown", None
         else:
-            if isinstance(resolved, Held):
+            if isinstance(resolved, HeldAddress):
                 outcome, to = "held", None
             elif resolved.office_id == delivery.office_id:
                 continue
             else:
                 outcome, to = "redirected", resolved.code
-        yield Redirection(
+        yield RedirectionPreview(
             delivery_id=delivery.delivery_id, address=delivery.address, outcome=outcome, to=to
         )
 
 
-def _expiring(
-    after: Directory, certificates: Iterable[CertificateHeld], t: int, grace: timedelta
-) -> Iterator[ExpiringName]:
+def _iter_expiring_certificates(
+    after: Directory, certificates: Iterable[OfficeCertificateRef], t: int, grace: timedelta
+) -> Iterator[ClosingOfficeCertificate]:
     for held in certificates:
-        record = after.record(held.office_id)
-        status = standing_at(record, t) if record else None
-        if record is None or status is None or status.state != State.CLOSED:
+        record = after.get_record(held.office_id)
+        status = get_status_at(record, t) if record else None
+        if record is None or status is None or status.state != OfficeState.CLOSED:
             continue
-        ended = moment(status.start)
+        ended = from_micros(status.start)
         if ended is None:
             continue
-        yield ExpiringName(
+        yield ClosingOfficeCertificate(
             certificate=held.certificate,
-            code=code_at(record, status.start - 1),
-            name=name_at(record, status.start - 1),
+            code=get_code_at(record, status.start - 1),
+            name=get_name_at(record, status.start - 1),
             until=ended + grace,
         )

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from datetime import datetime
 from itertools import chain
 
-from axis.directory.office_rows import OPTIONAL, REQUIRED
-from axis.directory.records import in_force, office_at
+from axis.directory.office_rows import OPTIONAL_OFFICE_COLUMNS, REQUIRED_OFFICE_COLUMNS
+from axis.directory.records import find_valid_fact, get_office_at
 from axis.directory.snapshot import Directory
-from axis.directory.values import State, micros, moment
-from axis.formats.writing import BYTE_ORDER_MARK, new_workbook, write_csv, write_sheet
+from axis.directory.values import OfficeState, from_micros, to_micros
+from axis.formats.writing import BYTE_ORDER_MARK, create_workbook, write_csv, write_sheet
 
 
 def export_offices(directory: Directory, at: datetime, *, as_workbook: bool = False) -> bytes:
@@ -19,11 +19,11 @@ def export_offices(directory: Directory, at: datetime, *, as_workbook: bool = Fa
 
     Closed and planned offices are omitted.
     """
-    columns = [*REQUIRED, *OPTIONAL]
-    rows = ([row[name] for name in columns] for row in _rows(directory, at))
+    columns = [*REQUIRED_OFFICE_COLUMNS, *OPTIONAL_OFFICE_COLUMNS]
+    rows = ([row[name] for name in columns] for row in _iter_office_rows(directory, at))
     if as_workbook:
         file = io.BytesIO()
-        with new_workbook(file) as book:
+        with create_workbook(file) as book:
             write_sheet(book, "offices", columns, rows, fixed=1)
         return file.getvalue()
     text = io.StringIO(newline="")
@@ -32,17 +32,17 @@ def export_offices(directory: Directory, at: datetime, *, as_workbook: bool = Fa
     return text.getvalue().encode()
 
 
-def _rows(directory: Directory, at: datetime) -> Iterator[dict[str, str]]:
-    t = micros(at)
-    for record in directory.records():
-        office = office_at(record, t)
-        if office.state in (State.CLOSED, State.PLANNED):
+def _iter_office_rows(directory: Directory, at: datetime) -> Iterator[dict[str, str]]:
+    t = to_micros(at)
+    for record in directory.iter_records():
+        office = get_office_at(record, t)
+        if office.state in (OfficeState.CLOSED, OfficeState.PLANNED):
             continue
         codes = [fact for fact in record.codes if fact.start <= t < fact.end]
         first = next(fact for fact in codes if fact.code == office.code)
-        parent = directory.office(office.parent_id, at) if office.parent_id else None
-        start = moment(first.start)
-        contact = in_force(record.contacts, t)
+        parent = directory.get_office(office.parent_id, at) if office.parent_id else None
+        start = from_micros(first.start)
+        contact = find_valid_fact(record.contacts, t)
         yield {
             "code": office.code,
             "name": office.name,

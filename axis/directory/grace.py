@@ -10,15 +10,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from axis.directory.records import Record, code_at, standing_at
-from axis.directory.resolution import successors
+from axis.directory.records import OfficeRecord, get_code_at, get_status_at
+from axis.directory.resolution import list_successions
 from axis.directory.snapshot import Directory
-from axis.directory.values import FOREVER, State, micros, moment
+from axis.directory.values import MAX_TIMESTAMP, OfficeState, from_micros, to_micros
 from axis.errors import AxisError
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Signatory:
+class SigningOffice:
     """An office that may sign under an office code at a given time."""
 
     office_id: str
@@ -27,9 +27,9 @@ class Signatory:
     until: datetime | None = None
 
 
-def signatories(
+def list_signing_offices(
     directory: Directory, code: str, at: datetime, grace: timedelta
-) -> tuple[Signatory, ...]:
+) -> tuple[SigningOffice, ...]:
     """Return the offices that may sign under ``code`` at the time ``at``.
 
     The holder of the code comes first, followed by offices in their grace period. The caller admits
@@ -39,37 +39,39 @@ def signatories(
     Raises:
         AxisError: ``sender.closed``: the last office with this code closed more than ``grace`` ago.
     """
-    t = micros(at)
-    signing_offices: list[Signatory] = []
-    ended: list[tuple[datetime, Record]] = []
-    for fact in reversed(directory.holders(code)):
-        record = directory.record(fact.office_id)
+    t = to_micros(at)
+    signing_offices: list[SigningOffice] = []
+    ended: list[tuple[datetime, OfficeRecord]] = []
+    for fact in reversed(directory.get_code_holders(code)):
+        record = directory.get_record(fact.office_id)
         if (
             record is None
             or fact.start > t
             or any(s.office_id == fact.office_id for s in signing_offices)
         ):
             continue
-        status = standing_at(record, t)
-        if status is not None and status.state == State.ACTIVE:
-            end = moment(status.end) if status.end < FOREVER else None
-            signatory = Signatory(office_id=record.office_id, until=end + grace if end else None)
+        status = get_status_at(record, t)
+        if status is not None and status.state == OfficeState.ACTIVE:
+            end = from_micros(status.end) if status.end < MAX_TIMESTAMP else None
+            signatory = SigningOffice(
+                office_id=record.office_id, until=end + grace if end else None
+            )
             if fact.start <= t < fact.end:
                 signing_offices.insert(0, signatory)
             else:  # its code was changed: the old code stays valid for the grace period
-                changed = moment(fact.end)
+                changed = from_micros(fact.end)
                 if changed is not None and at < changed + grace:
                     signing_offices.append(
-                        Signatory(office_id=record.office_id, until=changed + grace)
+                        SigningOffice(office_id=record.office_id, until=changed + grace)
                     )
-        elif status is not None and status.state == State.CLOSED:
-            closed = moment(status.start)
+        elif status is not None and status.state == OfficeState.CLOSED:
+            closed = from_micros(status.start)
             if closed is None:
                 continue
             if at < closed + grace:
                 until = closed + grace
                 signing_offices.append(
-                    Signatory(office_id=record.office_id, closed_at=closed, until=until)
+                    SigningOffice(office_id=record.office_id, closed_at=closed, until=until)
                 )
             else:
                 ended.append((closed, record))
@@ -78,21 +80,21 @@ def signatories(
         raise AxisError(
             "sender.closed",
             code=code,
-            closed_at=_day(closed),
-            until=_day(closed + grace),
-            successor=_successors(directory, record, t),
+            closed_at=_format_timestamp(closed),
+            until=_format_timestamp(closed + grace),
+            successor=_format_successor_codes(directory, record, t),
         )
     return tuple(signing_offices)
 
 
-def _successors(directory: Directory, record: Record, t: int) -> str:
+def _format_successor_codes(directory: Directory, record: OfficeRecord, t: int) -> str:
     codes = []
-    for fact in successors(record, t):
-        successor = directory.record(fact.successor_id or "")
+    for fact in list_successions(record, t):
+        successor = directory.get_record(fact.successor_id or "")
         if successor is not None:
-            codes.append(code_at(successor, t))
+            codes.append(get_code_at(successor, t))
     return ", ".join(codes) or "–"
 
 
-def _day(at: datetime) -> str:
+def _format_timestamp(at: datetime) -> str:
     return at.isoformat().replace("+00:00", "Z")

@@ -15,38 +15,47 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from axis.directory.change import Change
-from axis.directory.codes import readings_of
-from axis.directory.column_names import expected, meant
+from axis.directory.change import DirectoryChange
+from axis.directory.codes import list_code_corrections
+from axis.directory.column_names import find_enum_value, format_allowed_values
 from axis.directory.errors import GroupUnknownError, OfficeUnknownError
-from axis.directory.records import in_force, office_at
+from axis.directory.records import find_valid_fact, get_office_at
 from axis.directory.snapshot import Directory
-from axis.directory.values import FOREVER, GroupFact, Kind, Level, MemberFact, Office, State, micros
+from axis.directory.values import (
+    MAX_TIMESTAMP,
+    GroupFact,
+    MemberFact,
+    Office,
+    OfficeKind,
+    OfficeLevel,
+    OfficeState,
+    to_micros,
+)
 from axis.errors import AxisError
 
 _CONDITIONS: Final = ("below", "kind", "level")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Groups:
+class OfficeGroups:
     """All groups of offices, with their manually added or excluded members."""
 
     groups: Sequence[GroupFact]
     members: Sequence[MemberFact]
 
-    def has(self, group_id: str) -> bool:
+    def has_group(self, group_id: str) -> bool:
         """Return whether a group with this id ever existed."""
         return any(group.group_id == group_id for group in self.groups)
 
 
-NO_GROUPS: Final = Groups(groups=(), members=())
+NO_GROUPS: Final = OfficeGroups(groups=(), members=())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class GroupPlan:
+class GroupChangePlan:
     """A planned change to a group of offices."""
 
-    change: Change
+    change: DirectoryChange
     group_id: str
 
     def summary(self) -> Mapping[str, object]:
@@ -54,7 +63,7 @@ class GroupPlan:
         return {"group_id": self.group_id}
 
 
-def parse_rule(rule: str) -> dict[str, str]:
+def parse_group_rule(rule: str) -> dict[str, str]:
     """Parse a group's membership rule into its conditions.
 
     Raises:
@@ -68,37 +77,39 @@ def parse_rule(rule: str) -> dict[str, str]:
                 "group.bad-rule", got=word, expected=", ".join(f"{c}=…" for c in _CONDITIONS)
             )
         if name != "below":
-            kind = Level if name == "level" else Kind
-            known = meant(kind, value)
+            kind = OfficeLevel if name == "level" else OfficeKind
+            known = find_enum_value(kind, value)
             if known is None:
-                raise AxisError("group.bad-rule", got=word, expected=expected(kind))
+                raise AxisError("group.bad-rule", got=word, expected=format_allowed_values(kind))
             value = str(known)
         conditions[name] = value
     return conditions
 
 
-def expand(directory: Directory, groups: Groups, group_id: str, at: datetime) -> list[Office]:
+def expand_group(
+    directory: Directory, groups: OfficeGroups, group_id: str, at: datetime
+) -> list[Office]:
     """Return the offices that are members of a group at ``at``, in the directory's order.
 
     Raises:
         GroupUnknownError: the group does not exist at that time.
         OfficeUnknownError: the rule names an office that is unknown at that time.
     """
-    t = micros(at)
-    group = in_force([g for g in groups.groups if g.group_id == group_id], t)
+    t = to_micros(at)
+    group = find_valid_fact([g for g in groups.groups if g.group_id == group_id], t)
     if group is None:
         raise GroupUnknownError(group_id=group_id, at=at.isoformat())
     manual = [m for m in groups.members if m.group_id == group_id and m.start <= t < m.end]
     excluded = {member.office_id for member in manual if not member.included}
-    chosen = dict.fromkeys(_by_rule(directory, group.rule, at) if group.rule else ())
+    chosen = dict.fromkeys(_select_by_rule(directory, group.rule, at) if group.rule else ())
     chosen.update(dict.fromkeys(m.office_id for m in manual if m.included))
-    offices = (directory.office(key, at) for key in chosen if key not in excluded)
-    return [office for office in offices if office and office.state == State.ACTIVE]
+    offices = (directory.get_office(key, at) for key in chosen if key not in excluded)
+    return [office for office in offices if office and office.state == OfficeState.ACTIVE]
 
 
-def plan_group(
+def plan_group_change(
     directory: Directory,
-    groups: Groups,
+    groups: OfficeGroups,
     group_id: str,
     *,
     name: str,
@@ -107,28 +118,28 @@ def plan_group(
     left_out: Iterable[str] = (),
     start: int,
     at: datetime,
-) -> GroupPlan:
+) -> GroupChangePlan:
     """Return the directory change that replaces a group's definition from ``start`` on.
 
     Raises:
         AxisError: ``group.bad-rule``: the rule cannot be read.
         OfficeUnknownError: a member, or an office in the rule, is unknown.
     """
-    conditions = parse_rule(rule)
+    conditions = parse_group_rule(rule)
     if "below" in conditions:
-        _office_id(directory, conditions["below"], at)
-    retired, added = _ended(groups, group_id, start)
-    added.append(GroupFact(group_id, name, rule, start, FOREVER))
+        _resolve_office_id(directory, conditions["below"], at)
+    retired, added = _end_group_facts(groups, group_id, start)
+    added.append(GroupFact(group_id, name, rule, start, MAX_TIMESTAMP))
     for codes, included in ((members, True), (left_out, False)):
         for code in codes:
-            office_id = _office_id(directory, code, at)
-            added.append(MemberFact(office_id, group_id, included, start, FOREVER))
-    change = Change(added=tuple(added), retired=tuple(retired))
-    return GroupPlan(change=change, group_id=group_id)
+            office_id = _resolve_office_id(directory, code, at)
+            added.append(MemberFact(office_id, group_id, included, start, MAX_TIMESTAMP))
+    change = DirectoryChange(added=tuple(added), retired=tuple(retired))
+    return GroupChangePlan(change=change, group_id=group_id)
 
 
-def _ended(
-    groups: Groups, group_id: str, start: int
+def _end_group_facts(
+    groups: OfficeGroups, group_id: str, start: int
 ) -> tuple[list[GroupFact | MemberFact], list[GroupFact | MemberFact]]:
     """Return a group's facts to retire, and shortened copies that end at ``start``."""
     retired: list[GroupFact | MemberFact] = []
@@ -148,18 +159,20 @@ def _ended(
     return retired, added
 
 
-def _by_rule(directory: Directory, rule: str, at: datetime) -> list[str]:
-    conditions = parse_rule(rule)
-    t = micros(at)
+def _select_by_rule(directory: Directory, rule: str, at: datetime) -> list[str]:
+    conditions = parse_group_rule(rule)
+    t = to_micros(at)
     if "below" in conditions:
-        candidates = _below(directory, _office_id(directory, conditions["below"], at), at)
+        candidates = _list_descendants(
+            directory, _resolve_office_id(directory, conditions["below"], at), at
+        )
     else:
-        candidates = [record.office_id for record in directory.records()]
+        candidates = [record.office_id for record in directory.iter_records()]
     chosen = []
     for office_id in candidates:
-        record = directory.record(office_id)
-        office = office_at(record, t) if record else None
-        if office is None or office.state != State.ACTIVE:
+        record = directory.get_record(office_id)
+        office = get_office_at(record, t) if record else None
+        if office is None or office.state != OfficeState.ACTIVE:
             continue
         if conditions.get("level") in (None, office.level) and conditions.get("kind") in (
             None,
@@ -169,15 +182,15 @@ def _by_rule(directory: Directory, rule: str, at: datetime) -> list[str]:
     return chosen
 
 
-def _below(directory: Directory, office_id: str, at: datetime) -> list[str]:
-    offices = list(directory.children(office_id, at))
+def _list_descendants(directory: Directory, office_id: str, at: datetime) -> list[str]:
+    offices = list(directory.iter_children(office_id, at))
     for child_id in offices:  # the list grows while it is iterated over
-        offices.extend(directory.children(child_id, at))
+        offices.extend(directory.iter_children(child_id, at))
     return offices
 
 
-def _office_id(directory: Directory, code: str, at: datetime) -> str:
-    for candidate in (code, *readings_of(code)):
+def _resolve_office_id(directory: Directory, code: str, at: datetime) -> str:
+    for candidate in (code, *list_code_corrections(code)):
         if office := directory.find(candidate, at):
             return office.office_id
     raise OfficeUnknownError(code=code, at=at.isoformat())

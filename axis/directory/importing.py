@@ -11,48 +11,63 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
-from axis.directory.change import Change
-from axis.directory.code_matching import fold_forms, settle_codes, settle_parents
-from axis.directory.codes import other_form
+from axis.directory.change import DirectoryChange
+from axis.directory.code_matching import (
+    merge_duplicate_code_forms,
+    normalize_codes,
+    resolve_parent_codes,
+)
+from axis.directory.codes import get_equivalent_code
 from axis.directory.errors import DirectoryRefusedError
-from axis.directory.office_rows import OfficeRow, office_key, read_offices, refuse_duplicates
-from axis.directory.records import Fact, Record, in_force, name_at, office_at
+from axis.directory.office_rows import (
+    OfficeRow,
+    check_duplicate_codes,
+    derive_office_id,
+    read_office_rows,
+)
+from axis.directory.records import (
+    OfficeRecord,
+    SnapshotFact,
+    find_valid_fact,
+    get_name_at,
+    get_office_at,
+)
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
     CodeFact,
+    CodeScheme,
     ContactFact,
-    Level,
     NameFact,
     OfficeFact,
+    OfficeLevel,
+    OfficeState,
     ParentFact,
-    Scheme,
     StandingFact,
-    State,
-    micros,
+    to_micros,
 )
 from axis.errors import AxisError, Refusal
-from axis.formats.problems import Problems
-from axis.formats.reading import Table
+from axis.formats.problems import TableErrorCollector
+from axis.formats.reading import ParsedTable
 from axis.formats.spelling import is_same_name
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ImportPlan:
+class OfficeImportPlan:
     """The planned effect of importing a list of offices."""
 
-    change: Change
+    change: DirectoryChange
     added: int
     unchanged: int
     warnings: tuple[Refusal, ...] = ()
-    table: Table = field(default_factory=Table)  #: the parsed list
+    table: ParsedTable = field(default_factory=ParsedTable)  #: the parsed list
 
     def summary(self) -> Mapping[str, int]:
         """Return the counts that are stored with the directory change."""
         return {"added": self.added, "unchanged": self.unchanged, "warnings": len(self.warnings)}
 
-    def offices(self) -> list[tuple[str, str]]:
+    def list_added_offices(self) -> list[tuple[str, str]]:
         """Return the code and name of each added office that is not closed.
 
         No system acts for these offices yet.
@@ -65,33 +80,35 @@ class ImportPlan:
                 codes.setdefault(fact.office_id, fact.code)
             elif isinstance(fact, NameFact):
                 names[fact.office_id] = fact.name
-            elif isinstance(fact, StandingFact) and fact.state == State.CLOSED:
+            elif isinstance(fact, StandingFact) and fact.state == OfficeState.CLOSED:
                 closed.add(fact.office_id)
         return [(code, names.get(key, "")) for key, code in codes.items() if key not in closed]
 
 
-def plan_import(directory: Directory, data: bytes, now: datetime, *, source: str) -> ImportPlan:
+def plan_office_import(
+    directory: Directory, data: bytes, now: datetime, *, source: str
+) -> OfficeImportPlan:
     """Return the change that adds the new offices of the file to the directory.
 
     Raises:
         DirectoryRefusedError: the file contradicts itself or the directory.
     """
-    problems = Problems()
-    rows, table = read_offices(data, problems)
-    rows, remarks = settle_codes(rows, directory)
-    rows, folded = fold_forms(settle_parents(rows, directory, now))
-    refuse_duplicates(rows, problems)
-    planner = _Planner(directory, rows, problems, micros(now))
+    problems = TableErrorCollector()
+    rows, table = read_office_rows(data, problems)
+    rows, remarks = normalize_codes(rows, directory)
+    rows, folded = merge_duplicate_code_forms(resolve_parent_codes(rows, directory, now))
+    check_duplicate_codes(rows, problems)
+    planner = _ImportPlanner(directory, rows, problems, to_micros(now))
     facts, unchanged = planner.run()
     if problems:
-        raise DirectoryRefusedError.of(problems.sorted(), source=source)
+        raise DirectoryRefusedError.from_problems(problems.sorted(), source=source)
     warnings = tuple(
         AxisError("directory.odd-code", place=row.line.place("code"), code=row.code).refusal
         for row in rows
-        if row.scheme == Scheme.OTHER
+        if row.scheme == CodeScheme.OTHER
     )
-    return ImportPlan(
-        change=Change(added=tuple(facts)),
+    return OfficeImportPlan(
+        change=DirectoryChange(added=tuple(facts)),
         added=len(rows) - unchanged,
         unchanged=unchanged,
         warnings=(*table.remarks, *remarks, *folded, *planner.remarks, *warnings),
@@ -100,14 +117,18 @@ def plan_import(directory: Directory, data: bytes, now: datetime, *, source: str
 
 
 #: Offices of these levels are expected to have a parent office.
-_BELOW: Final = (Level.DISTRICT, Level.COMMUNE)
+_SUBORDINATE_LEVELS: Final = (OfficeLevel.DISTRICT, OfficeLevel.COMMUNE)
 
 
-class _Planner:
+class _ImportPlanner:
     """A planner that compares imported rows with the directory and collects problems."""
 
     def __init__(
-        self, directory: Directory, rows: Sequence[OfficeRow], problems: Problems, now: int
+        self,
+        directory: Directory,
+        rows: Sequence[OfficeRow],
+        problems: TableErrorCollector,
+        now: int,
     ) -> None:
         self.directory = directory
         self.rows = rows
@@ -118,62 +139,66 @@ class _Planner:
         for row in rows:
             self.by_code.setdefault(row.code, []).append(row)
 
-    def run(self) -> tuple[list[Fact], int]:
+    def run(self) -> tuple[list[SnapshotFact], int]:
         """Return the facts of all new offices, and the number of unchanged rows."""
-        facts: list[Fact] = []
+        facts: list[SnapshotFact] = []
         has_parents = any(row.parent_code for row in self.rows)
         orphans: list[OfficeRow] = []
         unchanged = 0
         self._refuse_cycles()
         for row in self.rows:
-            parent_id = self._parent_id(row)
-            known = self._known(row)
+            parent_id = self._resolve_parent_id(row)
+            known = self._find_existing(row)
             if known is None:
-                facts += _facts_of(row, parent_id)
-                self._refuse_taken(row)
-                if not row.parent_code and row.level in _BELOW:
+                facts += _build_office_facts(row, parent_id)
+                self._refuse_used_codes(row)
+                if not row.parent_code and row.level in _SUBORDINATE_LEVELS:
                     orphans.append(row)
             else:
                 unchanged += 1
                 self._compare(row, known, parent_id)
         if has_parents:
             for row in orphans:
-                self._remark(row, "parent_code", "directory.no-parent", name=row.name)
+                self._add_warning(row, "parent_code", "directory.no-parent", name=row.name)
         elif orphans:
             self.remarks.append(AxisError("directory.no-parents", count=len(orphans)).refusal)
         return facts, unchanged
 
-    def _known(self, row: OfficeRow) -> Record | None:
+    def _find_existing(self, row: OfficeRow) -> OfficeRecord | None:
         """Return the existing office that has the row's code during the row's validity period."""
-        for fact in self.directory.holders(row.code):
+        for fact in self.directory.get_code_holders(row.code):
             if fact.start < row.end and row.start < fact.end:
-                return self.directory.record(fact.office_id)
+                return self.directory.get_record(fact.office_id)
         return None
 
-    def _parent_id(self, row: OfficeRow) -> str | None:
+    def _resolve_parent_id(self, row: OfficeRow) -> str | None:
         if not row.parent_code:
             return None
         candidates = self.by_code.get(row.parent_code, [])
         for candidate in candidates:
-            if candidate.start <= row.start < candidate.end or row.start == ALWAYS:
-                known = self._known(candidate)
-                return known.office_id if known else office_key(candidate.code, candidate.start)
+            if candidate.start <= row.start < candidate.end or row.start == MIN_TIMESTAMP:
+                known = self._find_existing(candidate)
+                return (
+                    known.office_id if known else derive_office_id(candidate.code, candidate.start)
+                )
         for t in (row.start, self.now):
-            fact = in_force(self.directory.holders(row.parent_code), t)
+            fact = find_valid_fact(self.directory.get_code_holders(row.parent_code), t)
             if fact:
                 return fact.office_id
-        self.problems.at(row.line, "parent_code", "directory.parent-missing", code=row.parent_code)
+        self.problems.add_cell_error(
+            row.line, "parent_code", "directory.parent-missing", code=row.parent_code
+        )
         return None
 
-    def _compare(self, row: OfficeRow, known: Record, parent_id: str | None) -> None:
+    def _compare(self, row: OfficeRow, known: OfficeRecord, parent_id: str | None) -> None:
         """Reject a row that differs from the directory both at its start date and now."""
-        codes = (row.code, other_form(row.code))
+        codes = (row.code, get_equivalent_code(row.code))
         first = min(fact.start for fact in known.codes if fact.code in codes)
-        views = [office_at(known, t) for t in (max(row.start, first), self.now)]
-        names = {name_at(known, t) for t in (max(row.start, first), self.now)}
+        views = [get_office_at(known, t) for t in (max(row.start, first), self.now)]
+        names = {get_name_at(known, t) for t in (max(row.start, first), self.now)}
         names |= {fact.name for fact in known.names if fact.variant}
         comparisons: list[tuple[str, object, Collection[object]]] = [
-            ("name", _same_or(row.name, names), names),
+            ("name", _match_recorded_name(row.name, names), names),
             ("level", row.level, {view.level for view in views}),
             ("kind", row.kind, {view.kind for view in views}),
             ("parent_code", parent_id, {view.parent_id for view in views}),
@@ -184,18 +209,18 @@ class _Planner:
             if column == "kind" and not row.line.cells.get("kind"):
                 continue
             if got not in expected:
-                self.problems.at(
+                self.problems.add_cell_error(
                     row.line,
                     column,
                     "directory.differs",
                     code=row.code,
                     got=row.parent_code if column == "parent_code" else str(got),
-                    expected=" / ".join(sorted(self._shown(value) for value in expected)),
+                    expected=" / ".join(sorted(self._format_value(value) for value in expected)),
                 )
         known_codes = {fact.code for fact in known.codes}
         for _, code in row.other_codes:
-            if known_codes.isdisjoint((code, other_form(code))):
-                self.problems.at(
+            if known_codes.isdisjoint((code, get_equivalent_code(code))):
+                self.problems.add_cell_error(
                     row.line,
                     "other_codes",
                     "directory.differs",
@@ -206,40 +231,40 @@ class _Planner:
 
         self._compare_contact(row, known)
 
-    def _compare_contact(self, row: OfficeRow, known: Record) -> None:
+    def _compare_contact(self, row: OfficeRow, known: OfficeRecord) -> None:
         """Warn if a row's contact data or end date differs from the directory.
 
         The directory keeps its own values.
         """
-        contact = in_force(known.contacts, self.now)
+        contact = find_valid_fact(known.contacts, self.now)
         for column in ("email", "phone", "address"):
             got, kept = row.line.cells.get(column, ""), getattr(contact, column, "")
             if got and not is_same_name(got, kept):
-                self._remark(row, column, "directory.kept", got=got, expected=kept or "–")
-        if row.end != FOREVER and row.end not in {fact.start for fact in known.standings}:
+                self._add_warning(row, column, "directory.kept", got=got, expected=kept or "–")
+        if row.end != MAX_TIMESTAMP and row.end not in {fact.start for fact in known.standings}:
             got = row.line.cells["valid_to"]
-            self._remark(row, "valid_to", "directory.kept", got=got, expected="–")
+            self._add_warning(row, "valid_to", "directory.kept", got=got, expected="–")
 
-    def _remark(self, row: OfficeRow, column: str, code: str, **facts: str) -> None:
+    def _add_warning(self, row: OfficeRow, column: str, code: str, **facts: str) -> None:
         place = row.line.place(column)
         remark = AxisError(code, place=place, code=row.code, column=column, **facts)
         self.remarks.append(remark.refusal)
 
-    def _shown(self, value: object) -> str:
-        record = self.directory.record(value) if isinstance(value, str) else None
-        return office_at(record, self.now).code if record else str(value or "–")
+    def _format_value(self, value: object) -> str:
+        record = self.directory.get_record(value) if isinstance(value, str) else None
+        return get_office_at(record, self.now).code if record else str(value or "–")
 
-    def _refuse_taken(self, row: OfficeRow) -> None:
+    def _refuse_used_codes(self, row: OfficeRow) -> None:
         """Reject a row whose code belongs or belonged to another office.
 
         Only a succession can transfer a code.
         """
         codes = [("code", row.code), *(("other_codes", code) for _, code in row.other_codes)]
         for column, code in codes:
-            for fact in self.directory.holders(code):
-                record = self.directory.record(fact.office_id)
-                name = name_at(record, fact.start) if record else ""
-                self.problems.at(
+            for fact in self.directory.get_code_holders(code):
+                record = self.directory.get_record(fact.office_id)
+                name = get_name_at(record, fact.start) if record else ""
+                self.problems.add_cell_error(
                     row.line,
                     column,
                     "directory.code-taken",
@@ -261,31 +286,31 @@ class _Planner:
             if code in path:
                 loop = [*list(path)[list(path).index(code) :], code]
                 line = self.by_code[code][0].line
-                self.problems.at(
+                self.problems.add_cell_error(
                     line, "parent_code", "directory.parent-cycle", code=code, way=" → ".join(loop)
                 )
             done |= set(path)
 
 
-def _same_or(name: str, names: Collection[str]) -> str:
+def _match_recorded_name(name: str, names: Collection[str]) -> str:
     """Return the recorded spelling of a name if there is one, else the name itself."""
     return next((known for known in names if is_same_name(known, name)), name)
 
 
-def _facts_of(row: OfficeRow, parent_id: str | None) -> list[Fact]:
-    office_id, start, end = office_key(row.code, row.start), row.start, row.end
-    facts: list[Fact] = [
+def _build_office_facts(row: OfficeRow, parent_id: str | None) -> list[SnapshotFact]:
+    office_id, start, end = derive_office_id(row.code, row.start), row.start, row.end
+    facts: list[SnapshotFact] = [
         OfficeFact(office_id, row.kind),
         StandingFact(office_id, row.level, row.state, start, end),
-        NameFact(office_id, row.name, False, start, FOREVER),
+        NameFact(office_id, row.name, False, start, MAX_TIMESTAMP),
         CodeFact(office_id, row.code, row.scheme, start, end),
     ]
     facts += [CodeFact(office_id, code, scheme, start, end) for scheme, code in row.other_codes]
-    if end != FOREVER:
-        facts.append(StandingFact(office_id, row.level, State.CLOSED, end, FOREVER))
+    if end != MAX_TIMESTAMP:
+        facts.append(StandingFact(office_id, row.level, OfficeState.CLOSED, end, MAX_TIMESTAMP))
     if parent_id:
         facts.append(ParentFact(office_id, parent_id, start, end))
     email, phone, address = (row.line.cells.get(n, "") for n in ("email", "phone", "address"))
     if email or phone or address:
-        facts.append(ContactFact(office_id, email, phone, address, start, FOREVER))
+        facts.append(ContactFact(office_id, email, phone, address, start, MAX_TIMESTAMP))
     return facts

@@ -5,13 +5,13 @@ from __future__ import annotations
 from datetime import datetime
 
 from axis.directory.errors import RecipientNotYetError, RecipientUnknownError
-from axis.directory.records import Record, standing_at
-from axis.directory.resolution import choose, successors
+from axis.directory.records import OfficeRecord, get_status_at
+from axis.directory.resolution import choose_split_rule, list_successions
 from axis.directory.snapshot import Directory
-from axis.directory.values import Held, State, micros
+from axis.directory.values import HeldAddress, OfficeState, to_micros
 
 
-def inherited_codes(directory: Directory, code: str, at: datetime) -> frozenset[str]:
+def find_offices_for_code(directory: Directory, code: str, at: datetime) -> frozenset[str]:
     """Return the ids of a code's office and the closed offices it receives documents for.
 
     The code of a closed office refers to that office, not to its successor. The result is empty if
@@ -21,47 +21,47 @@ def inherited_codes(directory: Directory, code: str, at: datetime) -> frozenset[
         office_id = directory.resolve(code, at).written_office_id
     except (RecipientUnknownError, RecipientNotYetError):
         return frozenset()
-    return inherited_offices(directory, office_id, at) | {office_id}
+    return find_inherited_offices(directory, office_id, at) | {office_id}
 
 
-def inherited_offices(directory: Directory, office_id: str, at: datetime) -> frozenset[str]:
+def find_inherited_offices(directory: Directory, office_id: str, at: datetime) -> frozenset[str]:
     """Return the ids of the closed offices whose documents an office receives, even indirectly.
 
     The documents of a split office go to the successor in its default rule. If each document needs
     a manual decision, no office inherits them.
     """
-    t, inherited, queue = micros(at), set[str](), [office_id]
+    t, inherited, queue = to_micros(at), set[str](), [office_id]
     while queue:
         receiver = queue.pop()
-        for record in directory.predecessors(receiver):
+        for record in directory.iter_predecessors(receiver):
             old = record.office_id
             if (
                 old not in inherited
                 and old != office_id
-                and _inheriting_office(record, t) == receiver
+                and _find_inheriting_office(record, t) == receiver
             ):
                 inherited.add(old)
                 queue.append(old)
     return frozenset(inherited)
 
 
-def receiving_office(directory: Directory, code: str, at: datetime) -> str | None:
+def find_receiving_successor(directory: Directory, code: str, at: datetime) -> str | None:
     """Return the office that receives a closed office's documents, or None for other codes."""
     try:
         resolution = directory.resolve(code, at)
     except (RecipientUnknownError, RecipientNotYetError):
         return None
-    if isinstance(resolution, Held) or resolution.office_id == resolution.written_office_id:
+    if isinstance(resolution, HeldAddress) or resolution.office_id == resolution.written_office_id:
         return None
     return resolution.office_id
 
 
-def _inheriting_office(record: Record, t: int) -> str | None:
-    status = standing_at(record, t)
-    if status is None or status.state != State.CLOSED:
+def _find_inheriting_office(record: OfficeRecord, t: int) -> str | None:
+    status = get_status_at(record, t)
+    if status is None or status.state != OfficeState.CLOSED:
         return None
-    successor_ids = {fact.successor_id for fact in successors(record, t)}
+    successor_ids = {fact.successor_id for fact in list_successions(record, t)}
     if len(successor_ids) > 1 or record.rules:
-        rule = choose(record.rules, t, subunit=None, document_type=None)
+        rule = choose_split_rule(record.rules, t, subunit=None, document_type=None)
         return rule.successor_id if rule is not None else None
     return successor_ids.pop() if successor_ids else None

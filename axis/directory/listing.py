@@ -20,15 +20,15 @@ from typing import Any, Final
 
 import msgspec
 
-from axis.directory.records import office_at
+from axis.directory.records import get_office_at
 from axis.directory.snapshot import Directory
-from axis.directory.values import State, micros
+from axis.directory.values import OfficeState, to_micros
 from axis.errors import AxisError
-from axis.ledger.note import Note, NoteSigner, VerifierKey, parse_note, verify_note
-from axis.structs import ready
+from axis.ledger.note import NoteSigner, SignedNote, VerifierKey, parse_note, verify_note
+from axis.structs import prepare_struct_type
 
 _TITLE: Final = "axis directory v1"
-WITHDRAWN: Final = "withdrawn"  #: the office was recorded by mistake and must be removed
+WITHDRAWN_STATE: Final = "withdrawn"  #: the office was recorded by mistake and must be removed
 
 
 class Entry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -50,7 +50,7 @@ class Entry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Page:
+class DirectoryPage:
     """One page of the incremental directory listing."""
 
     entries: Sequence[Entry]
@@ -64,18 +64,18 @@ class Page:
         return f'"{hashlib.sha256(encoded).hexdigest()[:32]}"'
 
 
-def entry_of(directory: Directory, office_id: str, version: int, at: datetime) -> Entry:
+def build_listing_entry(directory: Directory, office_id: str, version: int, at: datetime) -> Entry:
     """Build the directory listing entry of an office at the time ``at``.
 
     An office that was recorded by mistake has the state ``withdrawn``.
     """
-    record = directory.record(office_id)
+    record = directory.get_record(office_id)
     if record is None:
-        return Entry(office_id=office_id, version=version, state=WITHDRAWN)
-    t = micros(at)
-    office = office_at(record, t)
-    parent = directory.office(office.parent_id, at) if office.parent_id else None
-    system = directory.system_of(office_id, at)
+        return Entry(office_id=office_id, version=version, state=WITHDRAWN_STATE)
+    t = to_micros(at)
+    office = get_office_at(record, t)
+    parent = directory.get_office(office.parent_id, at) if office.parent_id else None
+    system = directory.get_office_system(office_id, at)
     contact = next((c for c in record.contacts if c.start <= t < c.end), None)
     return Entry(
         office_id=office_id,
@@ -87,21 +87,21 @@ def entry_of(directory: Directory, office_id: str, version: int, at: datetime) -
         state=office.state.value,
         codes=sorted({fact.code for fact in record.codes}),
         parent=parent.code if parent else None,
-        system=system.system_id if system and office.state != State.CLOSED else None,
+        system=system.system_id if system and office.state != OfficeState.CLOSED else None,
         email=contact.email if contact else "",
         phone=contact.phone if contact else "",
         address=contact.address if contact else "",
     )
 
 
-def page_of(
+def build_listing_page(
     directory: Directory,
     touched: Mapping[str, int],
     *,
     at: datetime,
     limit: int,
     after: str | None = None,
-) -> Page:
+) -> DirectoryPage:
     """Return the next page of the incremental directory listing.
 
     Args:
@@ -115,16 +115,16 @@ def page_of(
     if after is not None:
         version, _, office_id = after.partition(".")
         order = [item for item in order if (item[1], item[0]) > (int(version), office_id)]
-    entries = [entry_of(directory, office_id, v, at) for office_id, v in order[:limit]]
+    entries = [build_listing_entry(directory, office_id, v, at) for office_id, v in order[:limit]]
     last = order[limit - 1] if len(order) > limit else None
-    return Page(
+    return DirectoryPage(
         entries=entries,
         version=directory.version,
         next=f"{last[1]}.{last[0]}" if last else None,
     )
 
 
-def seal(
+def sign_listing(
     entries: Iterable[Entry],
     signer: NoteSigner,
     *,
@@ -142,12 +142,12 @@ def seal(
         valid_until.isoformat(),
     ]
     text = "\n".join(lines) + "\n"
-    note = Note(text=text, signatures=(signer.sign(text),))
+    note = SignedNote(text=text, signatures=(signer.sign(text),))
     return f"{note}\n".encode() + body
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Sealed:
+class VerifiedListing:
     """A signed directory listing whose signature and expiry date were verified."""
 
     version: int
@@ -156,7 +156,9 @@ class Sealed:
     entries: Sequence[Entry]
 
 
-def open_seal(data: bytes, keys: Sequence[VerifierKey], now: datetime) -> Sealed:
+def verify_signed_listing(
+    data: bytes, keys: Sequence[VerifierKey], now: datetime
+) -> VerifiedListing:
     """Verify a signed directory listing and return its contents.
 
     Raises:
@@ -178,8 +180,8 @@ def open_seal(data: bytes, keys: Sequence[VerifierKey], now: datetime) -> Sealed
     valid_until = datetime.fromisoformat(lines[4])
     if now >= valid_until:
         raise AxisError("directory.seal-expired", valid_until=lines[4])
-    decoder = msgspec.json.Decoder(ready(Entry))
-    return Sealed(
+    decoder = msgspec.json.Decoder(prepare_struct_type(Entry))
+    return VerifiedListing(
         version=int(lines[1]),
         made_at=datetime.fromisoformat(lines[3]),
         valid_until=valid_until,

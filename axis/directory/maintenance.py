@@ -8,22 +8,28 @@ from typing import Any
 
 from msgspec import structs
 
-from axis.directory.change import Change
+from axis.directory.change import DirectoryChange
 from axis.directory.errors import DirectoryRefusedError
-from axis.directory.parties import shown
-from axis.directory.records import Fact, Record, code_at, in_force, standing_at
-from axis.directory.resolution import holder_at
+from axis.directory.parties import format_micros
+from axis.directory.records import (
+    OfficeRecord,
+    SnapshotFact,
+    find_valid_fact,
+    get_code_at,
+    get_status_at,
+)
+from axis.directory.resolution import find_code_holder
 from axis.directory.snapshot import Directory
-from axis.directory.values import FOREVER, ContactFact, State
+from axis.directory.values import MAX_TIMESTAMP, ContactFact, OfficeState
 from axis.errors import AxisError
-from axis.formats.problems import Problems
+from axis.formats.problems import TableErrorCollector
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class UpkeepPlan:
+class OfficeUpdatePlan:
     """A planned change to the state or the contact data of one office."""
 
-    change: Change
+    change: DirectoryChange
     facts: Mapping[str, Any]
 
     def summary(self) -> Mapping[str, Any]:
@@ -31,7 +37,9 @@ class UpkeepPlan:
         return self.facts
 
 
-def plan_state(directory: Directory, code: str, state: State, *, start: int) -> UpkeepPlan:
+def plan_state_change(
+    directory: Directory, code: str, state: OfficeState, *, start: int
+) -> OfficeUpdatePlan:
     """Return the change that suspends or activates an office from ``start`` on.
 
     Documents for a suspended office are held. A planned office is activated the same way.
@@ -40,66 +48,69 @@ def plan_state(directory: Directory, code: str, state: State, *, start: int) -> 
         DirectoryRefusedError: the code is unknown, the office is or will be closed, or already has
             this state.
     """
-    record = _record(directory, code, start)
-    status = standing_at(record, start)
-    if status is None or status.state == State.CLOSED:
+    record = _require_record(directory, code, start)
+    status = get_status_at(record, start)
+    if status is None or status.state == OfficeState.CLOSED:
         end = status.start if status else start
-        raise _refusal("directory.already-closed", code=code, end=shown(end))
+        raise _build_refusal_error("directory.already-closed", code=code, end=format_micros(end))
     if status.state == state:
-        raise _refusal("directory.nothing-to-change", kind=state.value, code=code)
-    if status.end != FOREVER:
-        office = code_at(record, start)
-        raise _refusal(
-            "directory.later-facts", what="state", office=office, start=shown(status.end)
+        raise _build_refusal_error("directory.nothing-to-change", kind=state.value, code=code)
+    if status.end != MAX_TIMESTAMP:
+        office = get_code_at(record, start)
+        raise _build_refusal_error(
+            "directory.later-facts", what="state", office=office, start=format_micros(status.end)
         )
-    return _replaced(record, status, structs.replace(status, state=state.value), start)
+    return _plan_fact_replacement(record, status, structs.replace(status, state=state.value), start)
 
 
-def plan_contact(
+def plan_contact_change(
     directory: Directory, code: str, *, start: int, email: str, phone: str, address: str
-) -> UpkeepPlan:
+) -> OfficeUpdatePlan:
     """Return the change of an office's contact data from ``start`` on.
 
     Raises:
         DirectoryRefusedError: the code is unknown, or later data are recorded already.
     """
-    record = _record(directory, code, start)
-    current = in_force(record.contacts, start)
+    record = _require_record(directory, code, start)
+    current = find_valid_fact(record.contacts, start)
     later = [fact.start for fact in record.contacts if fact.start > start]
     if later:
-        office = code_at(record, start)
-        raise _refusal(
-            "directory.later-facts", what="contact", office=office, start=shown(min(later))
+        office = get_code_at(record, start)
+        raise _build_refusal_error(
+            "directory.later-facts", what="contact", office=office, start=format_micros(min(later))
         )
-    new = ContactFact(record.office_id, email, phone, address, start, FOREVER)
+    new = ContactFact(record.office_id, email, phone, address, start, MAX_TIMESTAMP)
     if current is None:
-        return UpkeepPlan(change=Change(added=(new,)), facts={"code": code})
+        return OfficeUpdatePlan(change=DirectoryChange(added=(new,)), facts={"code": code})
     if (current.email, current.phone, current.address) == (email, phone, address):
-        return UpkeepPlan(change=Change(), facts={"code": code})
-    return _replaced(record, current, new, start)
+        return OfficeUpdatePlan(change=DirectoryChange(), facts={"code": code})
+    return _plan_fact_replacement(record, current, new, start)
 
 
-def _replaced(record: Record, old: Any, new: Any, start: int) -> UpkeepPlan:
-    added: list[Fact] = [structs.replace(old, end=start)] if old.start < start else []
+def _plan_fact_replacement(
+    record: OfficeRecord, old: Any, new: Any, start: int
+) -> OfficeUpdatePlan:
+    added: list[SnapshotFact] = [structs.replace(old, end=start)] if old.start < start else []
     added.append(structs.replace(new, start=start))
-    return UpkeepPlan(
-        change=Change(added=tuple(added), retired=(old,)), facts={"office_id": record.office_id}
+    return OfficeUpdatePlan(
+        change=DirectoryChange(added=tuple(added), retired=(old,)),
+        facts={"office_id": record.office_id},
     )
 
 
-def _record(directory: Directory, code: str, start: int) -> Record:
-    fact = holder_at(_known(directory, code, start), start)
-    record = directory.record(fact.office_id) if fact else None
+def _require_record(directory: Directory, code: str, start: int) -> OfficeRecord:
+    fact = find_code_holder(_list_holders_until(directory, code, start), start)
+    record = directory.get_record(fact.office_id) if fact else None
     if record is None:
-        raise _refusal("office.unknown", code=code, at=shown(start))
+        raise _build_refusal_error("office.unknown", code=code, at=format_micros(start))
     return record
 
 
-def _known(directory: Directory, code: str, start: int) -> Sequence[Any]:
-    return [fact for fact in directory.holders(code) if fact.start <= start]
+def _list_holders_until(directory: Directory, code: str, start: int) -> Sequence[Any]:
+    return [fact for fact in directory.get_code_holders(code) if fact.start <= start]
 
 
-def _refusal(problem: str, /, **facts: str) -> DirectoryRefusedError:
-    problems = Problems()
+def _build_refusal_error(problem: str, /, **facts: str) -> DirectoryRefusedError:
+    problems = TableErrorCollector()
     problems.add(AxisError(problem, place=None, **facts))
-    return DirectoryRefusedError.of(problems.sorted(), source="the change")
+    return DirectoryRefusedError.from_problems(problems.sorted(), source="the change")

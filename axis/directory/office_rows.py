@@ -25,14 +25,23 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from axis.directory.codes import scheme_of
-from axis.directory.column_names import OFFICE_COLUMNS, choose
-from axis.directory.values import ALWAYS, FOREVER, Kind, Level, Scheme, State, micros, parse_moment
-from axis.formats.problems import Line, Problems
-from axis.formats.reading import Table, read_table
+from axis.directory.codes import guess_code_scheme
+from axis.directory.column_names import OFFICE_COLUMNS, parse_enum_cell
+from axis.directory.values import (
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
+    CodeScheme,
+    OfficeKind,
+    OfficeLevel,
+    OfficeState,
+    parse_timestamp,
+    to_micros,
+)
+from axis.formats.problems import TableErrorCollector, TableLine
+from axis.formats.reading import ParsedTable, read_table
 
-REQUIRED: Final = ("code", "name", "level")
-OPTIONAL: Final = (
+REQUIRED_OFFICE_COLUMNS: Final = ("code", "name", "level")
+OPTIONAL_OFFICE_COLUMNS: Final = (
     "parent_code",
     "kind",
     "scheme",
@@ -46,76 +55,80 @@ OPTIONAL: Final = (
 )
 
 #: A telephone number whose leading zero was removed by a spreadsheet.
-_WITHOUT_ZERO: Final = re.compile(r"[2-9]\d{8,9}")
-_MAX_CODE: Final = 64  # width of the database column; QĐ 20/2020 allows 35
+_PHONE_WITHOUT_ZERO: Final = re.compile(r"[2-9]\d{8,9}")
+_MAX_CODE_LENGTH: Final = 64  # width of the database column; QĐ 20/2020 allows 35
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OfficeRow:
     """A parsed row of an imported list of offices."""
 
-    line: Line
+    line: TableLine
     code: str
     name: str
-    level: Level
-    kind: Kind
-    state: State
-    scheme: Scheme
-    other_codes: tuple[tuple[Scheme, str], ...]
+    level: OfficeLevel
+    kind: OfficeKind
+    state: OfficeState
+    scheme: CodeScheme
+    other_codes: tuple[tuple[CodeScheme, str], ...]
     parent_code: str
     start: int
     end: int
 
 
-def office_key(code: str, start: int) -> str:
+def derive_office_id(code: str, start: int) -> str:
     """Return the key of a new office: an opaque 80-bit hash that is the same in every import."""
     return hashlib.sha256(f"office|{code}|{start}".encode()).hexdigest()[:20]
 
 
-def read_offices(data: bytes, problems: Problems) -> tuple[list[OfficeRow], Table]:
+def read_office_rows(
+    data: bytes, problems: TableErrorCollector
+) -> tuple[list[OfficeRow], ParsedTable]:
     """Parse a list of offices into rows and the source table; add errors to ``problems``."""
     table = read_table(
         data,
         problems,
-        required=REQUIRED,
-        optional=OPTIONAL,
+        required=REQUIRED_OFFICE_COLUMNS,
+        optional=OPTIONAL_OFFICE_COLUMNS,
         names=OFFICE_COLUMNS,
         days=("valid_from", "valid_to"),
     )
-    return [row for line in table.lines if (row := _read(line, problems)) is not None], table
+    return [row for line in table.lines if (row := _parse_row(line, problems)) is not None], table
 
 
-def _read(line: Line, problems: Problems) -> OfficeRow | None:
+def _parse_row(line: TableLine, problems: TableErrorCollector) -> OfficeRow | None:
     cells = line.cells
-    if not all(cells[name] for name in REQUIRED):
+    if not all(cells[name] for name in REQUIRED_OFFICE_COLUMNS):
         return None
     before = len(problems)
-    level = choose(line, "level", Level, cells["level"], problems)
-    usual = Kind.CENTRAL_BODY if level == Level.CENTRAL else Kind.COMMITTEE
-    kind = choose(line, "kind", Kind, cells.get("kind") or usual, problems)
-    state = choose(line, "state", State, cells.get("state") or State.ACTIVE, problems)
-    guessed = scheme_of(cells["code"])
-    scheme = choose(line, "scheme", Scheme, cells.get("scheme") or guessed, problems)
-    start = _moment(line, "valid_from", ALWAYS, problems)
-    end = _moment(line, "valid_to", FOREVER, problems)
+    level = parse_enum_cell(line, "level", OfficeLevel, cells["level"], problems)
+    usual = OfficeKind.CENTRAL_BODY if level == OfficeLevel.CENTRAL else OfficeKind.COMMITTEE
+    kind = parse_enum_cell(line, "kind", OfficeKind, cells.get("kind") or usual, problems)
+    state = parse_enum_cell(
+        line, "state", OfficeState, cells.get("state") or OfficeState.ACTIVE, problems
+    )
+    guessed = guess_code_scheme(cells["code"])
+    scheme = parse_enum_cell(line, "scheme", CodeScheme, cells.get("scheme") or guessed, problems)
+    start = _parse_time_cell(line, "valid_from", MIN_TIMESTAMP, problems)
+    end = _parse_time_cell(line, "valid_to", MAX_TIMESTAMP, problems)
     if start >= end:
-        problems.at(
+        problems.add_cell_error(
             line,
             "valid_to",
             "directory.span-reversed",
             got=cells.get("valid_to", ""),
             start=cells.get("valid_from", ""),
         )
-    if (phone := cells.get("phone")) and _WITHOUT_ZERO.fullmatch(phone):
+    if (phone := cells.get("phone")) and _PHONE_WITHOUT_ZERO.fullmatch(phone):
         cells["phone"] = f"0{phone}"
-    others = _other_codes(line, problems)
-    if len(cells["code"]) > _MAX_CODE:
-        problems.at(
+    others = _parse_other_codes(line, problems)
+    if len(cells["code"]) > _MAX_CODE_LENGTH:
+        problems.add_cell_error(
             line,
             "code",
             "directory.unknown-value",
             got=cells["code"],
-            expected=f"≤ {_MAX_CODE} characters",
+            expected=f"≤ {_MAX_CODE_LENGTH} characters",
         )
     if len(problems) > before or not (level and kind and state and scheme):
         return None
@@ -134,38 +147,44 @@ def _read(line: Line, problems: Problems) -> OfficeRow | None:
     )
 
 
-def _moment(line: Line, column: str, default: int, problems: Problems) -> int:
+def _parse_time_cell(
+    line: TableLine, column: str, default: int, problems: TableErrorCollector
+) -> int:
     got = line.cells.get(column)
     if not got:
         return default
     try:
-        return micros(parse_moment(got))
+        return to_micros(parse_timestamp(got))
     except ValueError:
-        problems.at(line, column, "directory.unknown-value", got=got, expected="2025-07-01")
+        problems.add_cell_error(
+            line, column, "directory.unknown-value", got=got, expected="2025-07-01"
+        )
         return default
 
 
-def _other_codes(line: Line, problems: Problems) -> tuple[tuple[Scheme, str], ...]:
+def _parse_other_codes(
+    line: TableLine, problems: TableErrorCollector
+) -> tuple[tuple[CodeScheme, str], ...]:
     codes = []
     for word in line.cells.get("other_codes", "").split():
         name, _, code = word.partition(":")
-        if name in list(Scheme) and code:
-            codes.append((Scheme(name), code))
+        if name in list(CodeScheme) and code:
+            codes.append((CodeScheme(name), code))
         else:
-            problems.at(
+            problems.add_cell_error(
                 line, "other_codes", "directory.unknown-value", got=word, expected="scheme:code"
             )
     return tuple(codes)
 
 
-def refuse_duplicates(rows: Sequence[OfficeRow], problems: Problems) -> None:
+def check_duplicate_codes(rows: Sequence[OfficeRow], problems: TableErrorCollector) -> None:
     """Refuse a code that two offices would have at the same time."""
     seen: dict[str, list[OfficeRow]] = {}
     for row in rows:
         for column, code in (("code", row.code), *(("other_codes", c) for _, c in row.other_codes)):
             for other in seen.setdefault(code, []):
                 if other.start < row.end and row.start < other.end:
-                    problems.at(
+                    problems.add_cell_error(
                         row.line,
                         column,
                         "directory.duplicate-code",

@@ -6,104 +6,122 @@ import hashlib
 from collections.abc import Sequence
 from typing import Any
 
-from axis.directory.codes import scheme_of
-from axis.directory.office_rows import office_key
-from axis.directory.records import Fact, Record, code_at, in_force, name_at, standing_at
-from axis.directory.reorganisations import Act, Successor
-from axis.directory.snapshot import Draft
+from axis.directory.codes import guess_code_scheme
+from axis.directory.office_rows import derive_office_id
+from axis.directory.records import (
+    OfficeRecord,
+    SnapshotFact,
+    find_valid_fact,
+    get_code_at,
+    get_name_at,
+    get_status_at,
+)
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
+from axis.directory.snapshot import DirectoryDraft
 from axis.directory.values import (
-    FOREVER,
+    MAX_TIMESTAMP,
     CodeFact,
     NameFact,
     OfficeFact,
+    OfficeState,
     ParentFact,
     StandingFact,
-    State,
-    moment,
+    from_micros,
 )
 from axis.errors import AxisError
-from axis.formats.problems import Problems
+from axis.formats.problems import TableErrorCollector
 
 
-class Parties:
+class ReorganisationResolver:
     """A resolver for the offices of one reorganisation that collects new facts and problems."""
 
-    def __init__(self, draft: Draft, act: Act, problems: Problems) -> None:
+    def __init__(
+        self, draft: DirectoryDraft, act: OfficeReorganisation, problems: TableErrorCollector
+    ) -> None:
         self.draft = draft
         self.act = act
         self.problems = problems
-        self.added: list[Fact] = []
-        self.retired: list[Fact] = []
+        self.added: list[SnapshotFact] = []
+        self.retired: list[SnapshotFact] = []
         words = [act.kind, *act.old, str(act.at), *(s.code for s in act.new), act.legal_basis]
         self.succession_id = hashlib.sha256("|".join(words).encode()).hexdigest()[:20]
 
     # --- the offices of the reorganisation ---
 
-    def _old(self, code: str) -> Record | None:
+    def _find_predecessor(self, code: str) -> OfficeRecord | None:
         """Return the active office that has a code just before the reorganisation."""
         t = self.act.at
-        holders = self.draft.holders(code)
-        fact = in_force(holders, t - 1)
-        record = self.draft.record(fact.office_id) if fact else None
+        holders = self.draft.get_code_holders(code)
+        fact = find_valid_fact(holders, t - 1)
+        record = self.draft.get_record(fact.office_id) if fact else None
         if record is not None:
-            status = standing_at(record, t - 1)
-            if status is not None and status.state != State.CLOSED:
+            status = get_status_at(record, t - 1)
+            if status is not None and status.state != OfficeState.CLOSED:
                 return record
         if not holders:
-            self._no("office.unknown", code=code, at=shown(t))
+            self._add_problem("office.unknown", code=code, at=format_micros(t))
         elif all(fact.start >= t for fact in holders):
-            self._no(
-                "directory.before-existence", code=code, start=shown(holders[0].start), at=shown(t)
+            self._add_problem(
+                "directory.before-existence",
+                code=code,
+                start=format_micros(holders[0].start),
+                at=format_micros(t),
             )
         else:
-            end = max(fact.end for fact in holders if fact.end < FOREVER or record)
-            self._no("directory.already-closed", code=code, end=shown(end))
+            end = max(fact.end for fact in holders if fact.end < MAX_TIMESTAMP or record)
+            self._add_problem("directory.already-closed", code=code, end=format_micros(end))
         return None
 
-    def _successor(self, successor: Successor, olds: Sequence[Record]) -> Record | None:
+    def _resolve_successor(
+        self, successor: SuccessorOffice, olds: Sequence[OfficeRecord]
+    ) -> OfficeRecord | None:
         if successor.name:
-            return self._found(successor, olds)
+            return self._create_successor(successor, olds)
         t = self.act.at
         for timestamp in (t - 1, t):
-            fact = in_force(self.draft.holders(successor.code), timestamp)
-            record = self.draft.record(fact.office_id) if fact else None
+            fact = find_valid_fact(self.draft.get_code_holders(successor.code), timestamp)
+            record = self.draft.get_record(fact.office_id) if fact else None
             if record is None:
                 continue
-            status = standing_at(record, t)
-            if status is not None and status.state in (State.ACTIVE, State.SUSPENDED):
+            status = get_status_at(record, t)
+            if status is not None and status.state in (OfficeState.ACTIVE, OfficeState.SUSPENDED):
                 self._refuse_cycle(record, olds)
                 return record
-        self._no("directory.successor-missing", code=successor.code, at=shown(t))
+        self._add_problem("directory.successor-missing", code=successor.code, at=format_micros(t))
         return None
 
-    def _found(self, successor: Successor, olds: Sequence[Record]) -> Record | None:
+    def _create_successor(
+        self, successor: SuccessorOffice, olds: Sequence[OfficeRecord]
+    ) -> OfficeRecord | None:
         """Create a successor office, with defaults taken from its first predecessor."""
         t, act, first = self.act.at, self.act, olds[0]
-        for fact in self.draft.holders(successor.code):
+        for fact in self.draft.get_code_holders(successor.code):
             mine = any(fact.office_id == old.office_id for old in olds)
             if fact.end > t and not mine:
-                self._taken(successor.code, fact)
+                self._report_code_taken(successor.code, fact)
                 return None
-            if fact.end <= t and not mine and not self._leads_to(fact.office_id, olds):
-                self._taken(successor.code, fact)
+            if fact.end <= t and not mine and not self._has_succession_path(fact.office_id, olds):
+                self._report_code_taken(successor.code, fact)
                 return None
-        status = standing_at(first, t - 1)
+        status = get_status_at(first, t - 1)
         level = act.level or (status.level if status else "")
-        parent = in_force(first.parents, t - 1)
+        parent = find_valid_fact(first.parents, t - 1)
         parent_id = parent.parent_id if parent else None
         if act.parent:
-            above = self._parent(act.parent, None)
+            above = self._resolve_parent(act.parent, None)
             parent_id = above.office_id if above else None
-        office_id = office_key(successor.code, t)
+        office_id = derive_office_id(successor.code, t)
         facts: list[Any] = [
-            StandingFact(office_id, str(level), State.ACTIVE, t, FOREVER),
-            NameFact(office_id, successor.name, False, t, FOREVER),
-            CodeFact(office_id, successor.code, scheme_of(successor.code), t, FOREVER),
+            StandingFact(office_id, str(level), OfficeState.ACTIVE, t, MAX_TIMESTAMP),
+            NameFact(office_id, successor.name, False, t, MAX_TIMESTAMP),
+            CodeFact(
+                office_id, successor.code, guess_code_scheme(successor.code), t, MAX_TIMESTAMP
+            ),
         ]
         if parent_id:
-            facts.append(ParentFact(office_id, parent_id, t, FOREVER))
+            facts.append(ParentFact(office_id, parent_id, t, MAX_TIMESTAMP))
         self.added += [OfficeFact(office_id, first.kind), *facts]
-        return Record(
+        return OfficeRecord(
             office_id=office_id,
             kind=first.kind,
             standings=(facts[0],),
@@ -112,55 +130,57 @@ class Parties:
             parents=tuple(facts[3:]),
         )
 
-    def _parent(self, code: str, child: Record | None) -> Record | None:
-        fact = in_force(self.draft.holders(code), self.act.at)
-        parent = self.draft.record(fact.office_id) if fact else None
+    def _resolve_parent(self, code: str, child: OfficeRecord | None) -> OfficeRecord | None:
+        fact = find_valid_fact(self.draft.get_code_holders(code), self.act.at)
+        parent = self.draft.get_record(fact.office_id) if fact else None
         if parent is None:
-            self._no("directory.successor-missing", code=code, at=shown(self.act.at))
+            self._add_problem(
+                "directory.successor-missing", code=code, at=format_micros(self.act.at)
+            )
             return None
-        above: Record | None = parent
+        above: OfficeRecord | None = parent
         way = [code]
         while above is not None and child is not None:
             if above.office_id == child.office_id:
-                child_code = code_at(child, self.act.at - 1)
-                self._no(
+                child_code = get_code_at(child, self.act.at - 1)
+                self._add_problem(
                     "directory.parent-cycle", code=child_code, way=" → ".join([child_code, *way])
                 )
                 return None
-            up = in_force(above.parents, self.act.at)
-            above = self.draft.record(up.parent_id) if up else None
-            way.append(code_at(above, self.act.at) if above else "")
+            up = find_valid_fact(above.parents, self.act.at)
+            above = self.draft.get_record(up.parent_id) if up else None
+            way.append(get_code_at(above, self.act.at) if above else "")
         return parent
 
     # --- conflicts ---
 
-    def _refuse_orphans(self, old: Record) -> None:
-        at = moment(self.act.at)
-        left = list(self.draft.children(old.office_id, at)) if at else []
+    def _refuse_orphans(self, old: OfficeRecord) -> None:
+        at = from_micros(self.act.at)
+        left = list(self.draft.iter_children(old.office_id, at)) if at else []
         if left:
-            example = self.draft.record(left[0])
-            self._no(
+            example = self.draft.get_record(left[0])
+            self._add_problem(
                 "directory.orphan-offices",
-                code=code_at(old, self.act.at - 1),
+                code=get_code_at(old, self.act.at - 1),
                 count=len(left),
-                at=shown(self.act.at),
-                example=code_at(example, self.act.at) if example else "",
+                at=format_micros(self.act.at),
+                example=get_code_at(example, self.act.at) if example else "",
             )
 
-    def _refuse_cycle(self, into: Record, olds: Sequence[Record]) -> None:
+    def _refuse_cycle(self, into: OfficeRecord, olds: Sequence[OfficeRecord]) -> None:
         for old in olds:
-            if old.office_id != into.office_id and self._leads_to(into.office_id, [old]):
-                code = code_at(old, self.act.at - 1)
-                way = f"{code} → {code_at(into, self.act.at)} → … → {code}"
-                self._no("directory.succession-cycle", code=code, way=way)
+            if old.office_id != into.office_id and self._has_succession_path(into.office_id, [old]):
+                code = get_code_at(old, self.act.at - 1)
+                way = f"{code} → {get_code_at(into, self.act.at)} → … → {code}"
+                self._add_problem("directory.succession-cycle", code=code, way=way)
 
-    def _leads_to(self, office_id: str, targets: Sequence[Record]) -> bool:
+    def _has_succession_path(self, office_id: str, targets: Sequence[OfficeRecord]) -> bool:
         """Return whether a chain of successions leads from an office to one of the targets."""
         wanted = {record.office_id for record in targets}
         seen = {office_id}
         queue = [office_id]
         while queue:
-            record = self.draft.record(queue.pop())
+            record = self.draft.get_record(queue.pop())
             for fact in record.successions if record else ():
                 successor = fact.successor_id
                 if successor in wanted:
@@ -170,34 +190,38 @@ class Parties:
                     queue.append(successor)
         return False
 
-    def _is_free(self, code: str, new_holder: Record) -> bool:
+    def _is_code_available(self, code: str, new_holder: OfficeRecord) -> bool:
         """Return whether an office may take a code, and record a problem if it may not.
 
         The code is unavailable if another office has it, or had it and ``new_holder`` is not its
         successor.
         """
-        for fact in self.draft.holders(code):
+        for fact in self.draft.get_code_holders(code):
             if fact.office_id == new_holder.office_id:
                 continue
-            if fact.end > self.act.at or not self._leads_to(fact.office_id, [new_holder]):
-                self._taken(code, fact)
+            if fact.end > self.act.at or not self._has_succession_path(
+                fact.office_id, [new_holder]
+            ):
+                self._report_code_taken(code, fact)
                 return False
         return True
 
-    def _taken(self, code: str, fact: CodeFact) -> None:
-        record = self.draft.record(fact.office_id)
-        name = name_at(record, fact.start) if record else ""
-        self._no("directory.code-taken", code=code, name=name, office_id=fact.office_id)
+    def _report_code_taken(self, code: str, fact: CodeFact) -> None:
+        record = self.draft.get_record(fact.office_id)
+        name = get_name_at(record, fact.start) if record else ""
+        self._add_problem("directory.code-taken", code=code, name=name, office_id=fact.office_id)
 
-    def _later(self, what: str, record: Record, start: int) -> None:
-        office = code_at(record, self.act.at - 1)
-        self._no("directory.later-facts", what=what, office=office, start=shown(start))
+    def _report_later_facts(self, what: str, record: OfficeRecord, start: int) -> None:
+        office = get_code_at(record, self.act.at - 1)
+        self._add_problem(
+            "directory.later-facts", what=what, office=office, start=format_micros(start)
+        )
 
-    def _no(self, problem: str, /, **facts: str | int) -> None:
+    def _add_problem(self, problem: str, /, **facts: str | int) -> None:
         self.problems.add(AxisError(problem, place=self.act.place, **facts))
 
 
-def shown(t: int) -> str:
+def format_micros(t: int) -> str:
     """Format a timestamp in microseconds as ISO 8601 text."""
-    at = moment(t)
+    at = from_micros(t)
     return at.isoformat().replace("+00:00", "Z") if at else "–"

@@ -11,20 +11,20 @@ from msgspec import Struct
 from axis.directory.values import (
     ActingFact,
     CodeFact,
+    CodeScheme,
     ContactFact,
     GroupFact,
-    Kind,
-    Level,
     MemberFact,
     NameFact,
     Office,
     OfficeFact,
+    OfficeKind,
+    OfficeLevel,
+    OfficeState,
     ParentFact,
-    ReceivesBy,
+    ReceiveMethod,
     RuleFact,
-    Scheme,
     StandingFact,
-    State,
     SuccessionFact,
     System,
     SystemFact,
@@ -32,7 +32,7 @@ from axis.directory.values import (
 )
 
 #: The kinds of facts that a record keeps, besides the office itself.
-OfficeRelated = (
+OfficeDetailFact = (
     StandingFact
     | NameFact
     | CodeFact
@@ -42,12 +42,12 @@ OfficeRelated = (
     | SuccessionFact
     | RuleFact
 )
-Fact = OfficeFact | SystemFact | OfficeRelated
+SnapshotFact = OfficeFact | SystemFact | OfficeDetailFact
 #: Group facts are not part of the snapshot, because routing does not need them.
-Recorded = Fact | GroupFact | MemberFact
+StoredFact = SnapshotFact | GroupFact | MemberFact
 
 
-class Record(Struct, frozen=True, gc=False):
+class OfficeRecord(Struct, frozen=True, gc=False):
     """All past, present and future facts about one office, in chronological order."""
 
     office_id: str
@@ -61,7 +61,7 @@ class Record(Struct, frozen=True, gc=False):
     successions: tuple[SuccessionFact, ...] = ()
     rules: tuple[RuleFact, ...] = ()
 
-    def instants(self) -> Iterator[int]:
+    def iter_change_times(self) -> Iterator[int]:
         """Yield every timestamp at which a fact about the office begins or ends."""
         for facts in (self.standings, self.codes, self.names, self.parents):
             for fact in cast("tuple[StandingFact, ...]", facts):
@@ -75,7 +75,7 @@ class Record(Struct, frozen=True, gc=False):
 
 
 #: The field of a record for each kind of fact.
-FIELD_OF: Final[Mapping[type, str]] = {
+RECORD_FIELD_BY_FACT_TYPE: Final[Mapping[type, str]] = {
     StandingFact: "standings",
     NameFact: "names",
     CodeFact: "codes",
@@ -87,15 +87,15 @@ FIELD_OF: Final[Mapping[type, str]] = {
 }
 
 #: Preference among the codes of an office: the first scheme wins.
-CODE_ORDER: Final[Mapping[str, int]] = {
-    Scheme.QD20.value: 0,
-    Scheme.QCVN102.value: 1,
-    Scheme.OTHER.value: 2,
-    Scheme.STATISTICS.value: 3,
+SCHEME_PREFERENCE: Final[Mapping[str, int]] = {
+    CodeScheme.QD20.value: 0,
+    CodeScheme.QCVN102.value: 1,
+    CodeScheme.OTHER.value: 2,
+    CodeScheme.STATISTICS.value: 3,
 }
 
 
-class _Spanned(Protocol):
+class _HasValidityPeriod(Protocol):
     @property
     def start(self) -> int: ...
 
@@ -103,11 +103,11 @@ class _Spanned(Protocol):
     def end(self) -> int: ...
 
 
-S = TypeVar("S", bound=_Spanned)
+S = TypeVar("S", bound=_HasValidityPeriod)
 F = TypeVar("F", bound=Struct)
 
 
-def in_force(facts: Iterable[S], t: int) -> S | None:
+def find_valid_fact(facts: Iterable[S], t: int) -> S | None:
     """Return the first fact that is valid at a timestamp in microseconds, or None."""
     for fact in facts:
         if fact.start <= t < fact.end:
@@ -116,7 +116,7 @@ def in_force(facts: Iterable[S], t: int) -> S | None:
 
 
 #: Sort key for each kind of fact: time first, then content.
-_ORDER: Final[Mapping[type, Callable[[Any], Any]]] = {
+_SORT_KEYS: Final[Mapping[type, Callable[[Any], Any]]] = {
     StandingFact: attrgetter("start"),
     NameFact: attrgetter("start", "variant", "name"),
     CodeFact: attrgetter("start", "end", "code", "office_id"),
@@ -128,12 +128,12 @@ _ORDER: Final[Mapping[type, Callable[[Any], Any]]] = {
 }
 
 
-def ordered(facts: tuple[F, ...]) -> tuple[F, ...]:
+def sort_facts(facts: tuple[F, ...]) -> tuple[F, ...]:
     """Sort directory facts of one kind chronologically."""
-    return tuple(sorted(facts, key=_ORDER[type(facts[0])])) if len(facts) > 1 else facts
+    return tuple(sorted(facts, key=_SORT_KEYS[type(facts[0])])) if len(facts) > 1 else facts
 
 
-def by_key(facts: Iterable[F], key: str) -> dict[str, tuple[F, ...]]:
+def group_facts_by(facts: Iterable[F], key: str) -> dict[str, tuple[F, ...]]:
     """Group directory facts by one of their fields, sorting each group chronologically."""
     groups: dict[str, tuple[F, ...]] = {}
     several: set[str] = set()
@@ -146,26 +146,26 @@ def by_key(facts: Iterable[F], key: str) -> dict[str, tuple[F, ...]]:
             groups[k] = have + alone
             several.add(k)
     for k in several:
-        groups[k] = ordered(groups[k])
+        groups[k] = sort_facts(groups[k])
     return groups
 
 
-def standing_at(record: Record, t: int) -> StandingFact | None:
+def get_status_at(record: OfficeRecord, t: int) -> StandingFact | None:
     """Return an office's level and state at a timestamp, or None before it existed."""
-    return in_force(record.standings, t)
+    return find_valid_fact(record.standings, t)
 
 
-def name_at(record: Record, t: int) -> str:
+def get_name_at(record: OfficeRecord, t: int) -> str:
     """Return an office's official name at a timestamp, or else the nearest one in time."""
     official = [fact for fact in record.names if not fact.variant]
-    fact = in_force(official, t)
+    fact = find_valid_fact(official, t)
     if fact is None and official:
         past = [candidate for candidate in official if candidate.end <= t]
         fact = past[-1] if past else official[0]
     return fact.name if fact else ""
 
 
-def code_at(record: Record, t: int) -> str:
+def get_code_at(record: OfficeRecord, t: int) -> str:
     """Return an office's preferred code at a timestamp, or else its last code."""
     if len(record.codes) == 1:
         return record.codes[0].code
@@ -177,35 +177,35 @@ def code_at(record: Record, t: int) -> str:
         return ""
     if len(live) == 1:
         return live[0].code
-    return min(live, key=_code_order).code
+    return min(live, key=_get_code_sort_key).code
 
 
-def _code_order(fact: CodeFact) -> tuple[int, int]:
-    return CODE_ORDER.get(fact.scheme, 9), len(fact.code)
+def _get_code_sort_key(fact: CodeFact) -> tuple[int, int]:
+    return SCHEME_PREFERENCE.get(fact.scheme, 9), len(fact.code)
 
 
-def office_at(record: Record, t: int) -> Office:
+def get_office_at(record: OfficeRecord, t: int) -> Office:
     """Return an office as of a timestamp; its state is ``planned`` before it exists."""
-    status = standing_at(record, t) or (record.standings[0] if record.standings else None)
-    state = status.state if status and status.start <= t else State.PLANNED
-    parent = in_force(record.parents, t)
+    status = get_status_at(record, t) or (record.standings[0] if record.standings else None)
+    state = status.state if status and status.start <= t else OfficeState.PLANNED
+    parent = find_valid_fact(record.parents, t)
     return Office(
         office_id=record.office_id,
-        code=code_at(record, t),
-        name=name_at(record, t),
-        level=Level(status.level) if status else Level.CENTRAL,
-        kind=Kind(record.kind),
-        state=State(state),
+        code=get_code_at(record, t),
+        name=get_name_at(record, t),
+        level=OfficeLevel(status.level) if status else OfficeLevel.CENTRAL,
+        kind=OfficeKind(record.kind),
+        state=OfficeState(state),
         parent_id=parent.parent_id if parent else None,
     )
 
 
-def system_of_fact(fact: SystemFact) -> System:
+def build_system_from_fact(fact: SystemFact) -> System:
     """Convert a :class:`SystemFact` to a :class:`System`."""
     return System(
         system_id=fact.system_id,
         name=fact.name,
-        receives_by=ReceivesBy(fact.receives_by),
+        receives_by=ReceiveMethod(fact.receives_by),
         state=SystemState(fact.state),
         connected=fact.connected,
     )

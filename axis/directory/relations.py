@@ -5,11 +5,11 @@ Routing does not need this index.
 
 from __future__ import annotations
 
-from axis.directory.records import OfficeRelated
+from axis.directory.records import OfficeDetailFact
 from axis.directory.values import ParentFact, SuccessionFact
 
 
-class RelationIndex:
+class OfficeRelationIndex:
     """An index of all child offices and predecessors that each office ever had.
 
     The validity periods are in the records of those offices.
@@ -21,7 +21,7 @@ class RelationIndex:
         self.children: dict[str, dict[str, None]] = {}
         self.predecessors: dict[str, dict[str, None]] = {}
 
-    def learn(self, fact: OfficeRelated) -> None:
+    def add_fact(self, fact: OfficeDetailFact) -> None:
         """Add a parent or succession fact to the index; other facts are ignored."""
         if isinstance(fact, ParentFact):
             self.children.setdefault(fact.parent_id, {})[fact.office_id] = None

@@ -28,14 +28,14 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from axis.directory.codes import split_codes
-from axis.directory.column_names import PLAN_COLUMNS, choose
-from axis.directory.values import Level, SuccessionKind, micros, parse_moment
-from axis.errors import Place
-from axis.formats.problems import Line, Problems
-from axis.formats.reading import Table, read_table
+from axis.directory.column_names import PLAN_COLUMNS, parse_enum_cell
+from axis.directory.values import OfficeLevel, SuccessionKind, parse_timestamp, to_micros
+from axis.errors import ErrorLocation
+from axis.formats.problems import TableErrorCollector, TableLine
+from axis.formats.reading import ParsedTable, read_table
 
-REQUIRED: Final = ("kind", "from", "effective", "legal_basis")
-OPTIONAL: Final = (
+REQUIRED_PLAN_COLUMNS: Final = ("kind", "from", "effective", "legal_basis")
+OPTIONAL_PLAN_COLUMNS: Final = (
     "to",
     "name",
     "parent",
@@ -47,15 +47,15 @@ OPTIONAL: Final = (
     "system",
 )
 #: Separates successors with names: a semicolon, or the space before the next ``CODE=``.
-_BETWEEN_SUCCESSORS: Final = re.compile(r"\s*;\s*|[\s,]+(?=[^\s,;=]+\s*=)")
-_PAIR: Final = re.compile(r"([^=;]+?)\s*=\s*([^\s,;=]+)(?:[\s,;]+|$)")
-_WITH_SUCCESSOR: Final = (SuccessionKind.MERGE, SuccessionKind.SPLIT, SuccessionKind.RECODE)
+_SUCCESSOR_SEPARATOR: Final = re.compile(r"\s*;\s*|[\s,]+(?=[^\s,;=]+\s*=)")
+_PAIR_PATTERN: Final = re.compile(r"([^=;]+?)\s*=\s*([^\s,;=]+)(?:[\s,;]+|$)")
+_KINDS_WITH_SUCCESSOR: Final = (SuccessionKind.MERGE, SuccessionKind.SPLIT, SuccessionKind.RECODE)
 #: The column that holds the new name or parent. Some plans put it in ``to`` instead.
-_SAID_IN: Final = {SuccessionKind.RENAME: "name", SuccessionKind.MOVE: "parent"}
+_VALUE_COLUMN_BY_KIND: Final = {SuccessionKind.RENAME: "name", SuccessionKind.MOVE: "parent"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Successor:
+class SuccessorOffice:
     """A successor office in a reorganisation, which is newly created if it has a name."""
 
     code: str
@@ -63,54 +63,56 @@ class Successor:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Act:
+class OfficeReorganisation:
     """A single merger, split, rename, code change, move or closure of offices."""
 
     kind: SuccessionKind
     old: tuple[str, ...]  #: codes that are valid just before the reorganisation
     at: int  #: when it takes effect, microseconds
     legal_basis: str
-    new: tuple[Successor, ...] = ()
+    new: tuple[SuccessorOffice, ...] = ()
     name: str = ""
     parent: str = ""
-    level: Level | None = None
+    level: OfficeLevel | None = None
     default: str = ""
     hold: str = ""
     subunits: Mapping[str, str] = field(default_factory=dict)
     document_types: Mapping[str, str] = field(default_factory=dict)
     system: str = ""
-    place: Place | None = None  #: line number in the plan
+    place: ErrorLocation | None = None  #: line number in the plan
 
 
-def read_plan(data: bytes, problems: Problems) -> tuple[list[Act], Table]:
+def read_reorganisation_plan(
+    data: bytes, problems: TableErrorCollector
+) -> tuple[list[OfficeReorganisation], ParsedTable]:
     """Parse a plan file into reorganisations and a table; add errors to ``problems``."""
     table = read_table(
         data,
         problems,
-        required=REQUIRED,
-        optional=OPTIONAL,
+        required=REQUIRED_PLAN_COLUMNS,
+        optional=OPTIONAL_PLAN_COLUMNS,
         names=PLAN_COLUMNS,
         days=("effective",),
     )
-    return [act for line in table.lines if (act := _read(line, problems)) is not None], table
+    return [act for line in table.lines if (act := _parse_row(line, problems)) is not None], table
 
 
-def parse_successor(word: str) -> Successor:
+def parse_successor(word: str) -> SuccessorOffice:
     """Parse a successor office written as ``CODE`` or ``CODE=NAME``."""
     code, _, name = word.partition("=")
-    return Successor(code=code.strip(), name=name.strip())
+    return SuccessorOffice(code=code.strip(), name=name.strip())
 
 
-def parse_successors(words: str) -> tuple[Successor, ...]:
+def parse_successors(words: str) -> tuple[SuccessorOffice, ...]:
     """Parse a list of successor offices such as ``H62.1; H62.9=UBND xã Mới``.
 
     Other separators are accepted too.
     """
-    parts = _BETWEEN_SUCCESSORS.split(words) if "=" in words else split_codes(words)
+    parts = _SUCCESSOR_SEPARATOR.split(words) if "=" in words else split_codes(words)
     return tuple(parse_successor(part) for part in parts if part.strip())
 
 
-def parse_pairs(words: str) -> dict[str, str]:
+def parse_name_code_pairs(words: str) -> dict[str, str]:
     """Parse ``NAME=CODE`` pairs separated by semicolons, commas or spaces.
 
     Raises:
@@ -118,7 +120,7 @@ def parse_pairs(words: str) -> dict[str, str]:
     """
     pairs, rest = {}, words.strip(" ,;")
     while rest:
-        pair = _PAIR.match(rest)
+        pair = _PAIR_PATTERN.match(rest)
         if pair is None:
             raise ValueError(rest)
         pairs[pair[1]] = pair[2]
@@ -126,40 +128,48 @@ def parse_pairs(words: str) -> dict[str, str]:
     return pairs
 
 
-def _read(line: Line, problems: Problems) -> Act | None:
-    cells = {**dict.fromkeys(OPTIONAL, ""), **line.cells}
+def _parse_row(line: TableLine, problems: TableErrorCollector) -> OfficeReorganisation | None:
+    cells = {**dict.fromkeys(OPTIONAL_PLAN_COLUMNS, ""), **line.cells}
     before = len(problems)
-    if not all(cells[name] for name in REQUIRED):
+    if not all(cells[name] for name in REQUIRED_PLAN_COLUMNS):
         return None
-    kind = choose(line, "kind", SuccessionKind, cells["kind"], problems)
-    level = choose(line, "level", Level, cells["level"], problems) if cells["level"] else None
+    kind = parse_enum_cell(line, "kind", SuccessionKind, cells["kind"], problems)
+    level = (
+        parse_enum_cell(line, "level", OfficeLevel, cells["level"], problems)
+        if cells["level"]
+        else None
+    )
     at = 0
     try:
-        at = micros(parse_moment(cells["effective"]))
+        at = to_micros(parse_timestamp(cells["effective"]))
     except ValueError:
         got = cells["effective"]
-        problems.at(line, "effective", "directory.unknown-value", got=got, expected="2025-07-01")
+        problems.add_cell_error(
+            line, "effective", "directory.unknown-value", got=got, expected="2025-07-01"
+        )
     pairs: dict[str, dict[str, str]] = {}
     for name in ("subunits", "document_types"):
         try:
-            pairs[name] = parse_pairs(cells[name])
+            pairs[name] = parse_name_code_pairs(cells[name])
         except ValueError as error:
-            problems.at(line, name, "directory.unknown-value", got=str(error), expected="NAME=CODE")
-    if kind in _SAID_IN:
-        column = _SAID_IN[kind]
+            problems.add_cell_error(
+                line, name, "directory.unknown-value", got=str(error), expected="NAME=CODE"
+            )
+    if kind in _VALUE_COLUMN_BY_KIND:
+        column = _VALUE_COLUMN_BY_KIND[kind]
         cells[column] = cells[column] or cells["to"]
         if not cells[column] and not cells["level"]:
-            problems.at(line, column, "directory.missing-value")
-    elif kind in _WITH_SUCCESSOR and not cells["to"]:
-        problems.at(line, "to", "directory.missing-value")
+            problems.add_cell_error(line, column, "directory.missing-value")
+    elif kind in _KINDS_WITH_SUCCESSOR and not cells["to"]:
+        problems.add_cell_error(line, "to", "directory.missing-value")
     if len(problems) > before or kind is None:
         return None
-    return Act(
+    return OfficeReorganisation(
         kind=kind,
         old=split_codes(cells["from"]),
         at=at,
         legal_basis=cells["legal_basis"],
-        new=parse_successors(cells["to"]) if kind in _WITH_SUCCESSOR else (),
+        new=parse_successors(cells["to"]) if kind in _KINDS_WITH_SUCCESSOR else (),
         name=cells["name"],
         parent=cells["parent"],
         level=level,

@@ -15,32 +15,34 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from axis.directory.errors import RecipientNotYetError, RecipientUnknownError
-from axis.directory.records import Record, code_at
+from axis.directory.records import OfficeRecord, get_code_at
 from axis.directory.values import (
-    ALWAYS,
+    MIN_TIMESTAMP,
     CodeFact,
-    Held,
-    HeldReason,
+    HeldAddress,
+    HoldReason,
+    OfficeState,
+    ResolvedAddress,
     RuleFact,
-    RuleKind,
-    Served,
-    State,
-    Step,
+    SplitRuleKind,
     SuccessionFact,
     SuccessionKind,
-    moment,
+    SuccessionStep,
+    from_micros,
 )
 from axis.formats.spelling import is_same_name
 
 #: Plain strings, because facts hold plain strings and looking up enumeration members is slow.
-_ACTIVE: Final = State.ACTIVE.value
-_PLANNED: Final = State.PLANNED.value
-_SUSPENDED: Final = State.SUSPENDED.value
+_ACTIVE: Final = OfficeState.ACTIVE.value
+_PLANNED: Final = OfficeState.PLANNED.value
+_SUSPENDED: Final = OfficeState.SUSPENDED.value
 _RECODE: Final = SuccessionKind.RECODE.value
-_KINDS: Final[Mapping[str, SuccessionKind]] = {kind.value: kind for kind in SuccessionKind}
+_KINDS_BY_VALUE: Final[Mapping[str, SuccessionKind]] = {kind.value: kind for kind in SuccessionKind}
 
 
-def holder_at(holders: Sequence[CodeFact], t: int, scheme: str | None = None) -> CodeFact | None:
+def find_code_holder(
+    holders: Sequence[CodeFact], t: int, scheme: str | None = None
+) -> CodeFact | None:
     """Return the holder of a code at a timestamp, or else its last earlier holder, or None."""
     best: CodeFact | None = None
     for fact in holders:
@@ -53,8 +55,8 @@ def holder_at(holders: Sequence[CodeFact], t: int, scheme: str | None = None) ->
     return best
 
 
-def resolve(
-    records: Mapping[str, Record],
+def resolve_address(
+    records: Mapping[str, OfficeRecord],
     holders: Sequence[CodeFact],
     code: str,
     t: int,
@@ -62,7 +64,7 @@ def resolve(
     scheme: str | None = None,
     subunit: str | None = None,
     document_type: str | None = None,
-) -> Served | Held:
+) -> ResolvedAddress | HeldAddress:
     """Resolve an office code to the receiving office, or to a reason to hold documents.
 
     ``t`` is in microseconds.
@@ -72,75 +74,77 @@ def resolve(
         RecipientNotYetError: the code takes effect later, or its office is not active yet.
     """
     # 1. The office that the address names.
-    held = holder_at(holders, t, scheme)
+    held = find_code_holder(holders, t, scheme)
     if held is None:
         future = [f.start for f in holders if scheme is None or f.scheme == scheme]
         if future:
-            raise _not_yet(code, min(future))
+            raise _build_not_yet_error(code, min(future))
         raise RecipientUnknownError(code=code)
     written = record = records[held.office_id]
-    state = _state(record, t)
+    state = _get_state_at(record, t)
     if state == _ACTIVE and held.start <= t < held.end:
-        return Served(
+        return ResolvedAddress(
             office_id=record.office_id,
             code=held.code,
             written_office_id=record.office_id,
-            formerly=_former(holders, held) if len(holders) > 1 else None,
+            formerly=_find_former_holder(holders, held) if len(holders) > 1 else None,
         )
 
     # 2. Follow the successions; 3. apply the rules of split offices.
-    steps: list[Step] = []
+    steps: list[SuccessionStep] = []
     seen = {record.office_id}
     while state != _ACTIVE:
         if state == _PLANNED:
-            raise _not_yet(code, record.standings[0].start if record.standings else ALWAYS)
+            raise _build_not_yet_error(
+                code, record.standings[0].start if record.standings else MIN_TIMESTAMP
+            )
         if state == _SUSPENDED:
-            return _held(HeldReason.SUSPENDED, record, written, (), steps)
-        onward = successors(record, t)
+            return _build_held_result(HoldReason.SUSPENDED, record, written, (), steps)
+        onward = list_successions(record, t)
         rule = None
         if len(onward) > 1 or record.rules:
-            rule = choose(record.rules, t, subunit=subunit, document_type=document_type)
+            rule = choose_split_rule(record.rules, t, subunit=subunit, document_type=document_type)
             if rule is None or rule.successor_id is None:
-                reason = HeldReason.DIVIDED if rule is None else HeldReason.RULE
-                return _held(reason, record, written, onward, steps, rule=rule)
+                reason = HoldReason.DIVIDED if rule is None else HoldReason.RULE
+                return _build_held_result(reason, record, written, onward, steps, rule=rule)
             onward = [fact for fact in onward if fact.successor_id == rule.successor_id]
         if not onward:
-            return _held(HeldReason.NO_SUCCESSOR, record, written, (), steps)
+            return _build_held_result(HoldReason.NO_SUCCESSOR, record, written, (), steps)
         fact = onward[0]
         successor_id = fact.successor_id or ""
         if successor_id in seen:  # only in corrupted data: avoid an endless loop
-            return _held(HeldReason.NO_SUCCESSOR, record, written, (), steps)
+            return _build_held_result(HoldReason.NO_SUCCESSOR, record, written, (), steps)
         seen.add(successor_id)
-        steps.append(_step(fact, successor_id, rule))
+        steps.append(_build_step(fact, successor_id, rule))
         record = records[successor_id]
-        state = _state(record, t)
+        state = _get_state_at(record, t)
     if not steps:
         steps.extend(
-            _step(fact, record.office_id, None)
+            _build_step(fact, record.office_id, None)
             for fact in record.successions
             if fact.kind == _RECODE and fact.effective == held.end
         )
-    return Served(
+    return ResolvedAddress(
         office_id=record.office_id,
-        code=code_at(record, t),
+        code=get_code_at(record, t),
         written_office_id=written.office_id,
         via=tuple(steps),
     )
 
 
-def _state(record: Record, t: int) -> str:
+def _get_state_at(record: OfficeRecord, t: int) -> str:
     for status in record.standings:
         if status.start <= t < status.end:
             return status.state
     return _PLANNED
 
 
-def _former(holders: Sequence[CodeFact], held: CodeFact) -> str | None:
+def _find_former_holder(holders: Sequence[CodeFact], held: CodeFact) -> str | None:
     others = [f for f in holders if f.end <= held.start and f.office_id != held.office_id]
     return others[-1].office_id if others else None
 
 
-def successors(record: Record, t: int) -> list[SuccessionFact]:
+def list_successions(record: OfficeRecord, t: int) -> list[SuccessionFact]:
     """Return an office's succession facts in effect at ``t``, one per successor office."""
     successions: list[SuccessionFact] = []
     for fact in record.successions:
@@ -152,7 +156,7 @@ def successors(record: Record, t: int) -> list[SuccessionFact]:
     return successions
 
 
-def choose(
+def choose_split_rule(
     rules: Sequence[RuleFact], t: int, *, subunit: str | None, document_type: str | None
 ) -> RuleFact | None:
     """Return the rule that routes a document addressed to a split office.
@@ -160,40 +164,40 @@ def choose(
     The order of precedence is sub-unit, document type, hold and default.
     """
     live = [rule for rule in rules if rule.start <= t < rule.end]
-    criteria = ((RuleKind.SUBUNIT, subunit), (RuleKind.DOCUMENT_TYPE, document_type))
+    criteria = ((SplitRuleKind.SUBUNIT, subunit), (SplitRuleKind.DOCUMENT_TYPE, document_type))
     for kind, value in criteria:
         for rule in live:
             if rule.kind == kind and value is not None and is_same_name(rule.matches, value):
                 return rule
-    for kind in (RuleKind.HOLD, RuleKind.DEFAULT):
+    for kind in (SplitRuleKind.HOLD, SplitRuleKind.DEFAULT):
         for rule in live:
             if rule.kind == kind:
                 return rule
     return None
 
 
-def _step(fact: SuccessionFact, successor_id: str, rule: RuleFact | None) -> Step:
-    return Step(
+def _build_step(fact: SuccessionFact, successor_id: str, rule: RuleFact | None) -> SuccessionStep:
+    return SuccessionStep(
         succession_id=fact.succession_id,
-        kind=_KINDS[fact.kind],
+        kind=_KINDS_BY_VALUE[fact.kind],
         from_office_id=fact.office_id,
         to_office_id=successor_id,
         effective=fact.effective,
         legal_basis=fact.legal_basis,
-        rule=RuleKind(rule.kind) if rule else None,
+        rule=SplitRuleKind(rule.kind) if rule else None,
     )
 
 
-def _held(
-    reason: HeldReason,
-    record: Record,
-    written: Record,
+def _build_held_result(
+    reason: HoldReason,
+    record: OfficeRecord,
+    written: OfficeRecord,
     onward: Sequence[SuccessionFact],
-    steps: Sequence[Step],
+    steps: Sequence[SuccessionStep],
     *,
     rule: RuleFact | None = None,
-) -> Held:
-    return Held(
+) -> HeldAddress:
+    return HeldAddress(
         reason=reason,
         office_id=record.office_id,
         written_office_id=written.office_id,
@@ -203,6 +207,6 @@ def _held(
     )
 
 
-def _not_yet(code: str, start: int) -> RecipientNotYetError:
-    at = moment(start)
+def _build_not_yet_error(code: str, start: int) -> RecipientNotYetError:
+    at = from_micros(start)
     return RecipientNotYetError(code=code, valid_from=at.isoformat() if at else None)

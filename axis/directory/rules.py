@@ -7,22 +7,22 @@ from dataclasses import dataclass
 
 from msgspec import structs
 
-from axis.directory.change import Change
+from axis.directory.change import DirectoryChange
 from axis.directory.errors import DirectoryRefusedError, OfficeUnknownError
-from axis.directory.parties import shown
-from axis.directory.records import Fact, in_force
-from axis.directory.resolution import holder_at, successors
+from axis.directory.parties import format_micros
+from axis.directory.records import SnapshotFact, find_valid_fact
+from axis.directory.resolution import find_code_holder, list_successions
 from axis.directory.snapshot import Directory
-from axis.directory.values import FOREVER, RuleFact, RuleKind
+from axis.directory.values import MAX_TIMESTAMP, RuleFact, SplitRuleKind
 from axis.errors import AxisError
-from axis.formats.problems import Problems
+from axis.formats.problems import TableErrorCollector
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RulePlan:
+class SplitRulePlan:
     """A planned change to the routing rules of a split office."""
 
-    change: Change
+    change: DirectoryChange
     office_id: str
 
     def summary(self) -> Mapping[str, object]:
@@ -30,7 +30,7 @@ class RulePlan:
         return {"office_id": self.office_id, "rules": len(self.change.added)}
 
 
-def plan_rules(
+def plan_split_rules(
     directory: Directory,
     code: str,
     *,
@@ -39,7 +39,7 @@ def plan_rules(
     hold: str = "",
     subunits: Mapping[str, str] | None = None,
     document_types: Mapping[str, str] | None = None,
-) -> RulePlan:
+) -> SplitRulePlan:
     """Return the change that sets the rules of a split office from ``start`` on.
 
     An earlier rule for the same case ends then; *hold* and *default* replace each other.
@@ -48,29 +48,31 @@ def plan_rules(
         DirectoryRefusedError: the code is unknown, no rule is named, or a rule names an office that
             does not succeed this one.
     """
-    problems = Problems()
-    fact = holder_at([f for f in directory.holders(code) if f.start < start], start - 1)
-    record = directory.record(fact.office_id) if fact else None
+    problems = TableErrorCollector()
+    fact = find_code_holder(
+        [f for f in directory.get_code_holders(code) if f.start < start], start - 1
+    )
+    record = directory.get_record(fact.office_id) if fact else None
     if record is None:
-        problems.add(OfficeUnknownError(code=code, at=shown(start)))
-        raise DirectoryRefusedError.of(problems.sorted(), source="the rule")
-    successor_ids = {f.successor_id for f in successors(record, FOREVER)}
-    wanted: list[tuple[RuleKind, str, str]] = [
-        *((RuleKind.SUBUNIT, name, to) for name, to in (subunits or {}).items()),
-        *((RuleKind.DOCUMENT_TYPE, name, to) for name, to in (document_types or {}).items()),
+        problems.add(OfficeUnknownError(code=code, at=format_micros(start)))
+        raise DirectoryRefusedError.from_problems(problems.sorted(), source="the rule")
+    successor_ids = {f.successor_id for f in list_successions(record, MAX_TIMESTAMP)}
+    wanted: list[tuple[SplitRuleKind, str, str]] = [
+        *((SplitRuleKind.SUBUNIT, name, to) for name, to in (subunits or {}).items()),
+        *((SplitRuleKind.DOCUMENT_TYPE, name, to) for name, to in (document_types or {}).items()),
     ]
     if default:
-        wanted.append((RuleKind.DEFAULT, "", default))
+        wanted.append((SplitRuleKind.DEFAULT, "", default))
     if hold:
-        wanted.append((RuleKind.HOLD, hold, ""))
+        wanted.append((SplitRuleKind.HOLD, hold, ""))
     if not wanted:
         problems.add(AxisError("directory.nothing-to-change", kind="rule", code=code))
-    added: list[Fact] = []
-    retired: list[Fact] = []
+    added: list[SnapshotFact] = []
+    retired: list[SnapshotFact] = []
     for kind, matches, to in wanted:
-        successor = in_force(directory.holders(to), start) if to else None
+        successor = find_valid_fact(directory.get_code_holders(to), start) if to else None
         if to and (successor is None or successor.office_id not in successor_ids):
-            problems.add(AxisError("directory.successor-missing", code=to, at=shown(start)))
+            problems.add(AxisError("directory.successor-missing", code=to, at=format_micros(start)))
             continue
         new = RuleFact(
             record.office_id,
@@ -78,23 +80,24 @@ def plan_rules(
             matches,
             successor.office_id if successor else None,
             start,
-            FOREVER,
+            MAX_TIMESTAMP,
         )
         for old in record.rules:
-            if _excludes(new, old) and old.end > start:
+            if _is_conflicting_rule(new, old) and old.end > start:
                 retired.append(old)
                 if old.start < start:
                     added.append(structs.replace(old, end=start))
         added.append(new)
     if problems:
-        raise DirectoryRefusedError.of(problems.sorted(), source="the rule")
-    return RulePlan(
-        change=Change(added=tuple(added), retired=tuple(retired)), office_id=record.office_id
+        raise DirectoryRefusedError.from_problems(problems.sorted(), source="the rule")
+    return SplitRulePlan(
+        change=DirectoryChange(added=tuple(added), retired=tuple(retired)),
+        office_id=record.office_id,
     )
 
 
-def _excludes(new: RuleFact, old: RuleFact) -> bool:
-    general = (RuleKind.HOLD, RuleKind.DEFAULT)
+def _is_conflicting_rule(new: RuleFact, old: RuleFact) -> bool:
+    general = (SplitRuleKind.HOLD, SplitRuleKind.DEFAULT)
     if new.kind in general:
         return old.kind in general
     return (new.kind, new.matches) == (old.kind, old.matches)

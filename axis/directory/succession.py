@@ -17,53 +17,65 @@ from typing import Any
 
 from msgspec import structs
 
-from axis.directory.change import Change
-from axis.directory.codes import scheme_of
+from axis.directory.change import DirectoryChange
+from axis.directory.codes import guess_code_scheme
 from axis.directory.errors import DirectoryRefusedError
-from axis.directory.parties import Parties, shown
-from axis.directory.records import Record, code_at, in_force, name_at, standing_at
-from axis.directory.reorganisations import Act, Successor, read_plan
-from axis.directory.snapshot import Directory, Draft
+from axis.directory.parties import ReorganisationResolver, format_micros
+from axis.directory.records import (
+    OfficeRecord,
+    find_valid_fact,
+    get_code_at,
+    get_name_at,
+    get_status_at,
+)
+from axis.directory.reorganisations import (
+    OfficeReorganisation,
+    SuccessorOffice,
+    read_reorganisation_plan,
+)
+from axis.directory.snapshot import Directory, DirectoryDraft
 from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
     ActingFact,
     CodeFact,
     OfficeFact,
+    OfficeState,
     ParentFact,
     RuleFact,
-    RuleKind,
+    SplitRuleKind,
     StandingFact,
-    State,
     SuccessionFact,
     SuccessionKind,
-    moment,
+    from_micros,
 )
-from axis.formats.problems import Problems
-from axis.formats.reading import Table
+from axis.formats.problems import TableErrorCollector
+from axis.formats.reading import ParsedTable
 
 
-def plan_acts(directory: Directory, acts: Iterable[Act], problems: Problems) -> Draft:
+def apply_reorganisations(
+    directory: Directory, acts: Iterable[OfficeReorganisation], problems: TableErrorCollector
+) -> DirectoryDraft:
     """Apply reorganisations in order to a new directory draft, skipping invalid ones."""
-    draft = directory.draft()
+    draft = directory.create_draft()
     for act in acts:
         before = len(problems)
-        change = _Planner(draft, _settle_codes(draft, act), problems).run()
+        change = _ReorganisationPlanner(draft, _normalize_codes(draft, act), problems).run()
         if len(problems) == before:
             draft.apply(change)
     return draft
 
 
-def _settle_codes(draft: Draft, act: Act) -> Act:
+def _normalize_codes(draft: DirectoryDraft, act: OfficeReorganisation) -> OfficeReorganisation:
     """Return a reorganisation with its office codes spelled as in the directory."""
 
     def settle(code: str) -> str:
-        holders = draft.holders(code) if code else ()
+        holders = draft.get_code_holders(code) if code else ()
         return holders[0].code if holders else code
 
     new = act.new
     if act.kind is not SuccessionKind.RECODE:
-        new = tuple(s if s.name else Successor(code=settle(s.code)) for s in act.new)
+        new = tuple(s if s.name else SuccessorOffice(code=settle(s.code)) for s in act.new)
     return replace(
         act,
         old=tuple(map(settle, act.old)),
@@ -75,12 +87,14 @@ def _settle_codes(draft: Draft, act: Act) -> Act:
     )
 
 
-class _Planner(Parties):
+class _ReorganisationPlanner(ReorganisationResolver):
     """A planner that computes the directory change for one reorganisation."""
 
-    def run(self) -> Change:
+    def run(self) -> DirectoryChange:
         """Return the directory change for the reorganisation, recording any problems."""
-        olds = [record for code in self.act.old if (record := self._old(code)) is not None]
+        olds = [
+            record for code in self.act.old if (record := self._find_predecessor(code)) is not None
+        ]
         if len(olds) == len(self.act.old):
             plan = {
                 SuccessionKind.MERGE: self._merge,
@@ -91,93 +105,105 @@ class _Planner(Parties):
                 SuccessionKind.CLOSE: self._close_all,
             }[self.act.kind]
             plan(olds)
-        return Change(added=tuple(self.added), retired=tuple(self.retired))
+        return DirectoryChange(added=tuple(self.added), retired=tuple(self.retired))
 
     # --- kinds of reorganisation ---
 
-    def _merge(self, olds: Sequence[Record]) -> None:
+    def _merge(self, olds: Sequence[OfficeRecord]) -> None:
         if len(self.act.new) != 1:
-            self._no("directory.nothing-to-change", kind=self.act.kind, code=" ".join(self.act.old))
+            self._add_problem(
+                "directory.nothing-to-change", kind=self.act.kind, code=" ".join(self.act.old)
+            )
             return
-        into = self._successor(self.act.new[0], olds)
+        into = self._resolve_successor(self.act.new[0], olds)
         if into is None:
             return
         for old in olds:
             if old.office_id != into.office_id:
-                self._succeed(old, [into])
+                self._add_successions(old, [into])
                 self._close(old)
-                self._rehome_children(old, into)
-        self._rehome_system(olds, into)
+                self._move_children(old, into)
+        self._inherit_system(olds, into)
 
-    def _split(self, olds: Sequence[Record]) -> None:
+    def _split(self, olds: Sequence[OfficeRecord]) -> None:
         (old, *others) = olds
-        into = [self._successor(successor, olds) for successor in self.act.new]
+        into = [self._resolve_successor(successor, olds) for successor in self.act.new]
         if others or len(into) < 2:
-            self._no("directory.nothing-to-change", kind=self.act.kind, code=" ".join(self.act.old))
+            self._add_problem(
+                "directory.nothing-to-change", kind=self.act.kind, code=" ".join(self.act.old)
+            )
             return
         successors = [record for record in into if record is not None]
         if len(successors) < len(into):
             return
-        self._rules(old, successors)
-        self._succeed(old, [record for record in successors if record.office_id != old.office_id])
+        self._add_split_rules(old, successors)
+        self._add_successions(
+            old, [record for record in successors if record.office_id != old.office_id]
+        )
         if all(record.office_id != old.office_id for record in successors):
             self._close(old)
             self._refuse_orphans(old)
         for record in successors:
-            self._rehome_system([old], record)
+            self._inherit_system([old], record)
 
-    def _rename(self, olds: Sequence[Record]) -> None:
+    def _rename(self, olds: Sequence[OfficeRecord]) -> None:
         t = self.act.at
         for old in olds:
-            if not self.act.name or name_at(old, t) == self.act.name:
-                self._no("directory.nothing-to-change", kind=self.act.kind, code=code_at(old, t))
+            if not self.act.name or get_name_at(old, t) == self.act.name:
+                self._add_problem(
+                    "directory.nothing-to-change", kind=self.act.kind, code=get_code_at(old, t)
+                )
                 continue
             official = [fact for fact in old.names if not fact.variant]
             self._replace(official, lambda f: structs.replace(f, name=self.act.name), "name", old)
-            self._succeed(old, [old])
+            self._add_successions(old, [old])
 
-    def _recode(self, olds: Sequence[Record]) -> None:
+    def _recode(self, olds: Sequence[OfficeRecord]) -> None:
         (old, *others) = olds
         if others or len(self.act.new) != 1 or self.act.new[0].code == self.act.old[0]:
-            self._no("directory.nothing-to-change", kind=self.act.kind, code=" ".join(self.act.old))
+            self._add_problem(
+                "directory.nothing-to-change", kind=self.act.kind, code=" ".join(self.act.old)
+            )
             return
         code = self.act.new[0].code
-        if self._is_free(code, old):
+        if self._is_code_available(code, old):
             current = [fact for fact in old.codes if fact.code == self.act.old[0]]
-            scheme = scheme_of(code)
+            scheme = guess_code_scheme(code)
             self._replace(
                 current, lambda f: structs.replace(f, code=code, scheme=scheme), "code", old
             )
-            self._succeed(old, [old])
+            self._add_successions(old, [old])
 
-    def _move(self, olds: Sequence[Record]) -> None:
+    def _move(self, olds: Sequence[OfficeRecord]) -> None:
         t, act = self.act.at, self.act
         for old in olds:
-            status = standing_at(old, t)
+            status = get_status_at(old, t)
             if act.level and status and status.level != act.level:
-                self._replace(old.standings, self._leveled, "level", old)
+                self._replace(old.standings, self._with_new_level, "level", old)
             elif not act.parent:
-                self._no("directory.nothing-to-change", kind=act.kind, code=code_at(old, t))
+                self._add_problem(
+                    "directory.nothing-to-change", kind=act.kind, code=get_code_at(old, t)
+                )
                 continue
             if act.parent:
-                parent = self._parent(act.parent, old)
+                parent = self._resolve_parent(act.parent, old)
                 if parent is None:
                     continue
                 self._reparent(old, parent)
-            self._succeed(old, [old])
+            self._add_successions(old, [old])
 
-    def _leveled(self, fact: StandingFact) -> StandingFact:
+    def _with_new_level(self, fact: StandingFact) -> StandingFact:
         return structs.replace(fact, level=str(self.act.level))
 
-    def _close_all(self, olds: Sequence[Record]) -> None:
+    def _close_all(self, olds: Sequence[OfficeRecord]) -> None:
         for old in olds:
-            self._succeed(old, [None])
+            self._add_successions(old, [None])
             self._close(old)
             self._refuse_orphans(old)
 
     # --- changes of facts ---
 
-    def _succeed(self, old: Record, into: Sequence[Record | None]) -> None:
+    def _add_successions(self, old: OfficeRecord, into: Sequence[OfficeRecord | None]) -> None:
         for record in into:
             self.added.append(
                 SuccessionFact(
@@ -190,53 +216,62 @@ class _Planner(Parties):
                 )
             )
 
-    def _close(self, old: Record) -> None:
+    def _close(self, old: OfficeRecord) -> None:
         """End all facts about an office, except its name and its system."""
         t = self.act.at
-        for record in self.draft.predecessors(old.office_id):
+        for record in self.draft.iter_predecessors(old.office_id):
             for onward in record.successions:
                 if onward.successor_id == old.office_id and onward.effective > t:
-                    self._later("succession", record, onward.effective)
+                    self._report_later_facts("succession", record, onward.effective)
         for status in old.standings:
             if status.start >= t:
-                self._later("state", old, status.start)
+                self._report_later_facts("state", old, status.start)
             elif status.end > t:
                 self.retired.append(status)
                 self.added.append(structs.replace(status, end=t))
                 self.added.append(
-                    structs.replace(status, state=State.CLOSED, start=t, end=FOREVER)
+                    structs.replace(status, state=OfficeState.CLOSED, start=t, end=MAX_TIMESTAMP)
                 )
         spans: tuple[CodeFact | ParentFact, ...] = (*old.codes, *old.parents)
         for fact in spans:
             if fact.start == t and isinstance(fact, ParentFact):
                 self.retired.append(fact)  # added by another reorganisation of the same day
             elif fact.start >= t:
-                self._later("code" if isinstance(fact, CodeFact) else "parent", old, fact.start)
+                self._report_later_facts(
+                    "code" if isinstance(fact, CodeFact) else "parent", old, fact.start
+                )
             elif fact.end > t:
                 self.retired.append(fact)
                 self.added.append(structs.replace(fact, end=t))
 
-    def _replace(self, facts: Sequence[Any], new: Any, what: str, old: Record) -> None:
+    def _replace(self, facts: Sequence[Any], new: Any, what: str, old: OfficeRecord) -> None:
         """Replace the value of a fact from the reorganisation's effective time on.
 
         A value that begins later is not overwritten.
         """
         t = self.act.at
-        fact = in_force(facts, t)
+        fact = find_valid_fact(facts, t)
         if fact is None:
-            self._no("directory.before-existence", code=code_at(old, t), start="–", at=shown(t))
+            self._add_problem(
+                "directory.before-existence",
+                code=get_code_at(old, t),
+                start="–",
+                at=format_micros(t),
+            )
             return
-        if fact.end < FOREVER:
-            self._later(what, old, fact.end)
+        if fact.end < MAX_TIMESTAMP:
+            self._report_later_facts(what, old, fact.end)
             return
         self.retired.append(fact)
         if fact.start < t:
             self.added.append(structs.replace(fact, end=t))
         self.added.append(structs.replace(new(fact), start=t))
 
-    def _reparent(self, child: Record, parent: Record) -> None:
-        if in_force(child.parents, self.act.at) is None:
-            self.added.append(ParentFact(child.office_id, parent.office_id, self.act.at, FOREVER))
+    def _reparent(self, child: OfficeRecord, parent: OfficeRecord) -> None:
+        if find_valid_fact(child.parents, self.act.at) is None:
+            self.added.append(
+                ParentFact(child.office_id, parent.office_id, self.act.at, MAX_TIMESTAMP)
+            )
             return
         self._replace(
             child.parents,
@@ -245,99 +280,116 @@ class _Planner(Parties):
             child,
         )
 
-    def _rehome_children(self, old: Record, into: Record) -> None:
-        at = moment(self.act.at)
-        for child_id in self.draft.children(old.office_id, at) if at else ():
-            child = self.draft.record(child_id)
+    def _move_children(self, old: OfficeRecord, into: OfficeRecord) -> None:
+        at = from_micros(self.act.at)
+        for child_id in self.draft.iter_children(old.office_id, at) if at else ():
+            child = self.draft.get_record(child_id)
             if child is not None:
                 self._reparent(child, into)
 
-    def _rehome_system(self, olds: Sequence[Record], into: Record) -> None:
+    def _inherit_system(self, olds: Sequence[OfficeRecord], into: OfficeRecord) -> None:
         """Assign the predecessors' system to a successor office that has no system."""
         t = self.act.at
-        if in_force(into.actings, t) is not None:
+        if find_valid_fact(into.actings, t) is not None:
             return
-        if self.act.system and self.draft.system(self.act.system) is None:
-            self._no("system.unknown", system_id=self.act.system)
+        if self.act.system and self.draft.get_system(self.act.system) is None:
+            self._add_problem("system.unknown", system_id=self.act.system)
             return
-        systems = {fact.system_id for old in olds if (fact := in_force(old.actings, t))}
+        systems = {fact.system_id for old in olds if (fact := find_valid_fact(old.actings, t))}
         if self.act.system:
             systems = {self.act.system}
         if len(systems) > 1:
             several = ", ".join(sorted(systems))
-            self._no("directory.orphan-queue", code=code_at(into, t), at=shown(t), systems=several)
+            self._add_problem(
+                "directory.orphan-queue",
+                code=get_code_at(into, t),
+                at=format_micros(t),
+                systems=several,
+            )
         for system_id in systems:
-            start = t if into.standings and into.standings[0].start == t else ALWAYS
-            self.added.append(ActingFact(into.office_id, system_id, start, FOREVER))
+            start = t if into.standings and into.standings[0].start == t else MIN_TIMESTAMP
+            self.added.append(ActingFact(into.office_id, system_id, start, MAX_TIMESTAMP))
 
-    def _rules(self, old: Record, into: Sequence[Record]) -> None:
+    def _add_split_rules(self, old: OfficeRecord, into: Sequence[OfficeRecord]) -> None:
         by_code = {fact.code: record.office_id for record in into for fact in record.codes}
         t, act = self.act.at, self.act
         wanted = [
-            *((RuleKind.SUBUNIT, name, code) for name, code in act.subunits.items()),
-            *((RuleKind.DOCUMENT_TYPE, name, code) for name, code in act.document_types.items()),
+            *((SplitRuleKind.SUBUNIT, name, code) for name, code in act.subunits.items()),
+            *(
+                (SplitRuleKind.DOCUMENT_TYPE, name, code)
+                for name, code in act.document_types.items()
+            ),
         ]
         if act.default:
-            wanted.append((RuleKind.DEFAULT, "", act.default))
+            wanted.append((SplitRuleKind.DEFAULT, "", act.default))
         if act.hold:
-            self.added.append(RuleFact(old.office_id, RuleKind.HOLD, act.hold, None, t, FOREVER))
+            self.added.append(
+                RuleFact(old.office_id, SplitRuleKind.HOLD, act.hold, None, t, MAX_TIMESTAMP)
+            )
         remains = any(record.office_id == old.office_id for record in into)
         if not wanted and not act.hold and not remains:
-            self._no("directory.no-rule", code=act.old[0], count=len(into))
+            self._add_problem("directory.no-rule", code=act.old[0], count=len(into))
         for kind, name, code in wanted:
             if code not in by_code:
-                self._no("directory.successor-missing", code=code, at=shown(t))
+                self._add_problem("directory.successor-missing", code=code, at=format_micros(t))
                 continue
-            self.added.append(RuleFact(old.office_id, kind, name, by_code[code], t, FOREVER))
+            self.added.append(RuleFact(old.office_id, kind, name, by_code[code], t, MAX_TIMESTAMP))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ActPlan:
+class ReorganisationPlan:
     """The net effect of reorganisations that were applied to a draft of the directory."""
 
-    draft: Draft
-    change: Change
+    draft: DirectoryDraft
+    change: DirectoryChange
     acts: int
-    table: Table | None = None  #: the parsed plan, if it was a file
+    table: ParsedTable | None = None  #: the parsed plan, if it was a file
 
     def summary(self) -> Mapping[str, int]:
         """Return the summary that is stored with the directory change."""
-        return count(self.change) | {"acts": self.acts}
+        return count_change_effects(self.change) | {"acts": self.acts}
 
 
-def plan_reorganisation(directory: Directory, acts: Sequence[Act], *, source: str) -> ActPlan:
+def plan_reorganisation(
+    directory: Directory, acts: Sequence[OfficeReorganisation], *, source: str
+) -> ReorganisationPlan:
     """Return the net directory change of a sequence of reorganisations.
 
     Raises:
         DirectoryRefusedError: a reorganisation is impossible; every reason is listed.
     """
-    problems = Problems()
-    draft = plan_acts(directory, acts, problems)
+    problems = TableErrorCollector()
+    draft = apply_reorganisations(directory, acts, problems)
     if problems:
-        raise DirectoryRefusedError.of(problems.sorted(), source=source)
-    return ActPlan(draft=draft, change=draft.change(), acts=len(acts))
+        raise DirectoryRefusedError.from_problems(problems.sorted(), source=source)
+    return ReorganisationPlan(draft=draft, change=draft.get_net_change(), acts=len(acts))
 
 
-def plan_file(directory: Directory, data: bytes, *, source: str) -> ActPlan:
+def plan_reorganisation_file(
+    directory: Directory, data: bytes, *, source: str
+) -> ReorganisationPlan:
     """Return the net directory change of the reorganisations in a plan file.
 
     Raises:
         DirectoryRefusedError: the file is not a valid plan, or a reorganisation is impossible.
     """
-    problems = Problems()
-    acts, table = read_plan(data, problems)
-    draft = plan_acts(directory, acts, problems)
+    problems = TableErrorCollector()
+    acts, table = read_reorganisation_plan(data, problems)
+    draft = apply_reorganisations(directory, acts, problems)
     if problems:
-        raise DirectoryRefusedError.of(problems.sorted(), source=source)
-    return ActPlan(draft=draft, change=draft.change(), acts=len(acts), table=table)
+        raise DirectoryRefusedError.from_problems(problems.sorted(), source=source)
+    return ReorganisationPlan(
+        draft=draft, change=draft.get_net_change(), acts=len(acts), table=table
+    )
 
 
-def count(change: Change) -> dict[str, int]:
+def count_change_effects(change: DirectoryChange) -> dict[str, int]:
     """Count the offices that a change creates and closes, and the successions it adds."""
     return {
         "founded": sum(isinstance(fact, OfficeFact) for fact in change.added),
         "closed": sum(
-            isinstance(fact, StandingFact) and fact.state == State.CLOSED for fact in change.added
+            isinstance(fact, StandingFact) and fact.state == OfficeState.CLOSED
+            for fact in change.added
         ),
         "successions": sum(isinstance(fact, SuccessionFact) for fact in change.added),
     }

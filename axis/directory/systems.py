@@ -8,31 +8,31 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
-from axis.directory.change import Change
+from axis.directory.change import DirectoryChange
 from axis.directory.errors import OfficeUnknownError
-from axis.directory.records import Fact, Record, code_at
+from axis.directory.records import OfficeRecord, SnapshotFact, get_code_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
     ActingFact,
-    ReceivesBy,
+    ReceiveMethod,
     System,
     SystemFact,
     SystemState,
-    micros,
-    moment,
+    from_micros,
+    to_micros,
 )
 from axis.errors import AxisError
 
-_ID: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}", re.ASCII)
+_SYSTEM_ID_PATTERN: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SystemPlan:
+class SystemChangePlan:
     """A planned change to a system or to the offices that are assigned to it."""
 
-    change: Change
+    change: DirectoryChange
     facts: Mapping[str, Any]
     childless: tuple[str, ...] = ()  #: named codes under which ``below`` found no office
 
@@ -41,18 +41,18 @@ class SystemPlan:
         return self.facts
 
 
-def plan_add(
-    directory: Directory, system_id: str, *, name: str, receives_by: ReceivesBy, connected: bool
-) -> SystemPlan:
+def plan_add_system(
+    directory: Directory, system_id: str, *, name: str, receives_by: ReceiveMethod, connected: bool
+) -> SystemChangePlan:
     """Return the directory change that adds a system, empty if it already exists.
 
     Raises:
         AxisError: ``system.bad-id``: the id cannot be part of a queue's name.
         AxisError: ``system.exists``: a different system with this id exists.
     """
-    if not _ID.fullmatch(system_id):
+    if not _SYSTEM_ID_PATTERN.fullmatch(system_id):
         raise AxisError("system.bad-id", system_id=system_id)
-    known = directory.system(system_id)
+    known = directory.get_system(system_id)
     if known is not None:
         for field, got, expected in (
             ("name", known.name, name),
@@ -60,26 +60,26 @@ def plan_add(
         ):
             if got != expected:
                 raise AxisError("system.exists", system_id=system_id, field=field, got=str(got))
-        return SystemPlan(change=Change(), facts={})
+        return SystemChangePlan(change=DirectoryChange(), facts={})
     fact = SystemFact(system_id, name, receives_by, SystemState.ACTIVE, connected)
-    return SystemPlan(change=Change(added=(fact,)), facts={"system_id": system_id})
+    return SystemChangePlan(change=DirectoryChange(added=(fact,)), facts={"system_id": system_id})
 
 
-def plan_set(
+def plan_update_system(
     directory: Directory,
     system_id: str,
     *,
     name: str | None = None,
-    receives_by: ReceivesBy | None = None,
+    receives_by: ReceiveMethod | None = None,
     state: SystemState | None = None,
     connected: bool | None = None,
-) -> SystemPlan:
+) -> SystemChangePlan:
     """Return the change that updates a system; None leaves a value as it is.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
     """
-    known = _known(directory, system_id)
+    known = _require_system(directory, system_id)
     old = SystemFact(system_id, known.name, known.receives_by, known.state, known.connected)
     new = SystemFact(
         system_id,
@@ -88,11 +88,11 @@ def plan_set(
         known.state if state is None else state,
         known.connected if connected is None else connected,
     )
-    change = Change() if new == old else Change(added=(new,), retired=(old,))
-    return SystemPlan(change=change, facts={"system_id": system_id})
+    change = DirectoryChange() if new == old else DirectoryChange(added=(new,), retired=(old,))
+    return SystemChangePlan(change=change, facts={"system_id": system_id})
 
 
-def plan_assign(
+def plan_assign_offices(
     directory: Directory,
     system_id: str,
     codes: Iterable[str],
@@ -100,7 +100,7 @@ def plan_assign(
     start: int | None,
     now: datetime,
     below: bool = False,
-) -> SystemPlan:
+) -> SystemChangePlan:
     """Return the change that assigns offices to a system from ``start`` (microseconds) on.
 
     The previous assignment ends at ``start``. Without ``start``, an office that never had a system
@@ -113,70 +113,70 @@ def plan_assign(
         AxisError: ``directory.overlap``: a later assignment of one of the offices is recorded
             already.
     """
-    _known(directory, system_id)
-    records: dict[str, Record] = {}
+    _require_system(directory, system_id)
+    records: dict[str, OfficeRecord] = {}
     childless = []
     for code in codes:
-        record = _record(directory, code, micros(now) if start is None else start, now)
+        record = _require_record(directory, code, to_micros(now) if start is None else start, now)
         records[record.office_id] = record
         if below:
-            _descend(directory, record.office_id, now, records)
-            if not any(directory.children(record.office_id, now)):
+            _collect_descendants(directory, record.office_id, now, records)
+            if not any(directory.iter_children(record.office_id, now)):
                 childless.append(code)
-    added: list[Fact] = []
-    retired: list[Fact] = []
+    added: list[SnapshotFact] = []
+    retired: list[SnapshotFact] = []
     for record in records.values():
         current = None
         since = start
         if since is None:
-            since = micros(now) if record.actings else ALWAYS
+            since = to_micros(now) if record.actings else MIN_TIMESTAMP
         for fact in record.actings:
             if fact.start > since:
-                later = moment(fact.start)
+                later = from_micros(fact.start)
                 raise AxisError(
                     "directory.overlap",
                     what="system",
-                    office=code_at(record, fact.start),
+                    office=get_code_at(record, fact.start),
                     start=str(later),
                 )
             if fact.start <= since < fact.end:
                 current = fact
-        if current is not None and current.system_id == system_id and current.end == FOREVER:
+        if current is not None and current.system_id == system_id and current.end == MAX_TIMESTAMP:
             continue
         if current is not None:
             retired.append(current)
             if current.start < since:
                 ended = ActingFact(record.office_id, current.system_id, current.start, since)
                 added.append(ended)
-        added.append(ActingFact(record.office_id, system_id, since, FOREVER))
+        added.append(ActingFact(record.office_id, system_id, since, MAX_TIMESTAMP))
     facts = {"system_id": system_id, "offices": len(records)}
-    change = Change(added=tuple(added), retired=tuple(retired))
-    return SystemPlan(change=change, facts=facts, childless=tuple(childless))
+    change = DirectoryChange(added=tuple(added), retired=tuple(retired))
+    return SystemChangePlan(change=change, facts=facts, childless=tuple(childless))
 
 
-def _known(directory: Directory, system_id: str) -> System:
-    known = directory.system(system_id)
+def _require_system(directory: Directory, system_id: str) -> System:
+    known = directory.get_system(system_id)
     if known is None:
         raise AxisError("system.unknown", system_id=system_id)
     return known
 
 
-def _record(directory: Directory, code: str, start: int, now: datetime) -> Record:
-    holders = directory.holders(code)
-    for t in (micros(now), start):
+def _require_record(directory: Directory, code: str, start: int, now: datetime) -> OfficeRecord:
+    holders = directory.get_code_holders(code)
+    for t in (to_micros(now), start):
         for fact in holders:
             if fact.start <= t < fact.end:
-                record = directory.record(fact.office_id)
+                record = directory.get_record(fact.office_id)
                 if record is not None:
                     return record
     raise OfficeUnknownError(code=code, at=now.isoformat())
 
 
-def _descend(
-    directory: Directory, office_id: str, now: datetime, records: dict[str, Record]
+def _collect_descendants(
+    directory: Directory, office_id: str, now: datetime, records: dict[str, OfficeRecord]
 ) -> None:
-    for child_id in directory.children(office_id, now):
-        child = directory.record(child_id)
+    for child_id in directory.iter_children(office_id, now):
+        child = directory.get_record(child_id)
         if child is not None and child_id not in records:
             records[child_id] = child
-            _descend(directory, child_id, now, records)
+            _collect_descendants(directory, child_id, now, records)

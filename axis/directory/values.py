@@ -14,19 +14,19 @@ from typing import Final
 
 from msgspec import Struct
 
-from axis.formats.days import read_day
+from axis.formats.days import normalize_date
 
 #: Dates without a time are days in Vietnam, which has one time zone and no summer time.
-VIETNAM: Final = timezone(timedelta(hours=7), "+07:00")
+VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7), "+07:00")
 
-ALWAYS: Final = -(2**62)  #: an unknown start, before every timestamp
-FOREVER: Final = 2**62  #: an unknown end, after every timestamp
+MIN_TIMESTAMP: Final = -(2**62)  #: an unknown start, before every timestamp
+MAX_TIMESTAMP: Final = 2**62  #: an unknown end, after every timestamp
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND: Final = timedelta(microseconds=1)
 
 
-class Level(StrEnum):
+class OfficeLevel(StrEnum):
     """The level of government of an office."""
 
     CENTRAL = "central"
@@ -35,7 +35,7 @@ class Level(StrEnum):
     COMMUNE = "commune"
 
 
-class Kind(StrEnum):
+class OfficeKind(StrEnum):
     """The kind of an office, such as a People's Committee or a ministry."""
 
     COMMITTEE = "committee"  #: People's Committee (UBND)
@@ -48,7 +48,7 @@ class Kind(StrEnum):
     OTHER = "other"
 
 
-class State(StrEnum):
+class OfficeState(StrEnum):
     """The lifecycle state of an office: planned, active, suspended or closed."""
 
     PLANNED = "planned"  #: planned: it can be configured, but receives nothing yet
@@ -57,7 +57,7 @@ class State(StrEnum):
     CLOSED = "closed"  #: documents for it go to its successor
 
 
-class Scheme(StrEnum):
+class CodeScheme(StrEnum):
     """The numbering standard that an office code belongs to."""
 
     QCVN102 = "qcvn102"  #: ``000.00.00.H49``, most significant part last
@@ -66,7 +66,7 @@ class Scheme(StrEnum):
     OTHER = "other"
 
 
-class ReceivesBy(StrEnum):
+class ReceiveMethod(StrEnum):
     """The method by which a system receives its deliveries."""
 
     POLL = "poll"
@@ -77,7 +77,7 @@ class ReceivesBy(StrEnum):
 
 
 #: The delivery methods that need a RabbitMQ queue for the system.
-QUEUED: Final = frozenset({ReceivesBy.AMQP, ReceivesBy.WEBHOOK})
+QUEUED_RECEIVE_METHODS: Final = frozenset({ReceiveMethod.AMQP, ReceiveMethod.WEBHOOK})
 
 
 class SystemState(StrEnum):
@@ -99,7 +99,7 @@ class SuccessionKind(StrEnum):
     CLOSE = "close"
 
 
-class RuleKind(StrEnum):
+class SplitRuleKind(StrEnum):
     """The criterion that selects a successor for the documents of a split office."""
 
     SUBUNIT = "subunit"  #: by the old sub-unit that the address names
@@ -115,7 +115,7 @@ class OfficeFact(Struct, frozen=True, gc=False):
     """A directory fact that an office exists, with its opaque and permanent key."""
 
     office_id: str
-    kind: str  #: a :class:`Kind`
+    kind: str  #: a :class:`OfficeKind`
 
 
 class StandingFact(Struct, frozen=True, gc=False):
@@ -209,7 +209,7 @@ class RuleFact(Struct, frozen=True, gc=False):
     """A rule that chooses the successor for documents of a split office."""
 
     office_id: str
-    kind: str  #: a :class:`RuleKind`
+    kind: str  #: a :class:`SplitRuleKind`
     matches: str  #: the sub-unit or document type; for *hold* the person it is assigned to
     successor_id: str | None
     start: int
@@ -245,9 +245,9 @@ class Office(Struct, frozen=True, kw_only=True):
     office_id: str
     code: str  #: its preferred code: QĐ 20 before QCVN 102 before the others
     name: str
-    level: Level
-    kind: Kind
-    state: State
+    level: OfficeLevel
+    kind: OfficeKind
+    state: OfficeState
     parent_id: str | None
 
 
@@ -256,12 +256,12 @@ class System(Struct, frozen=True, kw_only=True):
 
     system_id: str
     name: str
-    receives_by: ReceivesBy
+    receives_by: ReceiveMethod
     state: SystemState
     connected: bool  #: if False, its documents are held until it connects
 
 
-class Step(Struct, frozen=True, kw_only=True):
+class SuccessionStep(Struct, frozen=True, kw_only=True):
     """One succession in the chain from the addressed office to the receiving office."""
 
     succession_id: str
@@ -270,7 +270,7 @@ class Step(Struct, frozen=True, kw_only=True):
     to_office_id: str
     effective: int  #: microseconds since 1970
     legal_basis: str
-    rule: RuleKind | None = None  #: the rule that chose among several successors
+    rule: SplitRuleKind | None = None  #: the rule that chose among several successors
 
     @property
     def effective_at(self) -> datetime:
@@ -278,7 +278,7 @@ class Step(Struct, frozen=True, kw_only=True):
         return _EPOCH + self.effective * _MICROSECOND
 
 
-class HeldReason(StrEnum):
+class HoldReason(StrEnum):
     """The reason why a document is held instead of being routed to an office."""
 
     DIVIDED = "divided"  #: several successors and no matching rule
@@ -287,14 +287,14 @@ class HeldReason(StrEnum):
     SUSPENDED = "suspended"
 
 
-class Served(Struct, frozen=True, kw_only=True):
+class ResolvedAddress(Struct, frozen=True, kw_only=True):
     """The office that receives the documents for an address."""
 
     office_id: str
     code: str  #: code of the receiving office at the given time
     written_office_id: str  #: the office that the address names
     #: the successions followed; empty if the addressed office itself receives
-    via: tuple[Step, ...] = ()
+    via: tuple[SuccessionStep, ...] = ()
     formerly: str | None = None  #: the earlier holder of the code, before it was reassigned
 
     @property
@@ -306,37 +306,37 @@ class Served(Struct, frozen=True, kw_only=True):
         return any(step.rule is not None for step in self.via)
 
 
-class Held(Struct, frozen=True, kw_only=True):
+class HeldAddress(Struct, frozen=True, kw_only=True):
     """The result for an address whose receiving office requires a manual decision."""
 
-    reason: HeldReason
+    reason: HoldReason
     office_id: str  #: the office at which the search ended
     written_office_id: str
     candidates: tuple[str, ...]  #: ids of the offices that an operator can choose from
-    via: tuple[Step, ...] = ()
+    via: tuple[SuccessionStep, ...] = ()
     assigned_to: str | None = None
 
     @property
     def by_rule(self) -> bool:
         """Whether the document is held by a split office's rule, or because no rule matched."""
-        return self.reason in {HeldReason.DIVIDED, HeldReason.RULE}
+        return self.reason in {HoldReason.DIVIDED, HoldReason.RULE}
 
 
 # --- time ---
 
 
-def micros(at: datetime) -> int:
+def to_micros(at: datetime) -> int:
     """Return an aware datetime as whole microseconds since 1970."""
     return (at - _EPOCH) // _MICROSECOND
 
 
-def moment(value: int) -> datetime | None:
-    """Return microseconds as a datetime, or None for :data:`ALWAYS` and :data:`FOREVER`."""
-    return None if value in (ALWAYS, FOREVER) else _EPOCH + value * _MICROSECOND
+def from_micros(value: int) -> datetime | None:
+    """Return microseconds as a datetime, or None for the minimum and maximum timestamps."""
+    return None if value in (MIN_TIMESTAMP, MAX_TIMESTAMP) else _EPOCH + value * _MICROSECOND
 
 
 @lru_cache(maxsize=1024)
-def parse_moment(text: str) -> datetime:
+def parse_timestamp(text: str) -> datetime:
     """Parse a date such as ``2025-07-01`` or ``01/07/2025``, or a time with an offset.
 
     A date means midnight in Vietnam.
@@ -344,10 +344,10 @@ def parse_moment(text: str) -> datetime:
     Raises:
         ValueError: the text is neither, or has an hour without an offset.
     """
-    text = read_day(text)
+    text = normalize_date(text)
     at = datetime.fromisoformat(text)
     if at.tzinfo is None:
         if len(text) != len("2025-07-01"):
             raise ValueError("an hour needs an offset such as +07:00")
-        at = at.replace(tzinfo=VIETNAM)
+        at = at.replace(tzinfo=VIETNAM_TIMEZONE)
     return at.astimezone(UTC)

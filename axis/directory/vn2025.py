@@ -22,18 +22,18 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
-from axis.directory.values import VIETNAM, micros
+from axis.directory.values import VIETNAM_TIMEZONE, to_micros
 from axis.errors import AxisError
-from axis.formats.problems import Line, Problems
+from axis.formats.problems import TableErrorCollector, TableLine
 from axis.formats.reading import read_table
 from axis.formats.spelling import is_same_name
 
-PROVINCES: Final = "provinces.csv"
-COMMUNES: Final = "communes_2025.csv"
-SUCCESSION: Final = "commune_succession.csv"
+PROVINCES_FILE: Final = "provinces.csv"
+COMMUNES_FILE: Final = "communes_2025.csv"
+SUCCESSION_FILE: Final = "commune_succession.csv"
 
-COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
-    PROVINCES: (
+COLUMNS_BY_FILE: Final[Mapping[str, tuple[str, ...]]] = {
+    PROVINCES_FILE: (
         "old_h_code",
         "old_hdnd_k_code_inferred",
         "old_gso_code",
@@ -44,7 +44,7 @@ COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
         "h_code_status_under_QD09_2025",
         "h_code_evidence",
     ),
-    COMMUNES: (
+    COMMUNES_FILE: (
         "commune_code",
         "full_name",
         "type",
@@ -52,7 +52,7 @@ COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
         "province_name",
         "province_h_code",
     ),
-    SUCCESSION: (
+    SUCCESSION_FILE: (
         "old_province_code",
         "old_district_code",
         "old_commune_code",
@@ -67,50 +67,52 @@ COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
         "is_divided",
     ),
 }
-NEW_NAME: Final = "new_name_as_of_2026-08"
+NEW_NAME_COLUMN: Final = "new_name_as_of_2026-08"
 
 #: The day on which the reform takes effect.
-REFORM: Final = micros(datetime(2025, 7, 1, tzinfo=VIETNAM))
+REFORM_TIME: Final = to_micros(datetime(2025, 7, 1, tzinfo=VIETNAM_TIMEZONE))
 #: Đồng Nai becomes a city and ten of its communes become wards (NQ 30/2026/QH16, 237/NQ-UBTVQH16).
-CITY: Final = micros(datetime(2026, 4, 30, tzinfo=VIETNAM))
+DONG_NAI_CITY_TIME: Final = to_micros(datetime(2026, 4, 30, tzinfo=VIETNAM_TIMEZONE))
 #: The day for which ``provinces.csv`` and ``communes_2025.csv`` give the names.
-AS_OF: Final = micros(datetime(2026, 8, 1, tzinfo=VIETNAM))
+NAMES_AS_OF_TIME: Final = to_micros(datetime(2026, 8, 1, tzinfo=VIETNAM_TIMEZONE))
 
-BASIS_REFORM: Final = "NQ 202/2025/QH15"
-BASIS_COMMUNES: Final = "NQ 202/2025/QH15; QĐ 19/2025/QĐ-TTg"
-BASIS_CITY: Final = "NQ 30/2026/QH16; 237/NQ-UBTVQH16"
+REFORM_LEGAL_BASIS: Final = "NQ 202/2025/QH15"
+COMMUNES_LEGAL_BASIS: Final = "NQ 202/2025/QH15; QĐ 19/2025/QĐ-TTg"
+CITY_LEGAL_BASIS: Final = "NQ 30/2026/QH16; 237/NQ-UBTVQH16"
 
 
 @dataclass(frozen=True, slots=True)
-class Files:
+class ReformDataFiles:
     """The rows of the three data files of the 2025 reform, and their known differences."""
 
-    provinces: Sequence[Line]
-    communes: Sequence[Line]
-    succession: Sequence[Line]
+    provinces: Sequence[TableLine]
+    communes: Sequence[TableLine]
+    succession: Sequence[TableLine]
     explained: Counter[str] = field(default_factory=Counter)
     #: code in the succession file → code in the list of communes, where they differ
     same_commune: dict[str, str] = field(default_factory=dict)
 
 
-def read_files(contents: Mapping[str, bytes], problems: Problems) -> Files:
+def read_reform_files(
+    contents: Mapping[str, bytes], problems: TableErrorCollector
+) -> ReformDataFiles:
     """Read and cross-check the 2025 reform's data files; add errors to ``problems``."""
-    lines: dict[str, Sequence[Line]] = {}
-    for name, columns in COLUMNS.items():
+    lines: dict[str, Sequence[TableLine]] = {}
+    for name, columns in COLUMNS_BY_FILE.items():
         if name not in contents:
             problems.add(AxisError("directory.file-missing", file=name))
             continue
         filled = columns
-        if name == SUCCESSION:
+        if name == SUCCESSION_FILE:
             filled = tuple(c for c in columns if c not in ("old_commune_code", "old_commune"))
-        file_problems = Problems()
+        file_problems = TableErrorCollector()
         lines[name] = read_table(
             contents[name], file_problems, required=columns, filled=filled
         ).lines
-        problems.adopt(file_problems, file=name)
+        problems.add_from_file(file_problems, file=name)
     if problems:
-        return Files((), (), ())
-    files = Files(lines[PROVINCES], lines[COMMUNES], lines[SUCCESSION])
+        return ReformDataFiles((), (), ())
+    files = ReformDataFiles(lines[PROVINCES_FILE], lines[COMMUNES_FILE], lines[SUCCESSION_FILE])
     _check_provinces(files, problems)
     _check_communes(files, problems)
     _check_succession(files, problems)
@@ -125,14 +127,14 @@ def is_renamed_city(province: str, old: str, new: str) -> bool:
     )
 
 
-class _Notes:
+class _FileProblemCollector:
     """A collector of the problems in one data file, with their lines and columns."""
 
-    def __init__(self, file: str, problems: Problems) -> None:
+    def __init__(self, file: str, problems: TableErrorCollector) -> None:
         self.file = file
         self.problems = problems
 
-    def contradiction(self, line: Line, column: str, got: str, expected: str) -> None:
+    def add_contradiction(self, line: TableLine, column: str, got: str, expected: str) -> None:
         self.problems.add(
             AxisError(
                 "directory.contradiction",
@@ -144,7 +146,7 @@ class _Notes:
             )
         )
 
-    def duplicate(self, line: Line, column: str, code: str, first: Line) -> None:
+    def add_duplicate(self, line: TableLine, column: str, code: str, first: TableLine) -> None:
         self.problems.add(
             AxisError(
                 "directory.duplicate-code",
@@ -155,7 +157,7 @@ class _Notes:
             )
         )
 
-    def missing(self, line: Line, column: str, code: str) -> None:
+    def add_missing(self, line: TableLine, column: str, code: str) -> None:
         self.problems.add(
             AxisError(
                 "directory.parent-missing", place=line.place(column), file=self.file, code=code
@@ -163,33 +165,35 @@ class _Notes:
         )
 
 
-def _check_provinces(files: Files, problems: Problems) -> None:
-    notes = _Notes(PROVINCES, problems)
-    seen: dict[tuple[str, str], Line] = {}
+def _check_provinces(files: ReformDataFiles, problems: TableErrorCollector) -> None:
+    notes = _FileProblemCollector(PROVINCES_FILE, problems)
+    seen: dict[tuple[str, str], TableLine] = {}
     for line in files.provinces:
         for column in ("old_h_code", "old_gso_code"):
             code = line.cells[column]
             first = seen.setdefault((column, code), line)
             if first is not line:
-                notes.duplicate(line, column, code, first)
+                notes.add_duplicate(line, column, code, first)
     by_code = {line.cells["old_h_code"]: line for line in files.provinces}
     for line in files.provinces:
         cells = line.cells
         into = by_code.get(cells["new_h_code"])
         if into is None:
-            notes.missing(line, "new_h_code", cells["new_h_code"])
+            notes.add_missing(line, "new_h_code", cells["new_h_code"])
             continue
         if into.cells["new_h_code"] != cells["new_h_code"]:
-            notes.contradiction(line, "new_h_code", cells["new_h_code"], into.cells["new_h_code"])
-        for column in ("new_gso_code", NEW_NAME):
+            notes.add_contradiction(
+                line, "new_h_code", cells["new_h_code"], into.cells["new_h_code"]
+            )
+        for column in ("new_gso_code", NEW_NAME_COLUMN):
             if cells[column] != into.cells[column]:
-                notes.contradiction(line, column, cells[column], into.cells[column])
+                notes.add_contradiction(line, column, cells[column], into.cells[column])
     for line in files.provinces:
         cells = line.cells
         if cells["old_h_code"] != cells["new_h_code"]:
             files.explained["province merged into another"] += 1
             continue
-        old, new = cells["old_name"], cells[NEW_NAME]
+        old, new = cells["old_name"], cells[NEW_NAME_COLUMN]
         if cells["old_gso_code"] != cells["new_gso_code"]:
             files.explained["province with a new statistics code, its seat's"] += 1
         if old == new:
@@ -199,34 +203,36 @@ def _check_provinces(files: Files, problems: Problems) -> None:
         elif is_renamed_city(old, old, new):
             files.explained["renamed on 2026-04-30"] += 1
         else:
-            notes.contradiction(line, NEW_NAME, new, old)
+            notes.add_contradiction(line, NEW_NAME_COLUMN, new, old)
 
 
-def _check_communes(files: Files, problems: Problems) -> None:
-    notes = _Notes(COMMUNES, problems)
+def _check_communes(files: ReformDataFiles, problems: TableErrorCollector) -> None:
+    notes = _FileProblemCollector(COMMUNES_FILE, problems)
     provinces = {line.cells["new_gso_code"]: line.cells for line in files.provinces}
-    seen: dict[str, Line] = {}
+    seen: dict[str, TableLine] = {}
     for line in files.communes:
         cells = line.cells
         first = seen.setdefault(cells["commune_code"], line)
         if first is not line:
-            notes.duplicate(line, "commune_code", cells["commune_code"], first)
+            notes.add_duplicate(line, "commune_code", cells["commune_code"], first)
         province = provinces.get(cells["province_gso_code"])
         if province is None:
-            notes.missing(line, "province_gso_code", cells["province_gso_code"])
+            notes.add_missing(line, "province_gso_code", cells["province_gso_code"])
             continue
         if province["new_h_code"] != cells["province_h_code"]:
-            notes.contradiction(
+            notes.add_contradiction(
                 line, "province_h_code", cells["province_h_code"], province["new_h_code"]
             )
-        if not is_same_name(province[NEW_NAME], cells["province_name"]):
-            notes.contradiction(line, "province_name", cells["province_name"], province[NEW_NAME])
+        if not is_same_name(province[NEW_NAME_COLUMN], cells["province_name"]):
+            notes.add_contradiction(
+                line, "province_name", cells["province_name"], province[NEW_NAME_COLUMN]
+            )
         if not cells["full_name"].casefold().startswith(cells["type"].casefold()):
-            notes.contradiction(line, "type", cells["type"], cells["full_name"])
+            notes.add_contradiction(line, "type", cells["type"], cells["full_name"])
 
 
-def _check_succession(files: Files, problems: Problems) -> None:
-    notes = _Notes(SUCCESSION, problems)
+def _check_succession(files: ReformDataFiles, problems: TableErrorCollector) -> None:
+    notes = _FileProblemCollector(SUCCESSION_FILE, problems)
     old_provinces = {line.cells["old_gso_code"]: line.cells for line in files.provinces}
     communes = {line.cells["commune_code"]: line for line in files.communes}
     named = {
@@ -234,7 +240,7 @@ def _check_succession(files: Files, problems: Problems) -> None:
         for code, line in communes.items()
     }
     successor_codes = {line.cells["new_commune_code"] for line in files.succession}
-    pairs: dict[tuple[str, str], Line] = {}
+    pairs: dict[tuple[str, str], TableLine] = {}
     successor_counts = Counter(
         line.cells["old_commune_code"]
         for line in files.succession
@@ -252,17 +258,19 @@ def _check_succession(files: Files, problems: Problems) -> None:
         old, new = cells["old_commune_code"], cells["new_commune_code"]
         first = pairs.setdefault((old or cells["old_district_code"], new), line)
         if first is not line:
-            notes.duplicate(line, "old_commune_code", f"{old} → {new}", first)
+            notes.add_duplicate(line, "old_commune_code", f"{old} → {new}", first)
         province = old_provinces.get(cells["old_province_code"])
         if province is None:
-            notes.missing(line, "old_province_code", cells["old_province_code"])
+            notes.add_missing(line, "old_province_code", cells["old_province_code"])
             continue
         if province["new_gso_code"] != cells["new_province_code"]:
-            notes.contradiction(
+            notes.add_contradiction(
                 line, "new_province_code", cells["new_province_code"], province["new_gso_code"]
             )
         if not is_same_name(cells["old_province"], province["old_name"]):
-            notes.contradiction(line, "old_province", cells["old_province"], province["old_name"])
+            notes.add_contradiction(
+                line, "old_province", cells["old_province"], province["old_name"]
+            )
         for kind, code, column in (
             ("district", cells["old_district_code"], "old_district"),
             ("old", old, "old_commune"),
@@ -270,13 +278,17 @@ def _check_succession(files: Files, problems: Problems) -> None:
         ):
             before = names_seen.setdefault((kind, code), cells[column]) if code else cells[column]
             if before != cells[column]:
-                notes.contradiction(line, column, cells[column], before)
+                notes.add_contradiction(line, column, cells[column], before)
         if (successor_counts[old] > 1) != (cells["is_divided"] == "True") and old:
-            notes.contradiction(line, "is_divided", cells["is_divided"], str(successor_counts[old] > 1))
+            notes.add_contradiction(
+                line, "is_divided", cells["is_divided"], str(successor_counts[old] > 1)
+            )
         if bool(old) != bool(cells["old_commune"]) or (
             not old and cells["old_district_code"] in full
         ):
-            notes.contradiction(line, "old_commune_code", old or "–", cells["old_commune"] or "–")
+            notes.add_contradiction(
+                line, "old_commune_code", old or "–", cells["old_commune"] or "–"
+            )
         if not old:
             files.explained["island district without communes"] += 1
         if new in explained:
@@ -285,20 +297,24 @@ def _check_succession(files: Files, problems: Problems) -> None:
         if new not in communes:
             same_code = named.get((cells["new_province_code"], cells["new_commune"]))
             if same_code is None or same_code in successor_codes:
-                notes.missing(line, "new_commune_code", new)
+                notes.add_missing(line, "new_commune_code", new)
                 continue
             files.same_commune[new] = same_code
             files.explained["one commune under two codes, both kept"] += 1
-        _explain_name(files, notes, line, communes[files.same_commune.get(new, new)])
+        _check_commune_name(files, notes, line, communes[files.same_commune.get(new, new)])
     lacking = set(communes) - successor_codes - set(files.same_commune.values())
     for code in sorted(lacking):
-        _Notes(COMMUNES, problems).missing(communes[code], "commune_code", code)
+        _FileProblemCollector(COMMUNES_FILE, problems).add_missing(
+            communes[code], "commune_code", code
+        )
     files.explained["commune divided, held until a rule is set"] += sum(
         count > 1 for count in successor_counts.values()
     )
 
 
-def _explain_name(files: Files, notes: _Notes, line: Line, commune: Line) -> None:
+def _check_commune_name(
+    files: ReformDataFiles, notes: _FileProblemCollector, line: TableLine, commune: TableLine
+) -> None:
     stated, listed = line.cells["new_commune"], commune.cells["full_name"]
     if stated == listed:
         return
@@ -307,4 +323,4 @@ def _explain_name(files: Files, notes: _Notes, line: Line, commune: Line) -> Non
     elif is_renamed_city(line.cells["new_province"], stated, listed):
         files.explained["renamed on 2026-04-30"] += 1
     else:
-        notes.contradiction(line, "new_commune", stated, listed)
+        notes.add_contradiction(line, "new_commune", stated, listed)

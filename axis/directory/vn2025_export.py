@@ -12,28 +12,33 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import chain
 
-from axis.directory.records import Record, name_at
+from axis.directory.records import OfficeRecord, get_name_at
 from axis.directory.snapshot import Directory
-from axis.directory.values import Scheme
+from axis.directory.values import CodeScheme
 from axis.directory.vn2025 import (
-    AS_OF,
-    COLUMNS,
-    COMMUNES,
-    NEW_NAME,
-    PROVINCES,
-    REFORM,
-    SUCCESSION,
-    Files,
+    COLUMNS_BY_FILE,
+    COMMUNES_FILE,
+    NAMES_AS_OF_TIME,
+    NEW_NAME_COLUMN,
+    PROVINCES_FILE,
+    REFORM_TIME,
+    SUCCESSION_FILE,
+    ReformDataFiles,
 )
-from axis.directory.vn2025_facts import district_key, new_keys, old_key, province_key
-from axis.formats.problems import Line
+from axis.directory.vn2025_facts import (
+    derive_district_key,
+    derive_new_commune_keys,
+    derive_old_office_key,
+    derive_province_key,
+)
+from axis.formats.problems import TableLine
 from axis.formats.writing import write_csv
 
-BEFORE = REFORM - 1
+BEFORE_REFORM_TIME = REFORM_TIME - 1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Source:
+class ImportedSourceRow:
     """A row of an imported data file, with its offices and its non-derivable cells."""
 
     file: str
@@ -42,119 +47,136 @@ class Source:
     rest: Mapping[str, str] = field(default_factory=dict)
 
 
-def sources_of(directory: Directory, files: Files) -> Iterator[Source]:
+def iter_source_rows(directory: Directory, files: ReformDataFiles) -> Iterator[ImportedSourceRow]:
     """Yield the data of each imported row that must be stored besides the directory's facts."""
-    for name, line, offices in _lines(files):
-        derived = _cells(directory, name, offices)
+    for name, line, offices in _iter_rows_with_offices(files):
+        derived = _derive_cells(directory, name, offices)
         rest = {key: cell for key, cell in line.cells.items() if derived.get(key) != cell}
-        yield Source(file=name, line=line.number, offices=offices, rest=rest)
+        yield ImportedSourceRow(file=name, line=line.number, offices=offices, rest=rest)
 
 
-def export_rows(directory: Directory, sources: Iterable[Source]) -> dict[str, list[dict[str, str]]]:
+def export_reform_rows(
+    directory: Directory, sources: Iterable[ImportedSourceRow]
+) -> dict[str, list[dict[str, str]]]:
     """Rebuild the rows of each imported data file, in their original order."""
-    rows: dict[str, list[dict[str, str]]] = {name: [] for name in COLUMNS}
+    rows: dict[str, list[dict[str, str]]] = {name: [] for name in COLUMNS_BY_FILE}
     for source in sources:
-        rows[source.file].append({**_cells(directory, source.file, source.offices), **source.rest})
+        rows[source.file].append(
+            {**_derive_cells(directory, source.file, source.offices), **source.rest}
+        )
     return rows
 
 
-def encode_rows(columns: Sequence[str], rows: Iterable[Mapping[str, str]]) -> bytes:
+def encode_csv_rows(columns: Sequence[str], rows: Iterable[Mapping[str, str]]) -> bytes:
     """Encode rows as CSV in the format of the original files: UTF-8 without BOM, CR LF."""
     text = io.StringIO(newline="")
     write_csv(text, chain([columns], ([row.get(name, "") for name in columns] for row in rows)))
     return text.getvalue().encode()
 
 
-def _lines(files: Files) -> Iterator[tuple[str, Line, dict[str, str]]]:
-    keys = new_keys(files)
+def _iter_rows_with_offices(
+    files: ReformDataFiles,
+) -> Iterator[tuple[str, TableLine, dict[str, str]]]:
+    keys = derive_new_commune_keys(files)
     for line in files.provinces:
         old, new = line.cells["old_h_code"], line.cells["new_h_code"]
-        yield PROVINCES, line, {"old": province_key(old), "new": province_key(new)}
+        yield (
+            PROVINCES_FILE,
+            line,
+            {"old": derive_province_key(old), "new": derive_province_key(new)},
+        )
     for line in files.communes:
-        yield COMMUNES, line, {"office": keys[line.cells["commune_code"]]}
+        yield COMMUNES_FILE, line, {"office": keys[line.cells["commune_code"]]}
     for line in files.succession:
         offices = {
-            "old": old_key(line.cells),
-            "district": district_key(line.cells),
+            "old": derive_old_office_key(line.cells),
+            "district": derive_district_key(line.cells),
             "new": keys[line.cells["new_commune_code"]],
         }
-        yield SUCCESSION, line, offices
+        yield SUCCESSION_FILE, line, offices
 
 
-def _cells(directory: Directory, file: str, offices: Mapping[str, str]) -> dict[str, str]:
-    records = {role: directory.record(key) for role, key in offices.items()}
+def _derive_cells(directory: Directory, file: str, offices: Mapping[str, str]) -> dict[str, str]:
+    records = {role: directory.get_record(key) for role, key in offices.items()}
     by_role = {role: record for role, record in records.items() if record is not None}
     if len(by_role) < len(offices):
         return {}
-    if file == PROVINCES:
-        return _province(by_role["old"], by_role["new"])
-    if file == COMMUNES:
-        return _commune(directory, by_role["office"])
-    return _pair(directory, by_role)
+    if file == PROVINCES_FILE:
+        return _derive_province_cells(by_role["old"], by_role["new"])
+    if file == COMMUNES_FILE:
+        return _derive_commune_cells(directory, by_role["office"])
+    return _derive_succession_cells(directory, by_role)
 
 
-def _province(old: Record, new: Record) -> dict[str, str]:
+def _derive_province_cells(old: OfficeRecord, new: OfficeRecord) -> dict[str, str]:
     return {
-        "old_h_code": _code(old, Scheme.QD20, BEFORE),
-        "old_gso_code": _code(old, Scheme.STATISTICS, BEFORE),
-        "old_name": name_at(old, BEFORE),
-        "new_h_code": _code(new, Scheme.QD20, REFORM),
-        "new_gso_code": _code(new, Scheme.STATISTICS, REFORM),
-        NEW_NAME: name_at(new, AS_OF),
+        "old_h_code": _get_code(old, CodeScheme.QD20, BEFORE_REFORM_TIME),
+        "old_gso_code": _get_code(old, CodeScheme.STATISTICS, BEFORE_REFORM_TIME),
+        "old_name": get_name_at(old, BEFORE_REFORM_TIME),
+        "new_h_code": _get_code(new, CodeScheme.QD20, REFORM_TIME),
+        "new_gso_code": _get_code(new, CodeScheme.STATISTICS, REFORM_TIME),
+        NEW_NAME_COLUMN: get_name_at(new, NAMES_AS_OF_TIME),
     }
 
 
-def _commune(directory: Directory, record: Record) -> dict[str, str]:
-    province = _above(directory, record, REFORM)
-    name = name_at(record, AS_OF)
+def _derive_commune_cells(directory: Directory, record: OfficeRecord) -> dict[str, str]:
+    province = _get_parent(directory, record, REFORM_TIME)
+    name = get_name_at(record, NAMES_AS_OF_TIME)
     kind = "Đặc khu" if name.startswith("Đặc khu") else name.partition(" ")[0]
     return {
-        "commune_code": _code(record, Scheme.STATISTICS, REFORM),
+        "commune_code": _get_code(record, CodeScheme.STATISTICS, REFORM_TIME),
         "full_name": name,
         "type": kind,
-        "province_gso_code": _code(province, Scheme.STATISTICS, REFORM),
-        "province_name": name_at(province, AS_OF) if province else "",
-        "province_h_code": _code(province, Scheme.QD20, REFORM),
+        "province_gso_code": _get_code(province, CodeScheme.STATISTICS, REFORM_TIME),
+        "province_name": get_name_at(province, NAMES_AS_OF_TIME) if province else "",
+        "province_h_code": _get_code(province, CodeScheme.QD20, REFORM_TIME),
     }
 
 
-def _pair(directory: Directory, by_role: Mapping[str, Record]) -> dict[str, str]:
+def _derive_succession_cells(
+    directory: Directory, by_role: Mapping[str, OfficeRecord]
+) -> dict[str, str]:
     old, new, district = by_role["old"], by_role["new"], by_role["district"]
-    before, after = _above(directory, district, BEFORE), _above(directory, new, REFORM)
-    successors = {fact.successor_id for fact in old.successions if fact.effective == REFORM}
+    before, after = (
+        _get_parent(directory, district, BEFORE_REFORM_TIME),
+        _get_parent(directory, new, REFORM_TIME),
+    )
+    successors = {fact.successor_id for fact in old.successions if fact.effective == REFORM_TIME}
     alone = old.office_id == district.office_id
     return {
-        "old_province_code": _code(before, Scheme.STATISTICS, BEFORE),
-        "old_district_code": _code(district, Scheme.STATISTICS, BEFORE),
-        "old_commune_code": "" if alone else _code(old, Scheme.STATISTICS, BEFORE),
-        "old_province": name_at(before, BEFORE) if before else "",
-        "old_district": name_at(district, BEFORE),
-        "old_commune": "" if alone else name_at(old, BEFORE),
-        "new_province_code": _code(after, Scheme.STATISTICS, REFORM),
-        "new_commune_code": _code(new, Scheme.STATISTICS, REFORM),
-        "new_province": _name_in_succession_file(after) if after else "",
-        "new_commune": _name_in_succession_file(new),
+        "old_province_code": _get_code(before, CodeScheme.STATISTICS, BEFORE_REFORM_TIME),
+        "old_district_code": _get_code(district, CodeScheme.STATISTICS, BEFORE_REFORM_TIME),
+        "old_commune_code": ""
+        if alone
+        else _get_code(old, CodeScheme.STATISTICS, BEFORE_REFORM_TIME),
+        "old_province": get_name_at(before, BEFORE_REFORM_TIME) if before else "",
+        "old_district": get_name_at(district, BEFORE_REFORM_TIME),
+        "old_commune": "" if alone else get_name_at(old, BEFORE_REFORM_TIME),
+        "new_province_code": _get_code(after, CodeScheme.STATISTICS, REFORM_TIME),
+        "new_commune_code": _get_code(new, CodeScheme.STATISTICS, REFORM_TIME),
+        "new_province": _get_succession_file_name(after) if after else "",
+        "new_commune": _get_succession_file_name(new),
         "is_merged": str(old.office_id != new.office_id),
         "is_divided": str(len(successors) > 1),
     }
 
 
-def _name_in_succession_file(record: Record) -> str:
+def _get_succession_file_name(record: OfficeRecord) -> str:
     """Return an office's name as it is spelled in ``commune_succession.csv``."""
     for fact in record.names:
-        if fact.variant and fact.start == REFORM:
+        if fact.variant and fact.start == REFORM_TIME:
             return fact.name
-    return name_at(record, REFORM)
+    return get_name_at(record, REFORM_TIME)
 
 
-def _above(directory: Directory, record: Record, t: int) -> Record | None:
+def _get_parent(directory: Directory, record: OfficeRecord, t: int) -> OfficeRecord | None:
     for fact in record.parents:
         if fact.start <= t < fact.end:
-            return directory.record(fact.parent_id)
+            return directory.get_record(fact.parent_id)
     return None
 
 
-def _code(record: Record | None, scheme: Scheme, t: int) -> str:
+def _get_code(record: OfficeRecord | None, scheme: CodeScheme, t: int) -> str:
     """Return an office's shortest code in a scheme at a timestamp."""
     if record is None:
         return ""

@@ -14,175 +14,200 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterator, Mapping
 
-from axis.directory.office_rows import office_key
-from axis.directory.records import Fact
+from axis.directory.office_rows import derive_office_id
+from axis.directory.records import SnapshotFact
 from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
     CodeFact,
-    Kind,
-    Level,
+    CodeScheme,
     NameFact,
     OfficeFact,
+    OfficeKind,
+    OfficeLevel,
+    OfficeState,
     ParentFact,
-    Scheme,
     StandingFact,
-    State,
     SuccessionFact,
     SuccessionKind,
 )
 from axis.directory.vn2025 import (
-    BASIS_CITY,
-    BASIS_COMMUNES,
-    BASIS_REFORM,
-    CITY,
-    NEW_NAME,
-    REFORM,
-    Files,
+    CITY_LEGAL_BASIS,
+    COMMUNES_LEGAL_BASIS,
+    DONG_NAI_CITY_TIME,
+    NEW_NAME_COLUMN,
+    REFORM_LEGAL_BASIS,
+    REFORM_TIME,
+    ReformDataFiles,
     is_renamed_city,
 )
-from axis.formats.problems import Line
+from axis.formats.problems import TableLine
 
 
-def facts_of(files: Files) -> Iterator[Fact]:
+def iter_reform_facts(files: ReformDataFiles) -> Iterator[SnapshotFact]:
     """Yield every directory fact that is derived from the 2025 reform's data files."""
-    yield from _provinces(files)
-    yield from _districts(files)
-    yield from _old_communes(files)
-    yield from _new_communes(files)
-    yield from _edges(files)
+    yield from _iter_province_facts(files)
+    yield from _iter_district_facts(files)
+    yield from _iter_old_commune_facts(files)
+    yield from _iter_new_commune_facts(files)
+    yield from _iter_succession_facts(files)
 
 
-def province_key(h_code: str) -> str:
+def derive_province_key(h_code: str) -> str:
     """Return the key of a province, old or new, by its QĐ 20 code."""
-    return office_key(h_code, ALWAYS)
+    return derive_office_id(h_code, MIN_TIMESTAMP)
 
 
-def district_key(cells: Mapping[str, str]) -> str:
+def derive_district_key(cells: Mapping[str, str]) -> str:
     """Return the key of the district in a line of the succession file."""
-    return office_key(f"{cells['old_province_code']}.{cells['old_district_code']}", ALWAYS)
+    return derive_office_id(
+        f"{cells['old_province_code']}.{cells['old_district_code']}", MIN_TIMESTAMP
+    )
 
 
-def old_key(cells: Mapping[str, str]) -> str:
+def derive_old_office_key(cells: Mapping[str, str]) -> str:
     """Return the key of the old commune or island district in a succession file row."""
     if not cells["old_commune_code"]:
-        return district_key(cells)
-    return office_key(_path(cells), ALWAYS)
+        return derive_district_key(cells)
+    return derive_office_id(_format_full_code(cells), MIN_TIMESTAMP)
 
 
-def new_keys(files: Files) -> dict[str, str]:
+def derive_new_commune_keys(files: ReformDataFiles) -> dict[str, str]:
     """Return the key of each new commune, indexed by its code in the succession file."""
     keys = {}
     for line in files.succession:
         code = line.cells["new_commune_code"]
         continues = line.cells["is_merged"] == "False"
-        keys[code] = old_key(line.cells) if continues else office_key(code, REFORM)
+        keys[code] = (
+            derive_old_office_key(line.cells) if continues else derive_office_id(code, REFORM_TIME)
+        )
     for succession_code, listed in files.same_commune.items():
         keys[listed] = keys[succession_code]
     return keys
 
 
-def _path(cells: Mapping[str, str]) -> str:
+def _format_full_code(cells: Mapping[str, str]) -> str:
     return ".".join(cells[f"old_{part}_code"] for part in ("province", "district", "commune"))
 
 
-def _provinces(files: Files) -> Iterator[Fact]:
+def _iter_province_facts(files: ReformDataFiles) -> Iterator[SnapshotFact]:
     spelled = {line.cells["new_province_code"]: line.cells for line in files.succession}
     for line in files.provinces:
         cells = line.cells
         h, old_gso, new_gso = cells["old_h_code"], cells["old_gso_code"], cells["new_gso_code"]
-        key = province_key(h)
-        yield OfficeFact(key, Kind.COMMITTEE)
+        key = derive_province_key(h)
+        yield OfficeFact(key, OfficeKind.COMMITTEE)
         survives = cells["new_h_code"] == h
-        end = FOREVER if survives else REFORM
-        yield StandingFact(key, Level.PROVINCIAL, State.ACTIVE, ALWAYS, end)
-        yield CodeFact(key, h, Scheme.QD20, ALWAYS, end)
-        yield CodeFact(key, f"000.00.00.{h}", Scheme.QCVN102, ALWAYS, end)
+        end = MAX_TIMESTAMP if survives else REFORM_TIME
+        yield StandingFact(key, OfficeLevel.PROVINCIAL, OfficeState.ACTIVE, MIN_TIMESTAMP, end)
+        yield CodeFact(key, h, CodeScheme.QD20, MIN_TIMESTAMP, end)
+        yield CodeFact(key, f"000.00.00.{h}", CodeScheme.QCVN102, MIN_TIMESTAMP, end)
         if not survives:
-            yield StandingFact(key, Level.PROVINCIAL, State.CLOSED, REFORM, FOREVER)
-            yield NameFact(key, cells["old_name"], False, ALWAYS, FOREVER)
-            yield CodeFact(key, old_gso, Scheme.STATISTICS, ALWAYS, REFORM)
+            yield StandingFact(
+                key, OfficeLevel.PROVINCIAL, OfficeState.CLOSED, REFORM_TIME, MAX_TIMESTAMP
+            )
+            yield NameFact(key, cells["old_name"], False, MIN_TIMESTAMP, MAX_TIMESTAMP)
+            yield CodeFact(key, old_gso, CodeScheme.STATISTICS, MIN_TIMESTAMP, REFORM_TIME)
             continue
         reform_name = spelled[new_gso]["new_province"] if new_gso in spelled else cells["old_name"]
-        yield from _names(key, cells["old_name"], reform_name, cells[NEW_NAME], cells["old_name"])
+        yield from _iter_name_facts(
+            key, cells["old_name"], reform_name, cells[NEW_NAME_COLUMN], cells["old_name"]
+        )
         if old_gso == new_gso:
-            yield CodeFact(key, old_gso, Scheme.STATISTICS, ALWAYS, FOREVER)
+            yield CodeFact(key, old_gso, CodeScheme.STATISTICS, MIN_TIMESTAMP, MAX_TIMESTAMP)
         else:
-            yield CodeFact(key, old_gso, Scheme.STATISTICS, ALWAYS, REFORM)
-            yield CodeFact(key, new_gso, Scheme.STATISTICS, REFORM, FOREVER)
+            yield CodeFact(key, old_gso, CodeScheme.STATISTICS, MIN_TIMESTAMP, REFORM_TIME)
+            yield CodeFact(key, new_gso, CodeScheme.STATISTICS, REFORM_TIME, MAX_TIMESTAMP)
 
 
-def _districts(files: Files) -> Iterator[Fact]:
+def _iter_district_facts(files: ReformDataFiles) -> Iterator[SnapshotFact]:
     h_codes = {line.cells["old_gso_code"]: line.cells["old_h_code"] for line in files.provinces}
     seen: set[str] = set()
     for line in files.succession:
         cells = line.cells
-        key = district_key(cells)
+        key = derive_district_key(cells)
         if key in seen:
             continue
         seen.add(key)
-        yield OfficeFact(key, Kind.COMMITTEE)
-        yield StandingFact(key, Level.DISTRICT, State.ACTIVE, ALWAYS, REFORM)
-        yield StandingFact(key, Level.DISTRICT, State.CLOSED, REFORM, FOREVER)
-        yield NameFact(key, cells["old_district"], False, ALWAYS, FOREVER)
+        yield OfficeFact(key, OfficeKind.COMMITTEE)
+        yield StandingFact(
+            key, OfficeLevel.DISTRICT, OfficeState.ACTIVE, MIN_TIMESTAMP, REFORM_TIME
+        )
+        yield StandingFact(
+            key, OfficeLevel.DISTRICT, OfficeState.CLOSED, REFORM_TIME, MAX_TIMESTAMP
+        )
+        yield NameFact(key, cells["old_district"], False, MIN_TIMESTAMP, MAX_TIMESTAMP)
         path = f"{cells['old_province_code']}.{cells['old_district_code']}"
         for code in (cells["old_district_code"], path):
-            yield CodeFact(key, code, Scheme.STATISTICS, ALWAYS, REFORM)
-        yield ParentFact(key, province_key(h_codes[cells["old_province_code"]]), ALWAYS, REFORM)
+            yield CodeFact(key, code, CodeScheme.STATISTICS, MIN_TIMESTAMP, REFORM_TIME)
+        yield ParentFact(
+            key,
+            derive_province_key(h_codes[cells["old_province_code"]]),
+            MIN_TIMESTAMP,
+            REFORM_TIME,
+        )
         if cells["old_commune_code"]:
             yield SuccessionFact(
-                key, f"vn2025-{path}", SuccessionKind.CLOSE, None, REFORM, BASIS_REFORM
+                key, f"vn2025-{path}", SuccessionKind.CLOSE, None, REFORM_TIME, REFORM_LEGAL_BASIS
             )
 
 
-def _old_communes(files: Files) -> Iterator[Fact]:
+def _iter_old_commune_facts(files: ReformDataFiles) -> Iterator[SnapshotFact]:
     seen: set[str] = set()
     for line in files.succession:
         cells = line.cells
-        key, code = old_key(cells), cells["old_commune_code"]
+        key, code = derive_old_office_key(cells), cells["old_commune_code"]
         if key in seen or not code:
             continue
         seen.add(key)
-        yield OfficeFact(key, Kind.COMMITTEE)
-        yield CodeFact(key, _path(cells), Scheme.STATISTICS, ALWAYS, REFORM)
-        yield ParentFact(key, district_key(cells), ALWAYS, REFORM)
+        yield OfficeFact(key, OfficeKind.COMMITTEE)
+        yield CodeFact(
+            key, _format_full_code(cells), CodeScheme.STATISTICS, MIN_TIMESTAMP, REFORM_TIME
+        )
+        yield ParentFact(key, derive_district_key(cells), MIN_TIMESTAMP, REFORM_TIME)
         if cells["is_merged"] == "False":  # continues: see _new_communes
             continue
-        yield StandingFact(key, Level.COMMUNE, State.ACTIVE, ALWAYS, REFORM)
-        yield StandingFact(key, Level.COMMUNE, State.CLOSED, REFORM, FOREVER)
-        yield NameFact(key, cells["old_commune"], False, ALWAYS, FOREVER)
-        yield CodeFact(key, code, Scheme.STATISTICS, ALWAYS, REFORM)
+        yield StandingFact(key, OfficeLevel.COMMUNE, OfficeState.ACTIVE, MIN_TIMESTAMP, REFORM_TIME)
+        yield StandingFact(key, OfficeLevel.COMMUNE, OfficeState.CLOSED, REFORM_TIME, MAX_TIMESTAMP)
+        yield NameFact(key, cells["old_commune"], False, MIN_TIMESTAMP, MAX_TIMESTAMP)
+        yield CodeFact(key, code, CodeScheme.STATISTICS, MIN_TIMESTAMP, REFORM_TIME)
 
 
-def _new_communes(files: Files) -> Iterator[Fact]:
-    lines: dict[str, Line] = {}
+def _iter_new_commune_facts(files: ReformDataFiles) -> Iterator[SnapshotFact]:
+    lines: dict[str, TableLine] = {}
     for line in files.succession:
         code = line.cells["new_commune_code"]
         lines.setdefault(files.same_commune.get(code, code), line)
     other_code = {listed: succession_code for succession_code, listed in files.same_commune.items()}
-    keys = new_keys(files)
+    keys = derive_new_commune_keys(files)
     for commune in files.communes:
         code = commune.cells["commune_code"]
         cells = lines[code].cells
         key = keys[code]
         continues = cells["is_merged"] == "False"
-        start = ALWAYS if continues else REFORM
+        start = MIN_TIMESTAMP if continues else REFORM_TIME
         if not continues:
-            yield OfficeFact(key, Kind.COMMITTEE)
-        yield StandingFact(key, Level.COMMUNE, State.ACTIVE, start, FOREVER)
+            yield OfficeFact(key, OfficeKind.COMMITTEE)
+        yield StandingFact(key, OfficeLevel.COMMUNE, OfficeState.ACTIVE, start, MAX_TIMESTAMP)
         before = cells["old_commune"] if continues else None
         listed = commune.cells["full_name"]
-        yield from _names(key, before, cells["new_commune"], listed, cells["new_province"])
+        yield from _iter_name_facts(
+            key, before, cells["new_commune"], listed, cells["new_province"]
+        )
         if continues and cells["old_commune_code"] != code:
-            yield CodeFact(key, cells["old_commune_code"], Scheme.STATISTICS, ALWAYS, REFORM)
-            start = REFORM
-        yield CodeFact(key, code, Scheme.STATISTICS, start, FOREVER)
+            yield CodeFact(
+                key, cells["old_commune_code"], CodeScheme.STATISTICS, MIN_TIMESTAMP, REFORM_TIME
+            )
+            start = REFORM_TIME
+        yield CodeFact(key, code, CodeScheme.STATISTICS, start, MAX_TIMESTAMP)
         if code in other_code:
-            yield CodeFact(key, other_code[code], Scheme.STATISTICS, REFORM, FOREVER)
-        yield ParentFact(key, province_key(commune.cells["province_h_code"]), REFORM, FOREVER)
+            yield CodeFact(key, other_code[code], CodeScheme.STATISTICS, REFORM_TIME, MAX_TIMESTAMP)
+        yield ParentFact(
+            key, derive_province_key(commune.cells["province_h_code"]), REFORM_TIME, MAX_TIMESTAMP
+        )
 
 
-def _names(
+def _iter_name_facts(
     key: str, before: str | None, reform_name: str, listed: str, province: str
 ) -> Iterator[NameFact | SuccessionFact]:
     """Yield the names of an office that exists after the reform.
@@ -190,44 +215,65 @@ def _names(
     ``reform_name`` is its name on the day of the reform. ``listed`` is its name a year later, which
     may be another spelling, or a new name as a city or ward.
     """
-    renamed = reform_name != listed and is_renamed_city(province, reform_name, listed) and reform_name[:2] != listed[:2]
-    official = reform_name if renamed else _capital(listed)
+    renamed = (
+        reform_name != listed
+        and is_renamed_city(province, reform_name, listed)
+        and reform_name[:2] != listed[:2]
+    )
+    official = reform_name if renamed else _capitalize_first(listed)
     if before == official:
-        start = ALWAYS
+        start = MIN_TIMESTAMP
     else:
-        start = REFORM
+        start = REFORM_TIME
         if before is not None:
-            yield NameFact(key, before, False, ALWAYS, REFORM)
+            yield NameFact(key, before, False, MIN_TIMESTAMP, REFORM_TIME)
             yield SuccessionFact(
-                key, f"vn2025-name-{key}", SuccessionKind.RENAME, key, REFORM, BASIS_COMMUNES
+                key,
+                f"vn2025-name-{key}",
+                SuccessionKind.RENAME,
+                key,
+                REFORM_TIME,
+                COMMUNES_LEGAL_BASIS,
             )
     if before is None:
-        start = REFORM
-    yield NameFact(key, official, False, start, CITY if renamed else FOREVER)
+        start = REFORM_TIME
+    yield NameFact(key, official, False, start, DONG_NAI_CITY_TIME if renamed else MAX_TIMESTAMP)
     if renamed:
-        yield NameFact(key, listed, False, CITY, FOREVER)
+        yield NameFact(key, listed, False, DONG_NAI_CITY_TIME, MAX_TIMESTAMP)
         yield SuccessionFact(
-            key, f"vn2026-name-{key}", SuccessionKind.RENAME, key, CITY, BASIS_CITY
+            key,
+            f"vn2026-name-{key}",
+            SuccessionKind.RENAME,
+            key,
+            DONG_NAI_CITY_TIME,
+            CITY_LEGAL_BASIS,
         )
     elif reform_name != official:
-        yield NameFact(key, reform_name, True, REFORM, FOREVER)
+        yield NameFact(key, reform_name, True, REFORM_TIME, MAX_TIMESTAMP)
 
 
-def _edges(files: Files) -> Iterator[SuccessionFact]:
+def _iter_succession_facts(files: ReformDataFiles) -> Iterator[SuccessionFact]:
     for line in files.provinces:
         cells = line.cells
         old, new = cells["old_h_code"], cells["new_h_code"]
         succession_id = f"vn2025-{new}"
         if old != new:
-            into = province_key(new)
+            into = derive_province_key(new)
             yield SuccessionFact(
-                province_key(old), succession_id, SuccessionKind.MERGE, into, REFORM, BASIS_REFORM
+                derive_province_key(old),
+                succession_id,
+                SuccessionKind.MERGE,
+                into,
+                REFORM_TIME,
+                REFORM_LEGAL_BASIS,
             )
         elif cells["old_gso_code"] != cells["new_gso_code"]:
-            key = province_key(old)
+            key = derive_province_key(old)
             basis = "QĐ 19/2025/QĐ-TTg"
-            yield SuccessionFact(key, f"{succession_id}-code", SuccessionKind.RECODE, key, REFORM, basis)
-    keys = new_keys(files)
+            yield SuccessionFact(
+                key, f"{succession_id}-code", SuccessionKind.RECODE, key, REFORM_TIME, basis
+            )
+    keys = derive_new_commune_keys(files)
     for line in files.succession:
         cells = line.cells
         code = cells["new_commune_code"]
@@ -237,8 +283,15 @@ def _edges(files: Files) -> Iterator[SuccessionFact]:
         elif cells["is_merged"] == "False":
             kind = SuccessionKind.MOVE
         succession_id = hashlib.sha256(f"vn2025|{code}".encode()).hexdigest()[:20]
-        yield SuccessionFact(old_key(cells), succession_id, kind, keys[code], REFORM, BASIS_COMMUNES)
+        yield SuccessionFact(
+            derive_old_office_key(cells),
+            succession_id,
+            kind,
+            keys[code],
+            REFORM_TIME,
+            COMMUNES_LEGAL_BASIS,
+        )
 
 
-def _capital(name: str) -> str:
+def _capitalize_first(name: str) -> str:
     return name[:1].upper() + name[1:]

@@ -17,13 +17,13 @@ from typing import Final
 
 from axis.envelope.errors import NotBase64Error
 
-PIECE_CHARACTERS: Final = 4 * 256 * 1024  #: characters decoded at once; a multiple of four
+DECODE_CHUNK_CHARS: Final = 4 * 256 * 1024  #: characters decoded at once; a multiple of four
 
-_STRANGE: Final = re.compile(r"[^A-Za-z0-9+/=]")
+_INVALID_CHARACTER: Final = re.compile(r"[^A-Za-z0-9+/=]")
 _WHITE_SPACE: Final = dict.fromkeys(map(ord, " \t\r\n"))
 
 
-def decode_slowly(text: str | bytes | memoryview) -> bytes:
+def decode_with_stdlib(text: str | bytes | memoryview) -> bytes:
     """Decode Base64 with the standard library, as strictly as pybase64.
 
     Raises:
@@ -35,32 +35,32 @@ def decode_slowly(text: str | bytes | memoryview) -> bytes:
     return base64.b64decode(text, validate=True)
 
 
-def _fastest() -> tuple[
+def _select_codec() -> tuple[
     Callable[[bytes], bytes],
     Callable[[str | bytes | memoryview], bytes],
 ]:
     try:
         import pybase64
     except ImportError:
-        return base64.b64encode, decode_slowly
+        return base64.b64encode, decode_with_stdlib
     return pybase64.b64encode, partial(pybase64.b64decode, validate=True)
 
 
-encode, decode = _fastest()
+encode, decode = _select_codec()
 
 
-def decode_pieces(text: str) -> Iterator[bytes]:
+def decode_base64_chunks(text: str) -> Iterator[bytes]:
     """Decode a Base64 text and yield its bytes in chunks of at most 768 KiB.
 
     Raises:
         NotBase64Error: the text is not Base64; ``got`` gives the position.
     """
-    if len(text) <= PIECE_CHARACTERS:
+    if len(text) <= DECODE_CHUNK_CHARS:
         yield _decode(text, 0)
         return
     rest, ended = "", False
-    for at in range(0, len(text), PIECE_CHARACTERS):
-        piece = rest + text[at : at + PIECE_CHARACTERS]
+    for at in range(0, len(text), DECODE_CHUNK_CHARS):
+        piece = rest + text[at : at + DECODE_CHUNK_CHARS]
         try:
             data, rest = decode(piece), ""
         except (binascii.Error, ValueError):
@@ -76,7 +76,7 @@ def decode_pieces(text: str) -> Iterator[bytes]:
         raise NotBase64Error(expected="4 × n", got=f"4 × n + {len(rest)}")
 
 
-def decode_plain(text: memoryview) -> Iterator[bytes]:
+def decode_raw_base64(text: memoryview) -> Iterator[bytes]:
     """Decode raw Base64 bytes in chunks, allowing only spaces and line feeds as white space.
 
     This is for bytes that no parser has checked. Any other character is refused, without its
@@ -87,15 +87,15 @@ def decode_plain(text: memoryview) -> Iterator[bytes]:
     """
     rest, ended = b"", False
     size = len(text)
-    for at in range(0, size, PIECE_CHARACTERS):
-        piece: bytes | memoryview = text[at : at + PIECE_CHARACTERS]
+    for at in range(0, size, DECODE_CHUNK_CHARS):
+        piece: bytes | memoryview = text[at : at + DECODE_CHUNK_CHARS]
         data: bytes | None = None
         if not rest:
             with suppress(binascii.Error, ValueError):
                 data = decode(piece)
         if data is None:
             piece = rest + bytes(piece).translate(None, b" \n")
-            whole = len(piece) // 4 * 4 if at + PIECE_CHARACTERS < size else len(piece)
+            whole = len(piece) // 4 * 4 if at + DECODE_CHUNK_CHARS < size else len(piece)
             piece, rest = piece[:whole], piece[whole:]
             try:
                 data = decode(piece)
@@ -115,12 +115,14 @@ def _decode(text: str, offset: int) -> bytes:
     try:
         return decode(stripped)
     except (binascii.Error, ValueError) as error:
-        raise NotBase64Error(expected="A-Z a-z 0-9 + / =", got=_fault(stripped, offset)) from error
+        raise NotBase64Error(
+            expected="A-Z a-z 0-9 + / =", got=_describe_error(stripped, offset)
+        ) from error
 
 
-def _fault(text: str, offset: int) -> str:
+def _describe_error(text: str, offset: int) -> str:
     """Describe the first invalid character of a Base64 text, or else its wrong padding."""
-    invalid = _STRANGE.search(text)
+    invalid = _INVALID_CHARACTER.search(text)
     if invalid is None:
         return f"'=' × {text.count('=')}, 4 × n + {len(text) % 4}"
     char = invalid[0]

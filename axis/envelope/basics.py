@@ -12,9 +12,9 @@ DocumentId = NewType("DocumentId", str)  #: the sender's id of a document
 SystemId = NewType("SystemId", str)  #: id of an eOffice installation
 
 #: The names of edXML's two message types, and of the type that documents can respond to.
-DOCUMENT: Final = "document"
-STATUS: Final = "status"
-TASK: Final = "task"
+DOCUMENT_MESSAGE_TYPE: Final = "document"
+STATUS_MESSAGE_TYPE: Final = "status"
+TASK_MESSAGE_TYPE: Final = "task"
 EDXML_VERSION: Final = "1.0"
 
 
@@ -26,7 +26,7 @@ class SignatureKind(Enum):
     XMLDSIG = "xmldsig"  #: ``ds:Signature``
 
 
-class Organization(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class EnvelopeOrganization(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The sending or receiving organization of a package (``From`` or ``To``)."""
 
     organ_id: OrganId

@@ -12,11 +12,11 @@ from typing import Final
 from lxml import etree
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.tree import EDXML, local_name, place_of
+from axis.envelope.tree import EDXML_NAMESPACE, get_element_position, get_local_name
 
-Occurs = tuple[int, int | None]  #: (minimum, maximum) occurrences; None for unlimited
+OccurrenceRange = tuple[int, int | None]  #: (minimum, maximum) occurrences; None for unlimited
 
-MESSAGE_HEADER: Final[Mapping[str, Occurs]] = {
+MESSAGE_HEADER_OCCURS: Final[Mapping[str, OccurrenceRange]] = {
     "From": (1, 1),
     "To": (1, None),
     "Code": (1, 1),
@@ -33,30 +33,42 @@ MESSAGE_HEADER: Final[Mapping[str, Occurs]] = {
     "DocumentId": (1, 1),
     "ResponseForTask": (0, 1),
 }
-TRACE_HEADER_LIST: Final[Mapping[str, Occurs]] = {"TraceHeader": (0, None), "Bussiness": (0, 1)}
-RESPONSE_FOR_TASK: Final[Mapping[str, Occurs]] = {"TaskCode": (0, None), "ApplicationType": (0, 1)}
+TRACE_HEADER_LIST_OCCURS: Final[Mapping[str, OccurrenceRange]] = {
+    "TraceHeader": (0, None),
+    "Bussiness": (0, 1),
+}
+RESPONSE_FOR_TASK_OCCURS: Final[Mapping[str, OccurrenceRange]] = {
+    "TaskCode": (0, None),
+    "ApplicationType": (0, 1),
+}
 
-REQUIRED: Final = frozenset(
-    f"{{{EDXML}}}{name}" for name, (least, _) in MESSAGE_HEADER.items() if least
+REQUIRED_HEADER_TAGS: Final = frozenset(
+    f"{{{EDXML_NAMESPACE}}}{name}" for name, (least, _) in MESSAGE_HEADER_OCCURS.items() if least
 )
 
 
-def faults(parent: etree._Element, table: Mapping[str, Occurs]) -> Iterator[EnvelopeError]:
+def iter_cardinality_errors(
+    parent: etree._Element, table: Mapping[str, OccurrenceRange]
+) -> Iterator[EnvelopeError]:
     """Yield an error for each child element that occurs too rarely or too often."""
     counted = Counter(child.tag for child in parent)
-    rule = f"edXML {local_name(parent)}"
+    rule = f"edXML {get_local_name(parent)}"
     for name, (minimum, maximum) in table.items():
-        tag = f"{{{EDXML}}}{name}"
+        tag = f"{{{EDXML_NAMESPACE}}}{name}"
         got = counted[tag]
         if got < minimum:
             yield EnvelopeError(
-                "schema.missing-element", place=place_of(parent), rule=rule, expected=name, got="–"
+                "schema.missing-element",
+                place=get_element_position(parent),
+                rule=rule,
+                expected=name,
+                got="–",
             )
         if maximum is not None and got > maximum:
             second = [child for child in parent if child.tag == tag][maximum]
             yield EnvelopeError(
                 "schema.repeated-element",
-                place=place_of(second),
+                place=get_element_position(second),
                 rule=rule,
                 expected=f"{name} ≤ {maximum}",
                 got=got,

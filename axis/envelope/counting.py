@@ -14,18 +14,18 @@ from pyexpat import ExpatError, ParserCreate, errors
 from typing import Final, NoReturn
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import Limits
-from axis.envelope.quoting import shown
-from axis.errors import Place
+from axis.envelope.limits import PackageLimits
+from axis.envelope.quoting import quote_untrusted
+from axis.errors import ErrorLocation
 
-Ranges = tuple[tuple[int, int], ...]
+ByteRanges = tuple[tuple[int, int], ...]
 
-_PIECE: Final = 1024 * 1024
-_NAME: Final = re.compile(r"</?([^\s/>=]{1,80})")
-_PREFIX: Final = re.compile(r"[\w.-]+(?=:)")
+_CHUNK_BYTES: Final = 1024 * 1024
+_TAG_NAME_PATTERN: Final = re.compile(r"</?([^\s/>=]{1,80})")
+_PREFIX_PATTERN: Final = re.compile(r"[\w.-]+(?=:)")
 
 #: Our error code and expected text for each expat error. All others mean "not well-formed".
-_BY_EXPAT: Final[dict[str, tuple[str, str]]] = {
+_ERRORS_BY_EXPAT_MESSAGE: Final[dict[str, tuple[str, str]]] = {
     errors.XML_ERROR_NO_ELEMENTS: ("envelope.truncated", "</edXML>"),
     errors.XML_ERROR_UNCLOSED_TOKEN: ("envelope.truncated", ">"),
     errors.XML_ERROR_PARTIAL_CHAR: ("envelope.truncated", "UTF-8"),
@@ -48,7 +48,7 @@ _BY_EXPAT: Final[dict[str, tuple[str, str]]] = {
 
 
 @dataclass(slots=True)
-class Counts:
+class XmlNodeCounts:
     """Running totals of the XML elements, attributes and nesting depth of a package."""
 
     elements: int = 0
@@ -59,7 +59,7 @@ class Counts:
     path: list[tuple[str, dict[str, int]]] = field(default_factory=list)  #: open elements
 
 
-def count(body: bytes, texts: Ranges, limits: Limits) -> Counts:
+def count_xml_nodes(body: bytes, texts: ByteRanges, limits: PackageLimits) -> XmlNodeCounts:
     """Count a package's XML nodes exactly, and check the limits and the XML profile.
 
     ``texts`` are the ranges of attachment text; they are not read.
@@ -67,46 +67,46 @@ def count(body: bytes, texts: Ranges, limits: Limits) -> Counts:
     Raises:
         EnvelopeError: the first violation, with its position.
     """
-    return _Count(body, texts, limits).run()
+    return _XmlNodeCounter(body, texts, limits).run()
 
 
-def place_at(body: bytes, texts: Sequence[tuple[int, int]], index: int) -> Place:
+def locate_offset(body: bytes, texts: Sequence[tuple[int, int]], index: int) -> ErrorLocation:
     """Return the XPath, line and column of a byte offset between two tags.
 
     Raises:
         EnvelopeError: the package is not well-formed before that offset.
     """
-    counting = _Count(body, tuple(texts), None)
+    counting = _XmlNodeCounter(body, tuple(texts), None)
     counting.run_to(index)
-    return counting.place(index, offset=index)
+    return counting.get_position(index, offset=index)
 
 
-def refuse_declaration(declaration: bytes) -> None:
+def check_xml_declaration(declaration: bytes) -> None:
     """Refuse an XML declaration unless it states XML 1.0 in UTF-8.
 
     Raises:
         EnvelopeError: version, encoding or form are not allowed.
     """
-    _Count(declaration + b"<r/>", (), None).run()
+    _XmlNodeCounter(declaration + b"<r/>", (), None).run()
 
 
-def explain(body: bytes) -> EnvelopeError | None:
+def find_well_formedness_error(body: bytes) -> EnvelopeError | None:
     """Return the error for a package that is not well-formed, or None if expat finds none."""
     try:
-        _Count(body, (), None).run()
+        _XmlNodeCounter(body, (), None).run()
     except EnvelopeError as refusal:
         return refusal
     return None
 
 
-class _Count:
+class _XmlNodeCounter:
     """A single expat pass over a package that counts XML nodes and enforces limits."""
 
-    def __init__(self, body: bytes, texts: Ranges, limits: Limits | None) -> None:
+    def __init__(self, body: bytes, texts: ByteRanges, limits: PackageLimits | None) -> None:
         self.body = body
         self.texts = texts
         self.limits = limits
-        self.counts = Counts()
+        self.counts = XmlNodeCounts()
         self.siblings: dict[str, int] = {}
         self.parser = parser = ParserCreate(None, " ", {})
         parser.ordered_attributes = True
@@ -119,7 +119,7 @@ class _Count:
         parser.CommentHandler = self.comment
         parser.ProcessingInstructionHandler = self.instruction
 
-    def run(self) -> Counts:
+    def run(self) -> XmlNodeCounts:
         self.run_to(len(self.body), final=True)
         return self.counts
 
@@ -153,15 +153,17 @@ class _Count:
             for written in attributes[::2]:
                 counts.id_attributes += written.rpartition(" ")[2].lower() == "id"
         if self.limits is not None:
-            self.bound("envelope.too-many-elements", counts.elements, self.limits.elements)
-            self.bound(
+            self.check_limit("envelope.too-many-elements", counts.elements, self.limits.elements)
+            self.check_limit(
                 "envelope.too-many-elements",
                 children,
                 self.limits.children,
                 rule="limits: children",
             )
-            self.bound("envelope.too-deep", len(counts.path), self.limits.depth)
-            self.bound("envelope.too-many-attributes", counts.attributes, self.limits.attributes)
+            self.check_limit("envelope.too-deep", len(counts.path), self.limits.depth)
+            self.check_limit(
+                "envelope.too-many-attributes", counts.attributes, self.limits.attributes
+            )
 
     def end(self, name: str) -> None:
         _, self.siblings = self.counts.path.pop()
@@ -170,41 +172,53 @@ class _Count:
         self.counts.namespace_declarations += 1
         if self.limits is not None:
             declared = self.counts.namespace_declarations
-            self.bound(
+            self.check_limit(
                 "envelope.namespace-declarations", declared, self.limits.namespace_declarations
             )
 
     def declaration(self, version: str, encoding: str | None, standalone: int) -> None:
         if version != "1.0":
             raise EnvelopeError(
-                "envelope.xml-version", place=Place(line=1), expected="1.0", got=shown(version, 24)
+                "envelope.xml-version",
+                place=ErrorLocation(line=1),
+                expected="1.0",
+                got=quote_untrusted(version, 24),
             )
         if encoding is not None and encoding.upper() != "UTF-8":
             raise EnvelopeError(
-                "envelope.encoding", place=Place(line=1), expected="UTF-8", got=shown(encoding, 24)
+                "envelope.encoding",
+                place=ErrorLocation(line=1),
+                expected="UTF-8",
+                got=quote_untrusted(encoding, 24),
             )
 
     def doctype(self, name: str, *identifiers: object) -> None:
         raise EnvelopeError(
-            "envelope.doctype", place=self.place(), expected="–", got=f"<!DOCTYPE {shown(name, 24)}"
+            "envelope.doctype",
+            place=self.get_position(),
+            expected="–",
+            got=f"<!DOCTYPE {quote_untrusted(name, 24)}",
         )
 
     def comment(self, text: str) -> None:
         raise EnvelopeError(
-            "envelope.comment", place=self.place(), expected="–", got=f"<!--{shown(text[:24])}"
+            "envelope.comment",
+            place=self.get_position(),
+            expected="–",
+            got=f"<!--{quote_untrusted(text[:24])}",
         )
 
     def instruction(self, target: str, text: str) -> None:
         raise EnvelopeError(
             "envelope.processing-instruction",
-            place=self.place(),
+            place=self.get_position(),
             expected="–",
-            got=f"<?{shown(target, 24)}",
+            got=f"<?{quote_untrusted(target, 24)}",
         )
 
     # --- positions and errors --------------------------------------------------------------------
 
-    def offset(self, index: int | None = None) -> int:
+    def get_offset(self, index: int | None = None) -> int:
         """Convert expat's offset, which excludes skipped text, to an offset in the package."""
         at = self.parser.CurrentByteIndex if index is None else index
         for start, end in self.texts:
@@ -213,61 +227,67 @@ class _Count:
             at += end - start
         return at
 
-    def place(self, index: int | None = None, *, offset: int | None = None) -> Place:
-        at = self.offset(index) if offset is None else offset
+    def get_position(self, index: int | None = None, *, offset: int | None = None) -> ErrorLocation:
+        at = self.get_offset(index) if offset is None else offset
         line = self.body.count(b"\n", 0, at) + 1
         names = [name for name, _ in self.counts.path]
-        return Place(
+        return ErrorLocation(
             xpath="/" + "/".join(names) if names else None,
             line=line,
             column=at - self.body.rfind(b"\n", 0, at),
         )
 
-    def bound(self, code: str, got: int, limit: int, **facts: str) -> None:
+    def check_limit(self, code: str, got: int, limit: int, **facts: str) -> None:
         if got > limit:
-            raise EnvelopeError(code, place=self.place(), expected=f"≤ {limit}", got=got, **facts)
+            raise EnvelopeError(
+                code, place=self.get_position(), expected=f"≤ {limit}", got=got, **facts
+            )
 
     def refuse(self, error: ExpatError) -> NoReturn:
         """Raise the :class:`EnvelopeError` that corresponds to an expat error."""
         message = errors.messages.get(error.code, "")
-        code, expected = _BY_EXPAT.get(message, ("envelope.not-well-formed", "XML 1.0"))
+        code, expected = _ERRORS_BY_EXPAT_MESSAGE.get(
+            message, ("envelope.not-well-formed", "XML 1.0")
+        )
         index = max(self.parser.ErrorByteIndex, 0)
-        at = self.offset(index)
-        place = self.place(index)
-        got: str | int = shown(self.body[at : at + 24].decode("utf-8", "backslashreplace"))
+        at = self.get_offset(index)
+        place = self.get_position(index)
+        got: str | int = quote_untrusted(
+            self.body[at : at + 24].decode("utf-8", "backslashreplace")
+        )
         if code == "envelope.truncated":
             got = len(self.body)
         elif code in {"envelope.invalid-character", "envelope.not-xml", "envelope.not-well-formed"}:
             self.refuse_encoding(place)
         elif code == "envelope.tag-mismatch":
             expected = f"</{self.counts.path[-1][0].partition('[')[0]}>"
-            got = _first(_NAME, self.body[at - 2 : at + 80])
+            got = _find_first_match(_TAG_NAME_PATTERN, self.body[at - 2 : at + 80])
         elif code == "envelope.undeclared-prefix":
-            got = _first(_PREFIX, self.body[at : at + 400])
+            got = _find_first_match(_PREFIX_PATTERN, self.body[at : at + 400])
             expected = f"xmlns:{got}"
         raise EnvelopeError(code, place=place, expected=expected, got=got) from error
 
-    def refuse_encoding(self, place: Place) -> None:
+    def refuse_encoding(self, place: ErrorLocation) -> None:
         """Raise an encoding error if the package is not valid UTF-8.
 
         This distinguishes invalid UTF-8 from characters that XML does not allow.
         """
         decoder = codecs.getincrementaldecoder("utf-8")()
         size = len(self.body)
-        for at in range(0, size, _PIECE):
+        for at in range(0, size, _CHUNK_BYTES):
             kept = len(decoder.getstate()[0])
             try:
-                decoder.decode(self.body[at : at + _PIECE], final=at + _PIECE >= size)
+                decoder.decode(self.body[at : at + _CHUNK_BYTES], final=at + _CHUNK_BYTES >= size)
             except UnicodeDecodeError as error:
                 start = at - kept + error.start
                 wrong = self.body[start : start + 4].hex(" ")
                 line = self.body.count(b"\n", 0, start) + 1
-                where = Place(xpath=place.xpath, line=line)
+                where = ErrorLocation(xpath=place.xpath, line=line)
                 raise EnvelopeError(
                     "envelope.encoding", place=where, expected="UTF-8", got=wrong
                 ) from error
 
 
-def _first(pattern: re.Pattern[str], text: bytes) -> str:
+def _find_first_match(pattern: re.Pattern[str], text: bytes) -> str:
     match = pattern.search(text.decode("utf-8", "replace"))
-    return shown(match[match.lastindex or 0]) if match else "–"
+    return quote_untrusted(match[match.lastindex or 0]) if match else "–"

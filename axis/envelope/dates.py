@@ -12,18 +12,18 @@ from typing import Final
 
 import msgspec
 
-VIETNAM: Final = timezone(timedelta(hours=7))  #: no summer time since 1975
+VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7))  #: no summer time since 1975
 
-_FORM: Final = re.compile(
+_DATETIME_PATTERN: Final = re.compile(
     r"(\d{4})[/-](\d{1,2})[/-](\d{1,2})"
     r"(?:[ T](\d{1,2}):(\d{2})(?::(\d{2})(?:\.\d{1,9})?)?(Z|[+-]\d{2}:?\d{2})?)?",
     re.ASCII,
 )
-_DATE: Final = re.compile(r"\d{4}/\d{2}/\d{2}", re.ASCII)
-_TIME: Final = re.compile(r"\d{4}/\d{2}/\d{2} \d{2}:\d{2}:\d{2}", re.ASCII)
+_STANDARD_DATE_PATTERN: Final = re.compile(r"\d{4}/\d{2}/\d{2}", re.ASCII)
+_STANDARD_TIME_PATTERN: Final = re.compile(r"\d{4}/\d{2}/\d{2} \d{2}:\d{2}:\d{2}", re.ASCII)
 
 
-class WrittenDate(msgspec.Struct, frozen=True, gc=False):
+class EdxmlDate(msgspec.Struct, frozen=True, gc=False):
     """A date in a package, with its original text and its parsed value."""
 
     raw: str  #: as in the package, without surrounding white space
@@ -32,10 +32,10 @@ class WrittenDate(msgspec.Struct, frozen=True, gc=False):
     @property
     def is_standard(self) -> bool:
         """Whether the text has the format ``yyyy/MM/dd`` and is a valid date."""
-        return self.date is not None and _DATE.fullmatch(self.raw) is not None
+        return self.date is not None and _STANDARD_DATE_PATTERN.fullmatch(self.raw) is not None
 
 
-class WrittenTime(msgspec.Struct, frozen=True, gc=False):
+class EdxmlTimestamp(msgspec.Struct, frozen=True, gc=False):
     """A timestamp in a package, with its original text and its parsed value."""
 
     raw: str  #: as in the package, without surrounding white space
@@ -44,29 +44,29 @@ class WrittenTime(msgspec.Struct, frozen=True, gc=False):
     @property
     def is_standard(self) -> bool:
         """Whether the text has the format ``yyyy/MM/dd HH:mm:ss`` and is a valid time."""
-        return self.at is not None and _TIME.fullmatch(self.raw) is not None
+        return self.at is not None and _STANDARD_TIME_PATTERN.fullmatch(self.raw) is not None
 
 
-def parse_date(text: str) -> WrittenDate | None:
+def parse_date(text: str) -> EdxmlDate | None:
     """Parse a date; return None if the text does not have the form of a date.
 
     ``2018-09-28`` is accepted too, and so is a time after the date, which is dropped.
     """
-    form = _FORM.fullmatch(text)
+    form = _DATETIME_PATTERN.fullmatch(text)
     if form is None:
         return None
     try:
-        return WrittenDate(text, date(int(form[1]), int(form[2]), int(form[3])))
+        return EdxmlDate(text, date(int(form[1]), int(form[2]), int(form[3])))
     except ValueError:
-        return WrittenDate(text, None)
+        return EdxmlDate(text, None)
 
 
-def parse_time(text: str) -> WrittenTime | None:
+def parse_time(text: str) -> EdxmlTimestamp | None:
     """Parse a timestamp; return None if the text does not have the form of a timestamp.
 
     The default is Vietnamese time (UTC+7) and midnight.
     """
-    form = _FORM.fullmatch(text)
+    form = _DATETIME_PATTERN.fullmatch(text)
     if form is None:
         return None
     try:
@@ -77,28 +77,28 @@ def parse_time(text: str) -> WrittenTime | None:
             int(form[4] or 0),
             int(form[5] or 0),
             int(form[6] or 0),
-            tzinfo=_zone(form[7]),
+            tzinfo=_parse_timezone(form[7]),
         )
-        return WrittenTime(text, local.astimezone(UTC))
+        return EdxmlTimestamp(text, local.astimezone(UTC))
     except (ValueError, OverflowError):
-        return WrittenTime(text, None)
+        return EdxmlTimestamp(text, None)
 
 
-def write_date(day: date) -> WrittenDate:
+def format_edxml_date(day: date) -> EdxmlDate:
     """Format a date as ``yyyy/MM/dd``, the edXML format."""
-    return WrittenDate(f"{day.year:04d}/{day.month:02d}/{day.day:02d}", day)
+    return EdxmlDate(f"{day.year:04d}/{day.month:02d}/{day.day:02d}", day)
 
 
-def write_time(at: datetime) -> WrittenTime:
+def format_edxml_time(at: datetime) -> EdxmlTimestamp:
     """Format a timestamp for edXML, in Vietnamese time and truncated to the second."""
-    local = at.astimezone(VIETNAM).replace(microsecond=0)
+    local = at.astimezone(VIETNAM_TIMEZONE).replace(microsecond=0)
     day = f"{local.year:04d}/{local.month:02d}/{local.day:02d}"
-    return WrittenTime(f"{day} {local:%H:%M:%S}", local.astimezone(UTC))
+    return EdxmlTimestamp(f"{day} {local:%H:%M:%S}", local.astimezone(UTC))
 
 
-def _zone(written: str | None) -> timezone:
+def _parse_timezone(written: str | None) -> timezone:
     if written is None:
-        return VIETNAM
+        return VIETNAM_TIMEZONE
     if written == "Z":
         return UTC
     minutes = int(written[1:3]) * 60 + int(written[-2:])

@@ -7,14 +7,14 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from axis.envelope.elements import Q
-from axis.envelope.package import parse
-from axis.envelope.reader import attachment_bytes
+from axis.envelope.elements import EDXML_PREFIX
+from axis.envelope.package import parse_package
+from axis.envelope.reader import iter_attachment_bytes
 from axis.envelope.values import Attachment, DocumentEnvelope, ManifestReference
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Listed:
+class ManifestAttachment:
     """An attachment that is listed in a package's manifest."""
 
     reference: ManifestReference
@@ -33,7 +33,7 @@ class Listed:
         )
 
 
-class Unsigned:
+class UnsignedPackage:
     """A package that is not yet signed, with inline or detached attachments."""
 
     def __init__(self, body: bytes) -> None:
@@ -42,7 +42,7 @@ class Unsigned:
         Raises:
             EnvelopeError: the body is not a valid package.
         """
-        package = parse(body, attachments_apart=True)
+        package = parse_package(body, attachments_apart=True)
         self._tree = package.tree
         envelope = package.envelope
         listed = envelope if isinstance(envelope, DocumentEnvelope) else None
@@ -51,8 +51,8 @@ class Unsigned:
             if listed
             else {}
         )
-        self.attachments: tuple[Listed, ...] = tuple(
-            Listed(reference=reference, attachment=inside.get(reference.content_id))
+        self.attachments: tuple[ManifestAttachment, ...] = tuple(
+            ManifestAttachment(reference=reference, attachment=inside.get(reference.content_id))
             for reference in (listed.manifest if listed else ())
         )
 
@@ -62,11 +62,11 @@ class Unsigned:
         Raises:
             EnvelopeError: ``attachment.missing``: the package does not contain it.
         """
-        return attachment_bytes(self._tree, content_id)
+        return iter_attachment_bytes(self._tree, content_id)
 
     def without_attachments(self) -> bytes:
         """Return the package without the content of its attachments."""
-        for encoded in list(self._tree.iterchildren(Q + "AttachmentEncoded")):
+        for encoded in list(self._tree.iterchildren(EDXML_PREFIX + "AttachmentEncoded")):
             before = encoded.getprevious()
             if before is not None:
                 before.tail = encoded.tail

@@ -14,24 +14,24 @@ from typing import TYPE_CHECKING, Any, Final
 from lxml import etree
 
 from axis.envelope import cardinality, rules, schema
-from axis.envelope.elements import Q
+from axis.envelope.elements import EDXML_PREFIX
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import DEFAULT, Limits
-from axis.envelope.prescan import Scan, prescan
-from axis.envelope.reader import read
-from axis.envelope.translation import MOST, Finding, refusal_of
-from axis.envelope.tree import parse_tree, path_of
-from axis.envelope.vocabulary import Kind, schema_path, vocabulary
-from axis.errors import Fact, Place, Refusal
+from axis.envelope.limits import DEFAULT_LIMITS, PackageLimits
+from axis.envelope.prescan import PrescanResult, prescan_package
+from axis.envelope.reader import read_envelope
+from axis.envelope.translation import MAX_REPORTED_ERRORS, RawSchemaError, translate_schema_error
+from axis.envelope.tree import get_element_path, parse_tree
+from axis.envelope.vocabulary import PackageKind, get_schema_path, load_vocabulary
+from axis.errors import ErrorLocation, Fact, Refusal
 
 if TYPE_CHECKING:
     import xmlschema
 
-MOST_ELEMENTS: Final = 2_000  #: maximum number of elements that xmlschema validates
-MOST_ATTRIBUTES: Final = 200  #: maximum number of attributes that xmlschema validates
+MAX_DIAGNOSED_ELEMENTS: Final = 2_000  #: maximum number of elements that xmlschema validates
+MAX_DIAGNOSED_ATTRIBUTES: Final = 200  #: maximum number of attributes that xmlschema validates
 
 #: The libxml2 error type for each xmlschema validator class.
-_NAMES: Final = {
+_LIBXML2_ERROR_TYPES: Final = {
     "XsdPatternFacets": "SCHEMAV_CVC_PATTERN_VALID",
     "XsdEnumerationFacets": "SCHEMAV_CVC_ENUMERATION_VALID",
     "XsdMaxLengthFacet": "SCHEMAV_CVC_MAXLENGTH_VALID",
@@ -43,8 +43,8 @@ _NAMES: Final = {
 }
 
 
-def diagnose(
-    body: bytes, limits: Limits = DEFAULT, *, attachments_apart: bool | None = None
+def diagnose_package(
+    body: bytes, limits: PackageLimits = DEFAULT_LIMITS, *, attachments_apart: bool | None = None
 ) -> list[Refusal]:
     """Return every reason to refuse a package, sorted by line; empty if it is valid.
 
@@ -52,40 +52,44 @@ def diagnose(
     checked.
     """
     try:
-        scan = prescan(body, limits)
+        scan = prescan_package(body, limits)
         tree = parse_tree(body)
-        kind = schema.kind_for_schema(tree)
+        kind = schema.select_schema_kind(tree)
     except EnvelopeError as error:
         return [error.refusal]
     different: dict[tuple[str | None, int | None, Fact], Refusal] = {}
     for fault in (
-        *schema.faults(tree),  # always include the error that refused the package
-        *schema_faults(body, scan, kind),
-        *islice(_faults_beyond_schema(tree, kind, limits, attachments_apart), MOST),
+        *schema.list_schema_errors(tree),  # always include the error that refused the package
+        *find_xmlschema_errors(body, scan, kind),
+        *islice(
+            _iter_non_schema_errors(tree, kind, limits, attachments_apart), MAX_REPORTED_ERRORS
+        ),
     ):
         refusal = fault.refusal
-        place = refusal.place or Place()
+        place = refusal.place or ErrorLocation()
         # Several elements may be missing at one position. Other errors are reported once per
         # position.
         what = refusal.facts.get("expected") if refusal.code == "schema.missing-element" else None
         different.setdefault((place.xpath, place.line, what), refusal)
-    return sorted(different.values(), key=_line)[:MOST]
+    return sorted(different.values(), key=_get_line_number)[:MAX_REPORTED_ERRORS]
 
 
-def schema_faults(body: bytes, scan: Scan, kind: Kind) -> list[EnvelopeError]:
+def find_xmlschema_errors(
+    body: bytes, scan: PrescanResult, kind: PackageKind
+) -> list[EnvelopeError]:
     """Return the errors that xmlschema finds in a package, ignoring its attachments.
 
     Packages with very many elements or attributes are skipped, because xmlschema would take minutes
     for a malicious one.
     """
-    if scan.elements > MOST_ELEMENTS or scan.attributes > MOST_ATTRIBUTES:
+    if scan.elements > MAX_DIAGNOSED_ELEMENTS or scan.attributes > MAX_DIAGNOSED_ATTRIBUTES:
         return []
-    tree = parse_tree(_without_attachments(body, scan))
-    errors = islice(_schema(kind).iter_errors(tree), MOST)
-    return [refusal_of(_finding(error, kind)) for error in errors]
+    tree = parse_tree(_strip_attachments(body, scan))
+    errors = islice(_load_schema(kind).iter_errors(tree), MAX_REPORTED_ERRORS)
+    return [translate_schema_error(_convert_xmlschema_error(error, kind)) for error in errors]
 
 
-def _without_attachments(body: bytes, scan: Scan) -> bytes:
+def _strip_attachments(body: bytes, scan: PrescanResult) -> bytes:
     """Remove the text of attachments, but keep its line breaks for the line numbers."""
     pieces: list[bytes] = []
     at = 0
@@ -96,28 +100,28 @@ def _without_attachments(body: bytes, scan: Scan) -> bytes:
 
 
 @cache
-def _schema(kind: Kind) -> xmlschema.XMLSchema10:
+def _load_schema(kind: PackageKind) -> xmlschema.XMLSchema10:
     import xmlschema  # takes 0.25 s, and most processes never need it
 
-    return xmlschema.XMLSchema10(str(schema_path(kind.value)), allow="local", defuse="always")
+    return xmlschema.XMLSchema10(str(get_schema_path(kind.value)), allow="local", defuse="always")
 
 
-def _finding(error: Any, kind: Kind) -> Finding:
+def _convert_xmlschema_error(error: Any, kind: PackageKind) -> RawSchemaError:
     import xmlschema
 
     node: etree._Element = error.elem
     if isinstance(error, xmlschema.XMLSchemaChildrenValidationError):
         misplaced: Any = error.invalid_child
         if misplaced is None:
-            return Finding("SCHEMAV_ELEMENT_CONTENT", node, kind)
-        return Finding("SCHEMAV_ELEMENT_CONTENT", misplaced, kind, misplaced=True)
-    name = _NAMES.get(type(error.validator).__name__, type(error).__name__)
-    return Finding(name, node, kind, _attribute(node, name, kind))
+            return RawSchemaError("SCHEMAV_ELEMENT_CONTENT", node, kind)
+        return RawSchemaError("SCHEMAV_ELEMENT_CONTENT", misplaced, kind, misplaced=True)
+    name = _LIBXML2_ERROR_TYPES.get(type(error.validator).__name__, type(error).__name__)
+    return RawSchemaError(name, node, kind, _find_invalid_attribute(node, name, kind))
 
 
-def _attribute(node: etree._Element, name: str, kind: Kind) -> str | None:
+def _find_invalid_attribute(node: etree._Element, name: str, kind: PackageKind) -> str | None:
     """Return the attribute that a schema error refers to, or None if it refers to text."""
-    element_type = vocabulary(kind).type_at(path_of(node))
+    element_type = load_vocabulary(kind).type_at(get_element_path(node))
     if element_type is None:
         return None
     written = list(map(str, node.attrib))
@@ -132,26 +136,28 @@ def _attribute(node: etree._Element, name: str, kind: Kind) -> str | None:
     return None
 
 
-def _faults_beyond_schema(
-    tree: etree._Element, kind: Kind, limits: Limits, attachments_apart: bool | None
+def _iter_non_schema_errors(
+    tree: etree._Element, kind: PackageKind, limits: PackageLimits, attachments_apart: bool | None
 ) -> Iterator[EnvelopeError]:
     """Yield the errors that an XML schema cannot detect.
 
     If the envelope cannot be read, its error ends the checks.
     """
-    if kind is Kind.DOCUMENT:
-        for header in tree.iter(Q + "MessageHeader"):
-            yield from cardinality.faults(header, cardinality.MESSAGE_HEADER)
-    if kind is Kind.MESSAGE:
+    if kind is PackageKind.DOCUMENT:
+        for header in tree.iter(EDXML_PREFIX + "MessageHeader"):
+            yield from cardinality.iter_cardinality_errors(
+                header, cardinality.MESSAGE_HEADER_OCCURS
+            )
+    if kind is PackageKind.MESSAGE:
         return  # the payload belongs to its message type, which is not available here
     try:
-        envelope = read(tree)
+        envelope = read_envelope(tree)
     except EnvelopeError as error:
         yield error
         return
     detached = rules.is_manifest_signed(tree) if attachments_apart is None else attachments_apart
-    yield from rules.faults(tree, envelope, limits, attachments_apart=detached)
+    yield from rules.iter_rule_violations(tree, envelope, limits, attachments_apart=detached)
 
 
-def _line(refusal: Refusal) -> int:
+def _get_line_number(refusal: Refusal) -> int:
     return (refusal.place.line or 0) if refusal.place else 0

@@ -8,43 +8,45 @@ from typing import Any, Final, Protocol
 
 from lxml import etree
 
-from axis.envelope.dates import WrittenDate, WrittenTime, parse_date, parse_time
+from axis.envelope.dates import EdxmlDate, EdxmlTimestamp, parse_date, parse_time
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.fields import Fields
-from axis.envelope.quoting import shown
-from axis.envelope.tree import EDXML, local_name, place_of
+from axis.envelope.fields import FieldNames
+from axis.envelope.quoting import quote_untrusted
+from axis.envelope.tree import EDXML_NAMESPACE, get_element_position, get_local_name
 
-Q: Final = f"{{{EDXML}}}"
+EDXML_PREFIX: Final = f"{{{EDXML_NAMESPACE}}}"
 
 
-class Form(Protocol):
+class TextConverter(Protocol):
     """A callable that converts the non-empty text of an XML element into a value."""
 
     def __call__(self, text: str, element: etree._Element, /) -> object: ...
 
 
 _WHITE_SPACE: Final = " \t\r\n"  # white space of XML; a no-break space is part of the text
-_FLAGS: Final = {"0": False, "false": False, "1": True, "true": True}
+_BOOLEAN_VALUES: Final = {"0": False, "false": False, "1": True, "true": True}
 
 
 @dataclass(frozen=True, slots=True)
-class Table:
+class FieldMapping:
     """A mapping from the child tags of an XML element to field names and converters."""
 
-    by_tag: Mapping[str, tuple[str, Form | None]]
+    by_tag: Mapping[str, tuple[str, TextConverter | None]]
     required: tuple[tuple[str, str], ...]  #: name of the field, local name of the element
 
 
-def table(names: Fields, *, required: str = "", forms: Mapping[str, Form] | None = None) -> Table:
+def build_field_mapping(
+    names: FieldNames, *, required: str = "", forms: Mapping[str, TextConverter] | None = None
+) -> FieldMapping:
     """Build a field mapping for an XML element, with its required fields and converters."""
     known = forms or {}
-    return Table(
-        by_tag={Q + name: (field, known.get(name)) for name, field in names.items()},
+    return FieldMapping(
+        by_tag={EDXML_PREFIX + name: (field, known.get(name)) for name, field in names.items()},
         required=tuple((names[name], name) for name in required.split()),
     )
 
 
-def read_fields(element: etree._Element, known: Table) -> dict[str, Any]:
+def read_fields(element: etree._Element, known: FieldMapping) -> dict[str, Any]:
     """Read the children of an XML element into a dict of fields, omitting empty children.
 
     Raises:
@@ -61,17 +63,20 @@ def read_fields(element: etree._Element, known: Table) -> dict[str, Any]:
             continue
         name, form = entry
         if name in fields:
-            raise _repeated(child)
+            raise _build_repeated_error(child)
         fields[name] = text if form is None else form(text, child)
     for name, local in known.required:
         if name not in fields:
             raise EnvelopeError(
-                "schema.missing-element", place=place_of(element), expected=local, got="–"
+                "schema.missing-element",
+                place=get_element_position(element),
+                expected=local,
+                got="–",
             )
     return fields
 
 
-def children_of(element: etree._Element) -> dict[str, etree._Element]:
+def index_children(element: etree._Element) -> dict[str, etree._Element]:
     """Return the children of an element by tag.
 
     Raises:
@@ -82,26 +87,26 @@ def children_of(element: etree._Element) -> dict[str, etree._Element]:
         seen: set[str] = set()
         for child in element:
             if child.tag in seen:
-                raise _repeated(child)
+                raise _build_repeated_error(child)
             seen.add(child.tag)
     return children
 
 
-def child_of(element: etree._Element, name: str) -> etree._Element:
+def require_child(element: etree._Element, name: str) -> etree._Element:
     """Return the required child element with the given local name.
 
     Raises:
         EnvelopeError: ``schema.missing-element``: there is no such child.
     """
-    child = first(element, Q + name)
+    child = find_child(element, EDXML_PREFIX + name)
     if child is None:
         raise EnvelopeError(
-            "schema.missing-element", place=place_of(element), expected=name, got="–"
+            "schema.missing-element", place=get_element_position(element), expected=name, got="–"
         )
     return child
 
 
-def first(element: etree._Element, tag: str) -> etree._Element | None:
+def find_child(element: etree._Element, tag: str) -> etree._Element | None:
     """Return the first child element with the given tag, or None.
 
     A loop is three times as fast as lxml's search.
@@ -112,89 +117,92 @@ def first(element: etree._Element, tag: str) -> etree._Element | None:
     return None
 
 
-def all_of(element: etree._Element, tag: str) -> list[etree._Element]:
+def find_children(element: etree._Element, tag: str) -> list[etree._Element]:
     """Return all child elements with the given tag."""
     return [child for child in element if child.tag == tag]
 
 
-def text_of(element: etree._Element | None) -> str | None:
+def get_text(element: etree._Element | None) -> str | None:
     """Return the stripped text of an element, or None if it is missing or empty."""
     if element is None:
         return None
     return (element.text or "").strip(_WHITE_SPACE) or None
 
 
-def filled(element: etree._Element) -> str:
+def require_text(element: etree._Element) -> str:
     """Return the text of an element that must not be empty.
 
     Raises:
         EnvelopeError: ``schema.missing-element``: the element is empty.
     """
-    text = text_of(element)
+    text = get_text(element)
     if text is None:
         raise EnvelopeError(
-            "schema.missing-element", place=place_of(element), expected=local_name(element), got="–"
+            "schema.missing-element",
+            place=get_element_position(element),
+            expected=get_local_name(element),
+            got="–",
         )
     return text
 
 
-def lines_of(element: etree._Element | None, name: str) -> tuple[str, ...]:
+def list_child_texts(element: etree._Element | None, name: str) -> tuple[str, ...]:
     """Return the non-empty texts of the child elements with the given local name."""
     if element is None:
         return ()
-    tag = Q + name
+    tag = EDXML_PREFIX + name
     return tuple(
-        text for child in element if child.tag == tag and (text := text_of(child)) is not None
+        text for child in element if child.tag == tag and (text := get_text(child)) is not None
     )
 
 
-def number(text: str, element: etree._Element) -> int:
+def read_integer(text: str, element: etree._Element) -> int:
     """Parse a non-negative integer of at most nine digits."""
     if not (text.isascii() and text.isdigit() and len(text) <= 9):
-        raise invalid(text, element, "0 … 999999999")
+        raise build_invalid_value_error(text, element, "0 … 999999999")
     return int(text)
 
 
-def flag(text: str, element: etree._Element) -> bool:
+def read_boolean(text: str, element: etree._Element) -> bool:
     """Parse ``0``, ``1``, ``true`` or ``false`` as a boolean."""
-    value = _FLAGS.get(text.lower())
+    value = _BOOLEAN_VALUES.get(text.lower())
     if value is None:
-        raise invalid(text, element, "0 | 1")
+        raise build_invalid_value_error(text, element, "0 | 1")
     return value
 
 
-def written_date(text: str, element: etree._Element) -> WrittenDate:
+def read_date_element(text: str, element: etree._Element) -> EdxmlDate:
     """Parse an element's text as a date, accepting days that are not in the calendar."""
     written = parse_date(text)
     if written is None:
-        raise invalid(text, element, "yyyy/MM/dd")
+        raise build_invalid_value_error(text, element, "yyyy/MM/dd")
     return written
 
 
-def written_time(text: str, element: etree._Element) -> WrittenTime:
+def read_time_element(text: str, element: etree._Element) -> EdxmlTimestamp:
     """Parse an element's text as a timestamp, accepting days that are not in the calendar."""
     written = parse_time(text)
     if written is None:
-        raise invalid(text, element, "yyyy/MM/dd HH:mm:ss")
+        raise build_invalid_value_error(text, element, "yyyy/MM/dd HH:mm:ss")
     return written
 
 
-def invalid(text: str, element: etree._Element, expected: str) -> EnvelopeError:
+def build_invalid_value_error(text: str, element: etree._Element, expected: str) -> EnvelopeError:
     """Return the error for a value that does not have the format of its element."""
     return EnvelopeError(
         "schema.invalid-value",
-        place=place_of(element),
-        rule=f"edXML {local_name(element)}",
+        place=get_element_position(element),
+        rule=f"edXML {get_local_name(element)}",
         expected=expected,
-        got=shown(text),
+        got=quote_untrusted(text),
     )
 
 
-def _repeated(child: etree._Element) -> EnvelopeError:
-    name = local_name(child)
+def _build_repeated_error(child: etree._Element) -> EnvelopeError:
+    name = get_local_name(child)
     return EnvelopeError(
         "schema.repeated-element",
-        place=place_of(child),
+        place=get_element_position(child),
         rule=f"edXML {name}",
         expected=f"{name} ≤ 1",
         got=name,

@@ -6,9 +6,9 @@ import re
 import unicodedata
 from typing import Final
 
-HEAD_BYTES: Final = 1024  #: number of leading bytes needed to recognise a file's format
+FILE_HEAD_BYTES: Final = 1024  #: number of leading bytes needed to recognise a file's format
 
-_EXTENSIONS: Final = frozenset(
+_EXECUTABLE_EXTENSIONS: Final = frozenset(
     {
         # programs, libraries and installers
         *("exe", "com", "scr", "pif", "dll", "cpl", "ocx", "xll", "wll", "gadget", "application"),
@@ -26,7 +26,7 @@ _EXTENSIONS: Final = frozenset(
     }
 )
 
-_FORMATS: Final = re.compile(
+_EXECUTABLE_SIGNATURES: Final = re.compile(
     # The two bytes after "MZ" are a length below 512, which text that begins with "MZ" never has.
     rb"(?P<Windows_program>MZ.[\x00\x01]|MZ.*PE\x00\x00)"
     rb"|(?P<ELF_program>\x7fELF)"
@@ -43,7 +43,7 @@ _FORMATS: Final = re.compile(
     rb")",
     re.DOTALL,
 )
-_UTF_16: Final = (b"\xff\xfe", b"\xfe\xff")
+_UTF_16_BOMS: Final = (b"\xff\xfe", b"\xfe\xff")
 
 
 def find_extension(name: str) -> str:
@@ -64,11 +64,11 @@ def describe_executable(name: str | None, head: bytes) -> str | None:
 
     Args:
         name: the file's name, if it has one.
-        head: its first :data:`HEAD_BYTES` bytes.
+        head: its first :data:`FILE_HEAD_BYTES` bytes.
     """
-    if name and (extension := find_extension(name)) in _EXTENSIONS:
+    if name and (extension := find_extension(name)) in _EXECUTABLE_EXTENSIONS:
         return f".{extension}"
-    if head.startswith(_UTF_16):
+    if head.startswith(_UTF_16_BOMS):
         head = head.decode("utf-16", "ignore").encode()
-    found = _FORMATS.match(head)
+    found = _EXECUTABLE_SIGNATURES.match(head)
     return str(found.lastgroup).replace("_O", "-O").replace("_", " ") if found else None

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-Fields = Mapping[str, str]  #: local name of the element → name of the field
+FieldNames = Mapping[str, str]  #: local name of the element → name of the field
 
-ORGANIZATION: Final[Fields] = {
+ORGANIZATION_FIELDS: Final[FieldNames] = {
     "OrganId": "organ_id",
     "OrganizationInCharge": "organization_in_charge",
     "OrganName": "organ_name",
@@ -20,19 +20,22 @@ ORGANIZATION: Final[Fields] = {
     "Fax": "fax",
     "Website": "website",
 }
-CODE: Final[Fields] = {"CodeNumber": "number", "CodeNotation": "notation"}
-PROMULGATION_INFO: Final[Fields] = {"Place": "place", "PromulgationDate": "promulgation_date"}
-DOCUMENT_TYPE: Final[Fields] = {
+CODE_FIELDS: Final[FieldNames] = {"CodeNumber": "number", "CodeNotation": "notation"}
+PROMULGATION_INFO_FIELDS: Final[FieldNames] = {
+    "Place": "place",
+    "PromulgationDate": "promulgation_date",
+}
+DOCUMENT_TYPE_FIELDS: Final[FieldNames] = {
     "Type": "type",
     "TypeDetail": "type_detail",
     "TypeName": "type_name",
 }
-SIGNER_INFO: Final[Fields] = {
+SIGNER_INFO_FIELDS: Final[FieldNames] = {
     "Competence": "competence",
     "Position": "position",
     "FullName": "full_name",
 }
-OTHER_INFO: Final[Fields] = {
+OTHER_INFO_FIELDS: Final[FieldNames] = {
     "Priority": "priority",
     "SphereOfPromulgation": "sphere_of_promulgation",
     "TyperNotation": "typer_notation",
@@ -42,13 +45,13 @@ OTHER_INFO: Final[Fields] = {
     "ReplyFors": "reply_fors",
     "ReferenceCodes": "reference_codes",
 }
-RESPONSE_FOR: Final[Fields] = {
+RESPONSE_FOR_FIELDS: Final[FieldNames] = {
     "OrganId": "organ_id",
     "Code": "code",
     "PromulgationDate": "promulgation_date",
     "DocumentId": "document_id",
 }
-STAFF_INFO: Final[Fields] = {
+STAFF_INFO_FIELDS: Final[FieldNames] = {
     "Department": "department",
     "DepartmentId": "department_id",
     "Staff": "staff",
@@ -56,25 +59,25 @@ STAFF_INFO: Final[Fields] = {
     "Mobile": "mobile",
     "Email": "email",
 }
-TRACE_HEADER: Final[Fields] = {"OrganId": "organ_id", "Timestamp": "timestamp"}
-BUSINESS: Final[Fields] = {
+TRACE_HEADER_FIELDS: Final[FieldNames] = {"OrganId": "organ_id", "Timestamp": "timestamp"}
+BUSINESS_FIELDS: Final[FieldNames] = {
     "BussinessDocType": "doc_type",
     "BussinessDocReason": "reason",
     "DocumentId": "document_id",
     "Paper": "paper",
 }
-DOCUMENT_INFO: Final[Fields] = {
+DOCUMENT_INFO_FIELDS: Final[FieldNames] = {
     "DocumentInfo": "document_info",
     "DocumentReceiver": "document_receiver",
 }
-RECEIVER: Final[Fields] = {"OrganId": "organ_id", "ReceiverType": "receiver_type"}
-REFERENCE: Final[Fields] = {
+RECEIVER_FIELDS: Final[FieldNames] = {"OrganId": "organ_id", "ReceiverType": "receiver_type"}
+REFERENCE_FIELDS: Final[FieldNames] = {
     "ContentId": "content_id",
     "ContentType": "content_type",
     "Description": "description",
     "AttachmentName": "attachment_name",
 }
-ATTACHMENT: Final[Fields] = {
+ATTACHMENT_FIELDS: Final[FieldNames] = {
     "ContentId": "content_id",
     "AttachmentName": "attachment_name",
     "Description": "description",

@@ -12,27 +12,33 @@ from typing import Any, Final, Literal
 
 import msgspec
 
-from axis.directory.codes import scheme_of, split_codes
-from axis.directory.values import Scheme
-from axis.envelope.dates import VIETNAM, WrittenDate, parse_date, write_date, write_time
+from axis.directory.codes import guess_code_scheme, split_codes
+from axis.directory.values import CodeScheme
+from axis.envelope.dates import (
+    VIETNAM_TIMEZONE,
+    EdxmlDate,
+    format_edxml_date,
+    format_edxml_time,
+    parse_date,
+)
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.values import (
-    PRIORITIES,
-    Business,
+    PRIORITY_NAMES,
+    BusinessInfo,
     BusinessType,
-    Code,
     DocumentEnvelope,
     DocumentId,
+    DocumentNumber,
     DocumentType,
     Envelope,
+    EnvelopeOrganization,
     ManifestReference,
     OrganId,
-    Organization,
     OtherInfo,
     PromulgationInfo,
-    Receiver,
+    ReceiverChange,
     ReceiverType,
-    Replacement,
+    ReplacementInfo,
     ResponseFor,
     SignerInfo,
     StaffInfo,
@@ -42,25 +48,25 @@ from axis.envelope.values import (
     compose_document_id,
 )
 from axis.errors import Fact
-from axis.formats.days import read_day
+from axis.formats.days import normalize_date
 from axis.formats.forms import read_form
-from axis.formats.spelling import tidy
+from axis.formats.spelling import clean_up_text
 
-_BUSINESS: Final = {
+_BUSINESS_TYPES: Final = {
     "new": BusinessType.NEW,
     "recall": BusinessType.RECALL,
     "update": BusinessType.UPDATE,
     "replace": BusinessType.REPLACE,
 }
 #: The default reason for a new document, as in the standard's samples.
-_NEW_REASON: Final = "Văn bản điện tử mới"
+_NEW_DOCUMENT_REASON: Final = "Văn bản điện tử mới"
 
 
-class _Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class _FormSection(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The base class of form sections, which rejects unknown keys."""
 
 
-class OfficeForm(_Part, frozen=True):
+class OfficeForm(_FormSection, frozen=True):
     """An office in a package form, with its code and optional details."""
 
     organ_id: str
@@ -73,7 +79,7 @@ class OfficeForm(_Part, frozen=True):
     website: str | None = None
 
 
-class AboutForm(_Part, frozen=True):
+class DocumentReferenceForm(_FormSection, frozen=True):
     """A reference to an earlier document that the package responds to or concerns."""
 
     organ_id: str | None = None
@@ -82,14 +88,14 @@ class AboutForm(_Part, frozen=True):
     document_id: str | None = None
 
 
-class ReplacementForm(_Part, frozen=True):
+class ReplacementForm(_FormSection, frozen=True):
     """A replaced document, and the offices for which it is replaced."""
 
     document_id: str
     organ_ids: list[str] = []
 
 
-class StaffForm(_Part, frozen=True):
+class StaffForm(_FormSection, frozen=True):
     """The contact details of the official who sends the package."""
 
     department: str | None = None
@@ -98,7 +104,7 @@ class StaffForm(_Part, frozen=True):
     email: str | None = None
 
 
-class Form(_Part, frozen=True):
+class PackageForm(_FormSection, frozen=True):
     """A form that describes the content of a new package.
 
     An office is given as a code, or as a table with ``organ_id``.
@@ -127,7 +133,7 @@ class Form(_Part, frozen=True):
     appendixes: list[str] = []
     steering_type: int | None = None
     to_places: list[str] = []
-    about: list[AboutForm] = []
+    about: list[DocumentReferenceForm] = []
     reason: str | None = None
     added: list[str] = []
     removed: list[str] = []
@@ -139,15 +145,15 @@ class Form(_Part, frozen=True):
 
 
 #: Keys whose values are office codes. One string may contain several codes.
-_CODES: Final = ("recipients", "added", "removed")
+_OFFICE_CODE_KEYS: Final = ("recipients", "added", "removed")
 #: Text that users type around a code: ``- H41.``, ``UBND xã Mẫu (H41.2)``.
-_AROUND_CODE: Final = re.compile(r"[-–•*\s]*(?:[^()]*\((?=\S*\d)(\S+)\)|(.*?))[\s.]*")
+_DECORATED_CODE: Final = re.compile(r"[-–•*\s]*(?:[^()]*\((?=\S*\d)(\S+)\)|(.*?))[\s.]*")
 #: Patterns for the prefix ``Số:``, for ``12 / BC - UBND`` and for ``12/2025/NQ-HĐND``.
-_BEFORE_NUMBER: Final = re.compile(r"\s*(?:số\s*:?)?\s*", re.IGNORECASE)
-_SPACED_SIGN: Final = re.compile(r"\s*([-/–])\s*")
-_WITH_NOTATION: Final = re.compile(r"(\w+(?:/\d{4})?)/(\D.*)")
+_NUMBER_PREFIX: Final = re.compile(r"\s*(?:số\s*:?)?\s*", re.IGNORECASE)
+_SPACED_SEPARATOR: Final = re.compile(r"\s*([-/–])\s*")
+_NUMBER_WITH_NOTATION: Final = re.compile(r"(\w+(?:/\d{4})?)/(\D.*)")
 #: A question mark inside a word, left by a program that could not encode a character.
-_LOST: Final = re.compile(r"[^\W\d_]\?+[^\W\d_]")
+_LOST_CHARACTER: Final = re.compile(r"[^\W\d_]\?+[^\W\d_]")
 
 
 def parse_form(
@@ -156,7 +162,7 @@ def parse_form(
     *,
     source: str,
     defaults: Mapping[str, object] | None = None,
-) -> Form:
+) -> PackageForm:
     """Parse a package form as JSON if it begins with a brace, or otherwise as TOML.
 
     Args:
@@ -170,7 +176,7 @@ def parse_form(
             the wrong type.
     """
     form = read_form(
-        Form,
+        PackageForm,
         text,
         code="envelope.form-invalid",
         source=source,
@@ -178,17 +184,19 @@ def parse_form(
         overrides=overrides,
         tidy=True,
     )
-    changed: dict[str, object] = {key: _split_codes(getattr(form, key)) for key in _CODES}
+    changed: dict[str, object] = {
+        key: _split_codes(getattr(form, key)) for key in _OFFICE_CODE_KEYS
+    }
     for key, value in msgspec.structs.asdict(form).items():
-        if isinstance(value, str) and _LOST.search(value) and "://" not in value:
-            raise _invalid("form.letters-lost", source=source, key=key, got=value[:80])
+        if isinstance(value, str) and _LOST_CHARACTER.search(value) and "://" not in value:
+            raise _build_form_error("form.letters-lost", source=source, key=key, got=value[:80])
     if form.type == "new" and form.status_code is not None:
         changed["type"] = "status"
     if isinstance(form.priority, str):
-        changed["priority"] = [word for _, word in PRIORITIES].index(form.priority)
+        changed["priority"] = [word for _, word in PRIORITY_NAMES].index(form.priority)
     if form.subject:
         changed["subject"] = " ".join(form.subject.split())
-    changed["number"], changed["notation"] = _number(form)
+    changed["number"], changed["notation"] = _split_document_number(form)
     return msgspec.structs.replace(form, **changed)
 
 
@@ -200,33 +208,35 @@ def _split_codes(offices: Sequence[OfficeForm | str]) -> list[OfficeForm | str]:
             found.append(office)
             continue
         for part in split_codes(office):
-            inner = _AROUND_CODE.fullmatch(tidy(part))
+            inner = _DECORATED_CODE.fullmatch(clean_up_text(part))
             code = (inner[1] or inner[2]) if inner else part
-            code = code if scheme_of(code.upper()) == Scheme.OTHER else code.upper()
+            code = code if guess_code_scheme(code.upper()) == CodeScheme.OTHER else code.upper()
             if code and code not in found:
                 found.append(code)
     return found
 
 
-def _number(form: Form) -> tuple[str | None, str | None]:
+def _split_document_number(form: PackageForm) -> tuple[str | None, str | None]:
     """Return a document's number and notation, splitting text such as ``Số: 12/BC-UBND``."""
-    notation = _SPACED_SIGN.sub(r"\1", form.notation or "").strip(" /")
-    number = _BEFORE_NUMBER.sub("", _SPACED_SIGN.sub(r"\1", form.number or ""), count=1).strip(" /")
-    whole = _BEFORE_NUMBER.sub("", notation, count=1)
+    notation = _SPACED_SEPARATOR.sub(r"\1", form.notation or "").strip(" /")
+    number = _NUMBER_PREFIX.sub("", _SPACED_SEPARATOR.sub(r"\1", form.number or ""), count=1).strip(
+        " /"
+    )
+    whole = _NUMBER_PREFIX.sub("", notation, count=1)
     if not number and whole[:1].isdigit():  # both were entered as the notation
         number, notation = whole, ""
     if notation:
         return number.removesuffix(f"/{notation}"), notation
-    both = _WITH_NOTATION.fullmatch(number)
+    both = _NUMBER_WITH_NOTATION.fullmatch(number)
     return (both[1], both[2]) if both else (number, notation)
 
 
-def _invalid(problem: str, **facts: Fact) -> EnvelopeError:
+def _build_form_error(problem: str, **facts: Fact) -> EnvelopeError:
     return EnvelopeError("envelope.form-invalid", place=None, problem=problem, **facts)
 
 
-def compose(
-    form: Form,
+def compose_envelope(
+    form: PackageForm,
     files: Sequence[tuple[str, str | None, bytes]],
     *,
     now: datetime,
@@ -245,13 +255,13 @@ def compose(
         EnvelopeError: ``envelope.form-invalid``: a key that this type of package needs is missing,
             or a date or status is invalid.
     """
-    sender = _office(form.sender)
+    sender = _build_organization(form.sender)
     name = sender.organ_name or sender_name or sender.organ_id
     sender = msgspec.structs.replace(sender, organ_name=name)
     if form.type == "status":
         if files:
-            raise _invalid("form.no-attachments")
-        return _status(form, sender, now), []
+            raise _build_form_error("form.no-attachments")
+        return _build_status_envelope(form, sender, now), []
     manifest = tuple(
         ManifestReference(
             content_id=f"{index:03d}-{digest.hex()[:24]}",
@@ -262,34 +272,38 @@ def compose(
         for index, (name, content_type, digest) in enumerate(files, start=1)
     )
     content_ids = [reference.content_id for reference in manifest]
-    return _document(form, sender, manifest, now), content_ids
+    return _build_document_envelope(form, sender, manifest, now), content_ids
 
 
-def _document(
-    form: Form,
-    sender: Organization,
+def _build_document_envelope(
+    form: PackageForm,
+    sender: EnvelopeOrganization,
     manifest: tuple[ManifestReference, ...],
     now: datetime,
 ) -> DocumentEnvelope:
-    code = Code(number=_need(form, "number"), notation=_need(form, "notation"))
-    today = now.astimezone(VIETNAM).date()
-    issued = _date(form.date, "date") or write_date(today)
+    code = DocumentNumber(
+        number=_require_value(form, "number"), notation=_require_value(form, "notation")
+    )
+    today = now.astimezone(VIETNAM_TIMEZONE).date()
+    issued = _parse_form_date(form.date, "date") or format_edxml_date(today)
     named = form.document_id or compose_document_id(sender.organ_id, issued.date or today, code)
     if not form.recipients:
-        raise _missing("recipients")
+        raise _build_missing_key_error("recipients")
     return DocumentEnvelope(
         sender=sender,
-        recipients=tuple(map(_office, form.recipients)),
+        recipients=tuple(map(_build_organization, form.recipients)),
         document_id=DocumentId(named),
         code=code,
         promulgation_info=PromulgationInfo(place=form.place, promulgation_date=issued),
         document_type=DocumentType(type=form.document_type, type_name=form.type_name),
-        subject=_need(form, "subject"),
+        subject=_require_value(form, "subject"),
         signer_info=SignerInfo(
-            full_name=_need(form, "signer"), competence=form.competence, position=form.position
+            full_name=_require_value(form, "signer"),
+            competence=form.competence,
+            position=form.position,
         ),
         content=form.content,
-        due_date=_date(form.due_date, "due_date"),
+        due_date=_parse_form_date(form.due_date, "due_date"),
         other_info=OtherInfo(
             priority=int(form.priority),
             sphere_of_promulgation=form.sphere,
@@ -297,103 +311,108 @@ def _document(
             page_amount=form.pages,
             appendixes=tuple(form.appendixes),
         ),
-        response_for=tuple(map(_about, form.about)),
+        response_for=tuple(map(_build_response_for, form.about)),
         steering_type=form.steering_type,
         to_places=tuple(form.to_places),
-        trace=(TraceHeader(organ_id=sender.organ_id, timestamp=write_time(now)),),
-        business=_business(form),
+        trace=(TraceHeader(organ_id=sender.organ_id, timestamp=format_edxml_time(now)),),
+        business=_build_business(form),
         manifest=manifest,
     )
 
 
-def _business(form: Form) -> Business:
+def _build_business(form: PackageForm) -> BusinessInfo:
     changes = [(code, ReceiverType.REMOVED) for code in form.removed]
     changes += [(code, ReceiverType.ADDED) for code in form.added]
     update = form.type == "update"
     about = next((earlier.document_id for earlier in form.about if earlier.document_id), None)
-    return Business(
-        doc_type=_BUSINESS[form.type],
-        reason=form.reason or (_NEW_REASON if form.type == "new" else _need(form, "reason")),
+    return BusinessInfo(
+        doc_type=_BUSINESS_TYPES[form.type],
+        reason=form.reason
+        or (_NEW_DOCUMENT_REASON if form.type == "new" else _require_value(form, "reason")),
         document_id=DocumentId(about) if about and form.type in {"recall", "update"} else None,
         document_info=not changes if update else None,
         document_receiver=bool(changes) if update else None,
         receivers=tuple(
-            Receiver(organ_id=OrganId(code), receiver_type=kind) for code, kind in changes
+            ReceiverChange(organ_id=OrganId(code), receiver_type=kind) for code, kind in changes
         ),
         replacements=tuple(
-            Replacement(
+            ReplacementInfo(
                 document_id=DocumentId(replacement.document_id),
                 organ_ids=tuple(map(OrganId, replacement.organ_ids)),
             )
             for replacement in form.replaces
         ),
         paper=form.paper,
-        staff_info=_staff(form),
+        staff_info=_build_staff_info(form),
     )
 
 
-def _status(form: Form, sender: Organization, now: datetime) -> StatusEnvelope:
-    written = _need(form, "status_code").zfill(2)
+def _build_status_envelope(
+    form: PackageForm, sender: EnvelopeOrganization, now: datetime
+) -> StatusEnvelope:
+    written = _require_value(form, "status_code").zfill(2)
     if written == "14":
         raise EnvelopeError("status.code-14", expected="15 | 16", got=written)
     try:
         code = StatusCode(written)
     except ValueError as error:
         expected = " | ".join(StatusCode)
-        raise _invalid("form.value", key="status_code", got=written, expected=expected) from error
+        raise _build_form_error(
+            "form.value", key="status_code", got=written, expected=expected
+        ) from error
     if not form.about:
-        raise _missing("about")
+        raise _build_missing_key_error("about")
     if len(form.about) > 1:
-        raise _invalid("form.value", key="about", got=len(form.about), expected=1)
+        raise _build_form_error("form.value", key="about", got=len(form.about), expected=1)
     return StatusEnvelope(
         sender=sender,
-        response_for=_about(form.about[0]),
+        response_for=_build_response_for(form.about[0]),
         status_code=code,
         description=form.description or form.reason,
-        timestamp=write_time(now),
-        staff_info=_staff(form),
+        timestamp=format_edxml_time(now),
+        staff_info=_build_staff_info(form),
     )
 
 
-def _office(written: OfficeForm | str) -> Organization:
+def _build_organization(written: OfficeForm | str) -> EnvelopeOrganization:
     if isinstance(written, str):
-        return Organization(organ_id=OrganId(written))
+        return EnvelopeOrganization(organ_id=OrganId(written))
     known: dict[str, Any] = msgspec.structs.asdict(written)
-    return Organization(**known)
+    return EnvelopeOrganization(**known)
 
 
-def _about(written: AboutForm) -> ResponseFor:
+def _build_response_for(written: DocumentReferenceForm) -> ResponseFor:
     return ResponseFor(
         organ_id=OrganId(written.organ_id) if written.organ_id else None,
         code=written.code,
-        promulgation_date=_date(written.promulgation_date, "promulgation_date"),
+        promulgation_date=_parse_form_date(written.promulgation_date, "promulgation_date"),
         document_id=DocumentId(written.document_id) if written.document_id else None,
     )
 
 
-def _staff(form: Form) -> StaffInfo:
+def _build_staff_info(form: PackageForm) -> StaffInfo:
     """Return the ``StaffInfo`` of a form, even if empty, because receivers require it."""
     return StaffInfo(**msgspec.structs.asdict(form.staff or StaffForm()))
 
 
-def _date(text: str | None, key: str) -> WrittenDate | None:
+def _parse_form_date(text: str | None, key: str) -> EdxmlDate | None:
     if text is None:
         return None
     try:
-        written = parse_date(read_day(text.strip()))
+        written = parse_date(normalize_date(text.strip()))
     except ValueError:
         written = None
     if written is None or written.date is None:
-        raise _invalid("form.date", key=key, got=text)
-    return write_date(written.date)
+        raise _build_form_error("form.date", key=key, got=text)
+    return format_edxml_date(written.date)
 
 
-def _need(form: Form, key: str) -> str:
+def _require_value(form: PackageForm, key: str) -> str:
     value: str | None = getattr(form, key)
     if not value:
-        raise _missing(key)
+        raise _build_missing_key_error(key)
     return value
 
 
-def _missing(key: str) -> EnvelopeError:
-    return _invalid("form.incomplete", key=key)
+def _build_missing_key_error(key: str) -> EnvelopeError:
+    return _build_form_error("form.incomplete", key=key)

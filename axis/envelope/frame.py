@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from lxml import etree
 
 from axis.envelope.basics import Attachment, ManifestReference, SignatureKind
-from axis.envelope.elements import child_of
-from axis.envelope.reader import attachments_of, manifest_of, signature_of
-from axis.envelope.skeleton import Skeleton
+from axis.envelope.elements import require_child
+from axis.envelope.reader import read_attachments, read_manifest, read_signature_kind
+from axis.envelope.skeleton import PackageSkeleton
 
 
 @dataclass(frozen=True, slots=True)
-class Frame:
+class MessageFrame:
     """The manifest, attachments and signature kind that accompany a message's payload."""
 
     manifest: tuple[ManifestReference, ...]
@@ -21,15 +21,17 @@ class Frame:
     signature: SignatureKind
 
 
-def read_frame(tree: etree._Element, skeleton: Skeleton | None = None) -> Frame:
+def read_message_frame(
+    tree: etree._Element, skeleton: PackageSkeleton | None = None
+) -> MessageFrame:
     """Read the manifest, attachments and signature kind of a custom-type message.
 
     Raises:
-        EnvelopeError: as :func:`read`.
+        EnvelopeError: as :func:`read_envelope`.
     """
-    envelope = child_of(tree, "edXMLEnvelope")
-    return Frame(
-        manifest=manifest_of(envelope),
-        attachments=attachments_of(tree, skeleton),
-        signature=signature_of(child_of(envelope, "edXMLHeader")),
+    envelope = require_child(tree, "edXMLEnvelope")
+    return MessageFrame(
+        manifest=read_manifest(envelope),
+        attachments=read_attachments(tree, skeleton),
+        signature=read_signature_kind(require_child(envelope, "edXMLHeader")),
     )

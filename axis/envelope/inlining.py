@@ -16,21 +16,21 @@ from pyexpat import ParserCreate
 from typing import Any, Final
 from xml.sax.saxutils import escape
 
-QCVN: Final = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
-_ENCODED: Final = f"{QCVN} AttachmentEncoded"
-_MANIFEST: Final = f"{QCVN} edXMLManifest"
-_CONTENT_ID: Final = f"{QCVN} ContentId"
-_OPEN: Final = f'<AttachmentEncoded xmlns="{QCVN}">'.encode()
-_CLOSE: Final = b"</AttachmentEncoded>"
-_TAIL: Final = b"</ContentTransferEncoded></Attachment>"
-_BESIDE: Final = 2  #: depth of the envelope's siblings in the root element
+QCVN_NAMESPACE: Final = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
+_ATTACHMENT_ENCODED_TAG: Final = f"{QCVN_NAMESPACE} AttachmentEncoded"
+_MANIFEST_TAG: Final = f"{QCVN_NAMESPACE} edXMLManifest"
+_CONTENT_ID_TAG: Final = f"{QCVN_NAMESPACE} ContentId"
+_OPENING_TAG: Final = f'<AttachmentEncoded xmlns="{QCVN_NAMESPACE}">'.encode()
+_CLOSING_TAG: Final = b"</AttachmentEncoded>"
+_ATTACHMENT_SUFFIX: Final = b"</ContentTransferEncoded></Attachment>"
+_ENVELOPE_DEPTH: Final = 2  #: depth of the envelope's siblings in the root element
 
 #: Upper bound for the markup around one attachment, used to calculate a size in advance.
-AROUND_MOST: Final = 2048
+MAX_ATTACHMENT_MARKUP_BYTES: Final = 2048
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Seam:
+class InsertionPoint:
     """The position at which attachments are inserted into a package."""
 
     start: int  #: number of bytes before the attachments
@@ -41,7 +41,7 @@ class Seam:
 
 
 @dataclass(slots=True)
-class _Reading:
+class _ParserState:
     """State of the parser while a package is read."""
 
     parser: Any
@@ -55,22 +55,22 @@ class _Reading:
     names: dict[str, str] = field(default_factory=dict)
 
     def start(self, name: str, _attributes: object) -> None:
-        self._pass()
+        self._record_next_offset()
         self.depth += 1
-        if name == _ENCODED and self.depth == _BESIDE:
+        if name == _ATTACHMENT_ENCODED_TAG and self.depth == _ENVELOPE_DEPTH:
             self.started = self.parser.CurrentByteIndex
-        elif name == _MANIFEST:
+        elif name == _MANIFEST_TAG:
             self.in_manifest = True
-        elif name == _CONTENT_ID and self.in_manifest:
+        elif name == _CONTENT_ID_TAG and self.in_manifest:
             self.text = []
 
     def end(self, name: str) -> None:
-        self._pass()
-        if name == _ENCODED and self.depth == _BESIDE:
+        self._record_next_offset()
+        if name == _ATTACHMENT_ENCODED_TAG and self.depth == _ENVELOPE_DEPTH:
             self.ended = self.parser.CurrentByteIndex
-        elif name == _MANIFEST:
+        elif name == _MANIFEST_TAG:
             self.in_manifest = False
-        elif name == _CONTENT_ID and self.text is not None:
+        elif name == _CONTENT_ID_TAG and self.text is not None:
             written = "".join(self.text).strip()
             self.names[written.removeprefix("cid:")] = written
             self.text = None
@@ -79,22 +79,22 @@ class _Reading:
             self.root_ended = self.parser.CurrentByteIndex
 
     def characters(self, text: str) -> None:
-        self._pass()
+        self._record_next_offset()
         if self.text is not None:
             self.text.append(text)
 
-    def _pass(self) -> None:
+    def _record_next_offset(self) -> None:
         if self.ended is not None and self.passed is None:
             self.passed = self.parser.CurrentByteIndex
 
 
-def seam_of(pieces: Iterable[bytes]) -> Seam:
+def find_insertion_point(pieces: Iterable[bytes]) -> InsertionPoint:
     """Find where attachments can be inserted into an accepted package, given in chunks.
 
     The position is before the end of ``AttachmentEncoded``, which is added if missing or empty.
     """
     parser = ParserCreate(namespace_separator=" ")
-    state = _Reading(parser)
+    state = _ParserState(parser)
     parser.StartElementHandler = state.start
     parser.EndElementHandler = state.end
     parser.CharacterDataHandler = state.characters
@@ -103,43 +103,49 @@ def seam_of(pieces: Iterable[bytes]) -> Seam:
     parser.Parse(b"", True)
     if state.started is None or state.ended is None or state.passed is None:
         at = state.root_ended
-        return Seam(start=at, end=at, before=_OPEN, after=_CLOSE, names=state.names)
+        return InsertionPoint(
+            start=at, end=at, before=_OPENING_TAG, after=_CLOSING_TAG, names=state.names
+        )
     if state.ended < state.passed:
-        return Seam(start=state.ended, end=state.ended, names=state.names)
+        return InsertionPoint(start=state.ended, end=state.ended, names=state.names)
     # <AttachmentEncoded/>: expat reports its end at the offset after the element.
-    return Seam(
+    return InsertionPoint(
         start=state.started,
         end=state.ended,
-        before=_OPEN,
-        after=_CLOSE,
+        before=_OPENING_TAG,
+        after=_CLOSING_TAG,
         names=state.names,
     )
 
 
-def head_of(seam: Seam, content_id: str, name: str | None, content_type: str | None) -> bytes:
+def build_attachment_prefix(
+    seam: InsertionPoint, content_id: str, name: str | None, content_type: str | None
+) -> bytes:
     """Return the markup before the Base64 text of an attachment."""
     lines = [("ContentId", seam.names.get(content_id, content_id)), ("AttachmentName", name)]
     lines.append(("ContentType", content_type))
     elements = "".join(f"<{tag}>{escape(text)}</{tag}>" for tag, text in lines if text is not None)
-    return f'<Attachment xmlns="{QCVN}">{elements}<ContentTransferEncoded>'.encode()
+    return f'<Attachment xmlns="{QCVN_NAMESPACE}">{elements}<ContentTransferEncoded>'.encode()
 
 
-def tail() -> bytes:
+def get_attachment_suffix() -> bytes:
     """Return the markup after the Base64 text of an attachment."""
-    return _TAIL
+    return _ATTACHMENT_SUFFIX
 
 
-def most_bytes(size_bytes: int, attachments: Iterable[int]) -> int:
+def compute_max_inlined_size(size_bytes: int, attachments: Iterable[int]) -> int:
     """Return the largest possible size in bytes of a package with attachments of these sizes."""
-    return size_bytes + sum(encoded_bytes(size) + AROUND_MOST for size in attachments)
+    return size_bytes + sum(
+        compute_base64_length(size) + MAX_ATTACHMENT_MARKUP_BYTES for size in attachments
+    )
 
 
-def encoded_bytes(size_bytes: int) -> int:
+def compute_base64_length(size_bytes: int) -> int:
     """Return the length of the Base64 encoding of ``size_bytes``, without line breaks."""
     return 4 * ((size_bytes + 2) // 3)
 
 
-def encode_pieces(pieces: Iterable[bytes]) -> Iterator[bytes]:
+def encode_base64_chunks(pieces: Iterable[bytes]) -> Iterator[bytes]:
     """Encode a stream of byte chunks as Base64."""
     left = b""
     for piece in pieces:

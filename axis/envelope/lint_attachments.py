@@ -6,76 +6,82 @@ import unicodedata
 from collections.abc import Iterator
 from typing import Final
 
-from axis.envelope.elements import Q, text_of
-from axis.envelope.executables import HEAD_BYTES
+from axis.envelope.elements import EDXML_PREFIX, get_text
+from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.package import ParsedPackage
-from axis.envelope.reader import attachment_bytes, normal_content_id
-from axis.envelope.remarks import INVISIBLE, Remark, remark
+from axis.envelope.reader import iter_attachment_bytes, normalize_content_id
+from axis.envelope.remarks import INVISIBLE_CHARACTERS, LintWarning, build_lint_warning
 from axis.envelope.screening import screen_package
-from axis.envelope.unzip import is_wrapped
+from axis.envelope.unzip import is_zip_wrapped
 from axis.envelope.values import DocumentEnvelope
 
 _PDF: Final = (b"%PDF", "application/pdf")
 
 
-def look_at_attachments(body: bytes, package: ParsedPackage) -> Iterator[Remark]:
+def lint_attachments(body: bytes, package: ParsedPackage) -> Iterator[LintWarning]:
     """Yield the warnings about the attachments of a document package."""
     envelope = package.envelope
     if isinstance(envelope, DocumentEnvelope):
-        yield from _manifest(package, envelope)
-        yield from _inside(package, envelope)
+        yield from _lint_manifest(package, envelope)
+        yield from _lint_inline_attachments(package, envelope)
 
 
-def _manifest(package: ParsedPackage, envelope: DocumentEnvelope) -> Iterator[Remark]:
+def _lint_manifest(package: ParsedPackage, envelope: DocumentEnvelope) -> Iterator[LintWarning]:
     inside = {attachment.content_id for attachment in envelope.attachments}
-    elements = package.tree.iterfind(f".//{Q}edXMLManifest/{Q}Reference")
+    elements = package.tree.iterfind(f".//{EDXML_PREFIX}edXMLManifest/{EDXML_PREFIX}Reference")
     for reference, element in zip(envelope.manifest, elements, strict=True):
         name = reference.attachment_name
         if reference.content_id not in inside:
-            yield remark("lint.attachment-apart", element, got=reference.content_id)
+            yield build_lint_warning("lint.attachment-apart", element, got=reference.content_id)
         if name is None:
-            yield remark("lint.name-unlisted", element, got=reference.content_id)
+            yield build_lint_warning("lint.name-unlisted", element, got=reference.content_id)
             continue
         if "/" in name or "\\" in name:
-            yield remark("lint.name-slash", element, got=name)
-        if INVISIBLE.search(name):
-            yield remark("lint.name-invisible", element, got=name)
+            yield build_lint_warning("lint.name-slash", element, got=name)
+        if INVISIBLE_CHARACTERS.search(name):
+            yield build_lint_warning("lint.name-invisible", element, got=name)
         if not unicodedata.is_normalized("NFC", name):
-            yield remark("lint.name-not-nfc", element, got=name)
+            yield build_lint_warning("lint.name-not-nfc", element, got=name)
 
 
-def _inside(package: ParsedPackage, envelope: DocumentEnvelope) -> Iterator[Remark]:
+def _lint_inline_attachments(
+    package: ParsedPackage, envelope: DocumentEnvelope
+) -> Iterator[LintWarning]:
     written = {
-        normal_content_id(text): text
-        for element in package.tree.iterfind(f".//{Q}edXMLManifest/{Q}Reference/{Q}ContentId")
-        if (text := text_of(element))
+        normalize_content_id(text): text
+        for element in package.tree.iterfind(
+            f".//{EDXML_PREFIX}edXMLManifest/{EDXML_PREFIX}Reference/{EDXML_PREFIX}ContentId"
+        )
+        if (text := get_text(element))
     }
     names = {reference.content_id: reference.attachment_name for reference in envelope.manifest}
-    elements = package.tree.iterfind(f"{Q}AttachmentEncoded/{Q}Attachment")
+    elements = package.tree.iterfind(f"{EDXML_PREFIX}AttachmentEncoded/{EDXML_PREFIX}Attachment")
     screened = screen_package(package)
     for attachment, element, result in zip(envelope.attachments, elements, screened, strict=True):
         content_id = attachment.content_id
         name = attachment.attachment_name or names.get(content_id) or content_id
-        encoded = element.find(Q + "ContentTransferEncoded")
+        encoded = element.find(EDXML_PREFIX + "ContentTransferEncoded")
         if any(space in ((encoded.text or "") if encoded is not None else "") for space in " \t\n"):
-            yield remark("lint.base64-line-breaks", encoded)
+            yield build_lint_warning("lint.base64-line-breaks", encoded)
         if result.finding is not None and not result.finding.is_indeterminate:
-            yield remark("lint.attachment-executable", element, got=name)
+            yield build_lint_warning("lint.attachment-executable", element, got=name)
         if attachment.size_bytes == 0:
-            yield remark("lint.attachment-empty", element, got=name)
-        head = next(attachment_bytes(package.tree, content_id), b"")[:HEAD_BYTES]
-        if is_wrapped(head, name):
-            yield remark("lint.attachment-zipped", element, got=name)
-        if text_of(element.find(Q + "ContentId")) != written.get(content_id):
-            yield remark("lint.content-id-mixed", element, got=content_id)
+            yield build_lint_warning("lint.attachment-empty", element, got=name)
+        head = next(iter_attachment_bytes(package.tree, content_id), b"")[:FILE_HEAD_BYTES]
+        if is_zip_wrapped(head, name):
+            yield build_lint_warning("lint.attachment-zipped", element, got=name)
+        if get_text(element.find(EDXML_PREFIX + "ContentId")) != written.get(content_id):
+            yield build_lint_warning("lint.content-id-mixed", element, got=content_id)
         is_pdf = head.startswith(_PDF[0])
         detected = "application/zip" if attachment.is_zip else _PDF[1] if is_pdf else None
         declared = attachment.content_type
-        if declared is not None and _contradict(declared, detected):
-            yield remark("lint.content-type", element, got=declared, expected=detected or "–")
+        if declared is not None and _is_content_type_mismatch(declared, detected):
+            yield build_lint_warning(
+                "lint.content-type", element, got=declared, expected=detected or "–"
+            )
 
 
-def _contradict(declared: str, detected: str | None) -> bool:
+def _is_content_type_mismatch(declared: str, detected: str | None) -> bool:
     """Return whether an attachment's declared content type contradicts the detected type."""
     sure = {"application/zip", _PDF[1]}
     return declared != detected and (declared in sure or detected == _PDF[1])

@@ -10,16 +10,18 @@ import msgspec
 from axis.envelope.basics import (
     Attachment,
     DocumentId,
+    EnvelopeOrganization,
     ManifestReference,
     OrganId,
-    Organization,
     SignatureKind,
 )
 
-_VIETNAM: Final = timedelta(hours=7)  # Vietnam has no summer time
+_VIETNAM_UTC_OFFSET: Final = timedelta(hours=7)  # Vietnam has no summer time
 
 
-class Message(msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag="message"):
+class CustomMessage(
+    msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag="message"
+):
     """A message of a custom type, such as a dossier, parsed by the rules of that type."""
 
     is_status: ClassVar[bool] = False
@@ -27,8 +29,8 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="sa
     added: ClassVar[tuple[OrganId, ...]] = ()
     type: str  #: such as ``dossier``
     version: str  #: such as ``1``
-    sender: Organization
-    recipients: tuple[Organization, ...]  #: at least one, in the order written
+    sender: EnvelopeOrganization
+    recipients: tuple[EnvelopeOrganization, ...]  #: at least one, in the order written
     document_id: DocumentId
     content_sha256: bytes  #: SHA-256 of the canonical payload (32 bytes), without signature
     sign: str | None = None  #: the human-readable reference number
@@ -64,4 +66,4 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="sa
     @property
     def due_on(self) -> date | None:
         """The message's due date in Vietnamese time."""
-        return None if self.due_at is None else (self.due_at + _VIETNAM).date()
+        return None if self.due_at is None else (self.due_at + _VIETNAM_UTC_OFFSET).date()

@@ -9,19 +9,19 @@ import msgspec
 from lxml import etree
 
 from axis.envelope import rules, schema
-from axis.envelope.elements import Q
+from axis.envelope.elements import EDXML_PREFIX
 from axis.envelope.errors import EnvelopeError, TypeUnknownError
-from axis.envelope.limits import DEFAULT, Limits
-from axis.envelope.prescan import Scan, prescan
-from axis.envelope.reader import read
-from axis.envelope.skeleton import Skeleton
+from axis.envelope.limits import DEFAULT_LIMITS, PackageLimits
+from axis.envelope.prescan import PrescanResult, prescan_package
+from axis.envelope.reader import read_envelope
+from axis.envelope.skeleton import PackageSkeleton
 from axis.envelope.tree import parse_tree
-from axis.envelope.values import Envelope, Message
-from axis.envelope.vocabulary import Kind
+from axis.envelope.values import CustomMessage, Envelope
+from axis.envelope.vocabulary import PackageKind
 
 T = TypeVar("T")
 #: A generator that yields between steps, so that a caller can interleave many packages.
-Steps = Generator[None, None, T]
+StepGenerator = Generator[None, None, T]
 
 
 class ParsedPackage(msgspec.Struct, frozen=True):
@@ -32,12 +32,12 @@ class ParsedPackage(msgspec.Struct, frozen=True):
 
     tree: etree._Element  #: the package's XML tree, or its skeleton's if parsed ``lean``
     envelope: Envelope
-    scan: Scan
+    scan: PrescanResult
     #: if parsed ``lean``, the attachment texts that the placeholders in the tree refer to
-    skeleton: Skeleton | None = None
+    skeleton: PackageSkeleton | None = None
 
 
-class Types(Protocol):
+class MessageTypeReader(Protocol):
     """The interface for reading messages of custom types, which edXML does not define."""
 
     @property
@@ -45,8 +45,12 @@ class Types(Protocol):
         """A digest of all type definitions; equal digests guarantee equal parsing results."""
 
     def read(
-        self, tree: etree._Element, skeleton: Skeleton | None, scan: Scan, limits: Limits
-    ) -> Message:
+        self,
+        tree: etree._Element,
+        skeleton: PackageSkeleton | None,
+        scan: PrescanResult,
+        limits: PackageLimits,
+    ) -> CustomMessage:
         """Validate a payload against the schema and limits of its type, and return the message.
 
         Raises:
@@ -54,34 +58,38 @@ class Types(Protocol):
         """
 
 
-class NoTypes:
+class EdxmlOnlyTypeReader:
     """A message type reader that supports only the built-in edXML types."""
 
     digest = b""
 
     def read(
-        self, tree: etree._Element, skeleton: Skeleton | None, scan: Scan, limits: Limits
-    ) -> Message:
+        self,
+        tree: etree._Element,
+        skeleton: PackageSkeleton | None,
+        scan: PrescanResult,
+        limits: PackageLimits,
+    ) -> CustomMessage:
         """Reject every custom payload as an unknown message type.
 
         Raises:
             TypeUnknownError: always.
         """
-        payload = schema.payload_of(tree)
+        payload = schema.find_payload(tree)
         got = f"{payload.get('type')}/{payload.get('version')}" if payload is not None else "–"
         raise TypeUnknownError(expected="–", got=got)
 
 
-EDXML_ONLY: Types = NoTypes()
+EDXML_ONLY_READER: MessageTypeReader = EdxmlOnlyTypeReader()
 
 
-def parse(
+def parse_package(
     body: bytes,
-    limits: Limits = DEFAULT,
+    limits: PackageLimits = DEFAULT_LIMITS,
     *,
     attachments_apart: bool | None = None,
     lean: bool = False,
-    types: Types = EDXML_ONLY,
+    types: MessageTypeReader = EDXML_ONLY_READER,
 ) -> ParsedPackage:
     """Parse a package with all checks of :mod:`axis.envelope`.
 
@@ -97,12 +105,14 @@ def parse(
     Raises:
         AxisError: the first violation, with its position.
     """
-    return finish(
-        parse_steps(body, limits, attachments_apart=attachments_apart, lean=lean, types=types)
+    return run_steps(
+        parse_package_in_steps(
+            body, limits, attachments_apart=attachments_apart, lean=lean, types=types
+        )
     )
 
 
-def finish(steps: Steps[T]) -> T:
+def run_steps(steps: StepGenerator[T]) -> T:
     """Run a step generator to completion and return its result."""
     while True:
         try:
@@ -112,38 +122,42 @@ def finish(steps: Steps[T]) -> T:
             return result
 
 
-def parse_steps(
+def parse_package_in_steps(
     body: bytes,
-    limits: Limits,
+    limits: PackageLimits,
     *,
     attachments_apart: bool | None = None,
     lean: bool = False,
-    types: Types = EDXML_ONLY,
-) -> Steps[ParsedPackage]:
-    """Parse a package like :func:`parse`, as a generator that yields after each step."""
+    types: MessageTypeReader = EDXML_ONLY_READER,
+) -> StepGenerator[ParsedPackage]:
+    """Parse a package like :func:`parse_package`, as a generator that yields after each step."""
     # 1. Enforce the limits before any tree is built.
-    scan = prescan(body, limits)
+    scan = prescan_package(body, limits)
     yield
     # 2. Build the tree.
-    skeleton = Skeleton(body, scan.attachment_texts) if lean else None
+    skeleton = PackageSkeleton(body, scan.attachment_texts) if lean else None
     tree = parse_tree(body) if skeleton is None else parse_tree(skeleton.skeleton, whole=body)
     yield
     try:
         # 3. Validate it against the schema of its kind.
-        kind = schema.validate(tree)
+        kind = schema.validate_schema(tree)
         yield
         # 4. Read it; attachments are decoded and hashed here, once.
         envelope: Envelope
-        if kind is Kind.MESSAGE:
+        if kind is PackageKind.MESSAGE:
             envelope = types.read(tree, skeleton, scan, limits)
         else:
-            envelope = read(tree, skeleton)
+            envelope = read_envelope(tree, skeleton)
         yield
         # 5. Check the rules that a schema cannot express.
-        detached = rules.is_manifest_signed(tree) if attachments_apart is None else attachments_apart
-        rules.check(tree, envelope, limits, attachments_apart=detached)
+        detached = (
+            rules.is_manifest_signed(tree) if attachments_apart is None else attachments_apart
+        )
+        rules.check_package_rules(tree, envelope, limits, attachments_apart=detached)
     except EnvelopeError as error:
-        written = tree.findtext(f"{Q}edXMLEnvelope/{Q}edXMLHeader/{Q}MessageHeader/{Q}DocumentId")
+        written = tree.findtext(
+            f"{EDXML_PREFIX}edXMLEnvelope/{EDXML_PREFIX}edXMLHeader/{EDXML_PREFIX}MessageHeader/{EDXML_PREFIX}DocumentId"
+        )
         error.document_id = (written or "").strip()[:255] or None
         raise
     return ParsedPackage(tree, envelope, scan, skeleton)

@@ -1,8 +1,8 @@
 """Enforce the limits of a package before any XML parser runs.
 
-:func:`prescan` first computes upper bounds with a few searches that run in C. Only if a bound
-exceeds its limit does :mod:`axis.envelope.counting` count exactly with expat, which takes three
-times as long. A package that passes is well-formed or is refused by
+:func:`prescan_package` first computes upper bounds with a few searches that run in C. Only if a
+bound exceeds its limit does :mod:`axis.envelope.counting` count exactly with expat, which takes
+three times as long. A package that passes is well-formed or is refused by
 :func:`axis.envelope.tree.parse_tree`; either way no tree larger than the limits is ever built.
 """
 
@@ -15,13 +15,13 @@ from typing import Final
 import msgspec
 
 from axis.envelope import counting, markup
-from axis.envelope.counting import Ranges
+from axis.envelope.counting import ByteRanges
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import DEFAULT, Limits
-from axis.errors import Place
+from axis.envelope.limits import DEFAULT_LIMITS, PackageLimits
+from axis.errors import ErrorLocation
 
 
-class Scan(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class PrescanResult(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The sizes and counts of a package that passed the prescan's limit checks."""
 
     size_bytes: int
@@ -37,7 +37,7 @@ class Scan(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 _BOM: Final = b"\xef\xbb\xbf"
 
-_FOREIGN: Final = (
+_ARCHIVE_SIGNATURES: Final = (
     (b"\x1f\x8b", "gzip"),
     (b"PK\x03\x04", "ZIP"),
     (b"BZh", "bzip2"),
@@ -47,22 +47,24 @@ _FOREIGN: Final = (
     (b"7z\xbc\xaf\x27\x1c", "7-Zip"),
 )
 
-_OLE: Final = r"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  # old Office files and Outlook messages
+_OLE_SIGNATURE: Final = r"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  # old Office files and Outlook messages
 
-_OUTLOOK: Final = re.escape("__substg1.0_".encode("utf-16-le").decode())
+_OUTLOOK_MARKER: Final = re.escape("__substg1.0_".encode("utf-16-le").decode())
 
 #: Member names that identify a ZIP file as an office document.
-_OFFICE: Final = r"\[Content_Types\]\.xml|mimetypeapplication/vnd|word/|xl/|ppt/"
+_OFFICE_ZIP_MEMBERS: Final = r"\[Content_Types\]\.xml|mimetypeapplication/vnd|word/|xl/|ppt/"
 
 #: Files that users mistake for a package: leading bytes, error code, message key and name.
-_OTHER_FILES: Final = tuple(
+_NON_PACKAGE_FORMATS: Final = tuple(
     (re.compile(rf"(?:\xef\xbb\xbf)?\s*(?:{start})".encode("latin-1")), code, problem, name)
     for start, code, problem, name in (
         (r"%PDF", "envelope.not-xml", "envelope.document", "PDF"),
-        (rf"PK\x03\x04(?s:.{{,4096}}?)(?:{_OFFICE})", "envelope.compressed", "envelope.document",
+        (rf"PK\x03\x04(?s:.{{,4096}}?)(?:{_OFFICE_ZIP_MEMBERS})", "envelope.compressed",
+         "envelope.document",
          "Word, Excel, PowerPoint"),
-        (rf"{_OLE}(?s:.*){_OUTLOOK}", "envelope.not-xml", "envelope.other-file", ".msg"),
-        (_OLE, "envelope.not-xml", "envelope.document", "Word, Excel, PowerPoint"),
+        (rf"{_OLE_SIGNATURE}(?s:.*){_OUTLOOK_MARKER}", "envelope.not-xml",
+         "envelope.other-file", ".msg"),
+        (_OLE_SIGNATURE, "envelope.not-xml", "envelope.document", "Word, Excel, PowerPoint"),
         (r"\{\\rtf", "envelope.not-xml", "envelope.document", "RTF"),
         (r"\xff\xd8\xff|\x89PNG|II\*\0|MM\0\*", "envelope.not-xml", "envelope.document",
          "JPEG, PNG, TIFF"),
@@ -74,12 +76,12 @@ _OTHER_FILES: Final = tuple(
     )
 )  # fmt: skip
 
-_TAG: Final = re.compile(rb"<(.)", re.DOTALL)
+_TAG_START: Final = re.compile(rb"<(.)", re.DOTALL)
 
-_STEP: Final = [-1 if byte == ord("/") else 1 for byte in range(256)]
+_DEPTH_CHANGE: Final = [-1 if byte == ord("/") else 1 for byte in range(256)]
 
 
-def prescan(body: bytes, limits: Limits = DEFAULT) -> Scan:
+def prescan_package(body: bytes, limits: PackageLimits = DEFAULT_LIMITS) -> PrescanResult:
     """Check a package against the limits and the XML profile without building a tree.
 
     Raises:
@@ -89,47 +91,54 @@ def prescan(body: bytes, limits: Limits = DEFAULT) -> Scan:
         raise EnvelopeError(
             "envelope.too-large", expected=f"≤ {limits.package_bytes}", got=len(body)
         )
-    _refuse_what_is_not_xml(body)
-    texts = markup.attachment_texts(body, 2 * limits.elements)
-    tags = markup.without(body, texts) if texts else body
+    _reject_non_xml(body)
+    texts = markup.find_attachment_ranges(body, 2 * limits.elements)
+    tags = markup.remove_byte_ranges(body, texts) if texts else body
     if len(tags) <= limits.envelope_bytes:
-        scan = _bounds(tags, len(body), texts, limits)
+        scan = _estimate_counts(tags, len(body), texts, limits)
         if scan is not None:
             return scan
     # CDATA, forbidden markup, or too large: locate attachments and sections exactly
-    texts, hidden = markup.sections(body, limits.envelope_bytes)
+    texts, hidden = markup.find_markup_sections(body, limits.envelope_bytes)
     envelope_bytes = len(body) - sum(end - start for start, end in texts)
     if envelope_bytes > limits.envelope_bytes:
         raise EnvelopeError(
             "envelope.part-too-large", expected=f"≤ {limits.envelope_bytes}", got=envelope_bytes
         )
-    tags = markup.without(body, hidden)
-    return _bounds(tags, len(body), texts, limits) or _count_exactly(body, texts, limits)
+    tags = markup.remove_byte_ranges(body, hidden)
+    return _estimate_counts(tags, len(body), texts, limits) or _count_exactly(body, texts, limits)
 
 
-def _refuse_what_is_not_xml(body: bytes) -> None:
+def _reject_non_xml(body: bytes) -> None:
     head = body[:4]
     # only zeros: an incomplete copy
     if not head.strip(b" \t\r\n\0") and not body.strip(b" \t\r\n\0"):
         raise EnvelopeError("envelope.empty", expected="edXML", got=len(body))
-    for start, code, problem, name in _OTHER_FILES:
+    for start, code, problem, name in _NON_PACKAGE_FORMATS:
         if start.match(body):
             raise EnvelopeError(code, problem=problem, expected="edXML", got=name)
-    for magic, name in _FOREIGN:
+    for magic, name in _ARCHIVE_SIGNATURES:
         if body.startswith(magic):
             raise EnvelopeError("envelope.compressed", expected="XML", got=name)
     if head[:2] in {b"\xff\xfe", b"\xfe\xff"} or (b"\0" in head and b"<" in head):
         raise EnvelopeError(
-            "envelope.encoding", place=Place(line=1), expected="UTF-8", got="UTF-16 / UTF-32"
+            "envelope.encoding",
+            place=ErrorLocation(line=1),
+            expected="UTF-8",
+            got="UTF-16 / UTF-32",
         )
     if head[:1] != b"<":
         begin = body[:4096].removeprefix(_BOM).lstrip(b" \t\r\n")[:24]
         if not begin.startswith(b"<"):
             got = begin.decode("ascii", "backslashreplace")
-            raise EnvelopeError("envelope.not-xml", place=Place(line=1), expected="<", got=got)
+            raise EnvelopeError(
+                "envelope.not-xml", place=ErrorLocation(line=1), expected="<", got=got
+            )
 
 
-def _bounds(tags: bytes, size: int, texts: Ranges, limits: Limits) -> Scan | None:
+def _estimate_counts(
+    tags: bytes, size: int, texts: ByteRanges, limits: PackageLimits
+) -> PrescanResult | None:
     """Count a package's elements and estimate upper bounds for its other limits.
 
     Returns None if a bound exceeds a limit.
@@ -137,20 +146,22 @@ def _bounds(tags: bytes, size: int, texts: Ranges, limits: Limits) -> Scan | Non
     Without CDATA, comments and processing instructions, each ``<`` in well-formed XML opens a tag,
     and the next byte distinguishes start tags from end tags.
     """
-    declaration = markup.DECLARATION.match(tags)
-    kinds = b"".join(_TAG.findall(tags, declaration.end() if declaration else 0))
+    declaration = markup.STANDARD_XML_DECLARATION.match(tags)
+    kinds = b"".join(_TAG_START.findall(tags, declaration.end() if declaration else 0))
     if b"!" in kinds or b"?" in kinds:
         return None
     ends = kinds.count(b"/")
     elements = len(kinds) - ends
-    depth = _depth(kinds)  # too high by the number of empty elements, which have no end tag
+    depth = _compute_max_depth(
+        kinds
+    )  # too high by the number of empty elements, which have no end tag
     if depth > limits.depth and elements > ends:
         # ``/>`` may also occur in text: all of them end an element only if the numbers match
-        closed = b"".join(_TAG.findall(tags.replace(b"/>", b"</>")))
+        closed = b"".join(_TAG_START.findall(tags.replace(b"/>", b"</>")))
         if closed.count(b"/") == elements:
-            depth = _depth(closed.removeprefix(b"?"))
+            depth = _compute_max_depth(closed.removeprefix(b"?"))
     names = tags.split(b"=")  # each attribute has one, but text may contain them too
-    scan = Scan(
+    scan = PrescanResult(
         size_bytes=size,
         envelope_bytes=size - sum(end - start for start, end in texts),
         elements=elements,
@@ -169,13 +180,13 @@ def _bounds(tags: bytes, size: int, texts: Ranges, limits: Limits) -> Scan | Non
     return scan if within else None
 
 
-def _depth(kinds: bytes) -> int:
-    return max(accumulate(map(_STEP.__getitem__, kinds)), default=0)
+def _compute_max_depth(kinds: bytes) -> int:
+    return max(accumulate(map(_DEPTH_CHANGE.__getitem__, kinds)), default=0)
 
 
-def _count_exactly(body: bytes, texts: Ranges, limits: Limits) -> Scan:
-    counts = counting.count(body, texts, limits)
-    return Scan(
+def _count_exactly(body: bytes, texts: ByteRanges, limits: PackageLimits) -> PrescanResult:
+    counts = counting.count_xml_nodes(body, texts, limits)
+    return PrescanResult(
         size_bytes=len(body),
         envelope_bytes=len(body) - sum(end - start for start, end in texts),
         elements=counts.elements,

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-SHOWN: Final = 80  #: maximum number of characters that are quoted
+MAX_QUOTED_CHARS: Final = 80  #: maximum number of characters that are quoted
 
 
-def shown(text: str, most: int = SHOWN) -> str:
+def quote_untrusted(text: str, most: int = MAX_QUOTED_CHARS) -> str:
     """Truncate untrusted text for display, writing unprintable characters as code points.
 
     Otherwise line breaks, control characters and changes of the writing direction would let a

@@ -14,45 +14,45 @@ from typing import Final
 from lxml import etree
 
 from axis.envelope import cardinality, fields
-from axis.envelope.base64 import decode_pieces
+from axis.envelope.base64 import decode_base64_chunks
 from axis.envelope.elements import (
-    Q,
-    all_of,
-    child_of,
-    children_of,
-    filled,
-    first,
-    flag,
-    invalid,
-    lines_of,
-    number,
+    EDXML_PREFIX,
+    build_field_mapping,
+    build_invalid_value_error,
+    find_child,
+    find_children,
+    get_text,
+    index_children,
+    list_child_texts,
+    read_boolean,
+    read_date_element,
     read_fields,
-    table,
-    text_of,
-    written_date,
-    written_time,
+    read_integer,
+    read_time_element,
+    require_child,
+    require_text,
 )
 from axis.envelope.errors import EnvelopeError, NotBase64Error
-from axis.envelope.executables import HEAD_BYTES
-from axis.envelope.skeleton import Skeleton
-from axis.envelope.tree import XMLDSIG, place_of
+from axis.envelope.executables import FILE_HEAD_BYTES
+from axis.envelope.skeleton import PackageSkeleton
+from axis.envelope.tree import XMLDSIG_NAMESPACE, get_element_position
 from axis.envelope.values import (
     Attachment,
-    Business,
+    BusinessInfo,
     BusinessType,
-    Code,
     DocumentEnvelope,
     DocumentId,
+    DocumentNumber,
     DocumentType,
     Envelope,
+    EnvelopeOrganization,
     ManifestReference,
     OrganId,
-    Organization,
     OtherInfo,
     PromulgationInfo,
-    Receiver,
+    ReceiverChange,
     ReceiverType,
-    Replacement,
+    ReplacementInfo,
     ResponseFor,
     ResponseForTask,
     SignatureKind,
@@ -64,67 +64,74 @@ from axis.envelope.values import (
 )
 
 
-def _business_type(text: str, element: etree._Element) -> BusinessType:
+def _read_business_type(text: str, element: etree._Element) -> BusinessType:
     if text not in {"0", "1", "2", "3"}:
-        raise invalid(text, element, "0 | 1 | 2 | 3")
+        raise build_invalid_value_error(text, element, "0 | 1 | 2 | 3")
     return BusinessType(int(text))
 
 
-def _receiver_type(text: str, element: etree._Element) -> ReceiverType:
+def _read_receiver_type(text: str, element: etree._Element) -> ReceiverType:
     if text not in {"0", "1"}:
-        raise invalid(text, element, "0 | 1")
+        raise build_invalid_value_error(text, element, "0 | 1")
     return ReceiverType(int(text))
 
 
-_ORGANIZATION: Final = table(fields.ORGANIZATION, required="OrganId")
-_CODE: Final = table(fields.CODE, required="CodeNumber CodeNotation")
-_PROMULGATION_INFO: Final = table(
-    fields.PROMULGATION_INFO,
+_ORGANIZATION: Final = build_field_mapping(fields.ORGANIZATION_FIELDS, required="OrganId")
+_CODE: Final = build_field_mapping(fields.CODE_FIELDS, required="CodeNumber CodeNotation")
+_PROMULGATION_INFO: Final = build_field_mapping(
+    fields.PROMULGATION_INFO_FIELDS,
     required="PromulgationDate",
-    forms={"PromulgationDate": written_date},
+    forms={"PromulgationDate": read_date_element},
 )
-_DOCUMENT_TYPE: Final = table(
-    fields.DOCUMENT_TYPE, required="Type", forms={"Type": number, "TypeDetail": number}
+_DOCUMENT_TYPE: Final = build_field_mapping(
+    fields.DOCUMENT_TYPE_FIELDS,
+    required="Type",
+    forms={"Type": read_integer, "TypeDetail": read_integer},
 )
-_SIGNER_INFO: Final = table(fields.SIGNER_INFO, required="FullName")
-_OTHER_INFO: Final = table(
-    fields.OTHER_INFO,
+_SIGNER_INFO: Final = build_field_mapping(fields.SIGNER_INFO_FIELDS, required="FullName")
+_OTHER_INFO: Final = build_field_mapping(
+    fields.OTHER_INFO_FIELDS,
     forms={
-        "Priority": number,
-        "PromulgationAmount": number,
-        "PageAmount": number,
-        "Direction": flag,
+        "Priority": read_integer,
+        "PromulgationAmount": read_integer,
+        "PageAmount": read_integer,
+        "Direction": read_boolean,
     },
 )
-_RESPONSE_FOR: Final = table(fields.RESPONSE_FOR, forms={"PromulgationDate": written_date})
-_STAFF_INFO: Final = table(fields.STAFF_INFO)
-_TRACE_HEADER: Final = table(fields.TRACE_HEADER, forms={"Timestamp": written_time})
-_BUSINESS: Final = table(
-    fields.BUSINESS,
+_RESPONSE_FOR: Final = build_field_mapping(
+    fields.RESPONSE_FOR_FIELDS, forms={"PromulgationDate": read_date_element}
+)
+_STAFF_INFO: Final = build_field_mapping(fields.STAFF_INFO_FIELDS)
+_TRACE_HEADER: Final = build_field_mapping(
+    fields.TRACE_HEADER_FIELDS, forms={"Timestamp": read_time_element}
+)
+_BUSINESS: Final = build_field_mapping(
+    fields.BUSINESS_FIELDS,
     required="BussinessDocType",
-    forms={"BussinessDocType": _business_type, "Paper": flag},
+    forms={"BussinessDocType": _read_business_type, "Paper": read_boolean},
 )
-_DOCUMENT_INFO: Final = table(
-    fields.DOCUMENT_INFO, forms={"DocumentInfo": flag, "DocumentReceiver": flag}
+_DOCUMENT_INFO: Final = build_field_mapping(
+    fields.DOCUMENT_INFO_FIELDS,
+    forms={"DocumentInfo": read_boolean, "DocumentReceiver": read_boolean},
 )
-_RECEIVER: Final = table(
-    fields.RECEIVER,
+_RECEIVER: Final = build_field_mapping(
+    fields.RECEIVER_FIELDS,
     required="OrganId ReceiverType",
-    forms={"ReceiverType": _receiver_type},
+    forms={"ReceiverType": _read_receiver_type},
 )
-_REFERENCE: Final = table(fields.REFERENCE, required="ContentId")
-_ATTACHMENT: Final = table(fields.ATTACHMENT, required="ContentId")
+_REFERENCE: Final = build_field_mapping(fields.REFERENCE_FIELDS, required="ContentId")
+_ATTACHMENT: Final = build_field_mapping(fields.ATTACHMENT_FIELDS, required="ContentId")
 
-_TO: Final = Q + "To"
-_RESPONSE: Final = Q + "ResponseFor"
-_STATUS_CODE: Final = Q + "StatusCode"
-_TIMESTAMP: Final = Q + "Timestamp"
-_REQUIRED_ONCE: Final = cardinality.REQUIRED - {_TO}
-_ZIP: Final = b"PK\x03\x04"
-_HEAD_BYTES: Final = len(_ZIP)
+_TO_TAG: Final = EDXML_PREFIX + "To"
+_RESPONSE_FOR_TAG: Final = EDXML_PREFIX + "ResponseFor"
+_STATUS_CODE_TAG: Final = EDXML_PREFIX + "StatusCode"
+_TIMESTAMP_TAG: Final = EDXML_PREFIX + "Timestamp"
+_REQUIRED_ONCE: Final = cardinality.REQUIRED_HEADER_TAGS - {_TO_TAG}
+_ZIP_SIGNATURE: Final = b"PK\x03\x04"
+_HEAD_BYTES: Final = len(_ZIP_SIGNATURE)
 
 
-def read(tree: etree._Element, skeleton: Skeleton | None = None) -> Envelope:
+def read_envelope(tree: etree._Element, skeleton: PackageSkeleton | None = None) -> Envelope:
     """Read the envelope values from the XML tree of a package.
 
     Args:
@@ -135,62 +142,64 @@ def read(tree: etree._Element, skeleton: Skeleton | None = None) -> Envelope:
         EnvelopeError: an element is missing or repeated, a value is invalid, or an attachment is
             not Base64; with its position.
     """
-    envelope = child_of(tree, "edXMLEnvelope")
-    header = child_of(envelope, "edXMLHeader")
-    message = child_of(header, "MessageHeader")
-    if is_status(message):
-        return _status(header, message)
-    return _document(tree, envelope, header, message, skeleton)
+    envelope = require_child(tree, "edXMLEnvelope")
+    header = require_child(envelope, "edXMLHeader")
+    message = require_child(header, "MessageHeader")
+    if is_status_header(message):
+        return _read_status(header, message)
+    return _read_document(tree, envelope, header, message, skeleton)
 
 
-def is_status(message: etree._Element) -> bool:
+def is_status_header(message: etree._Element) -> bool:
     """Return whether a MessageHeader belongs to a status package."""
     tags = [child.tag for child in message]
-    if _STATUS_CODE in tags:
+    if _STATUS_CODE_TAG in tags:
         return True
-    return _TO not in tags and _TIMESTAMP in tags
+    return _TO_TAG not in tags and _TIMESTAMP_TAG in tags
 
 
-def attachment_bytes(tree: etree._Element, content_id: str) -> Iterator[bytes]:
+def iter_attachment_bytes(tree: etree._Element, content_id: str) -> Iterator[bytes]:
     """Yield the decoded bytes of one inline attachment in chunks of at most 768 KiB.
 
     Raises:
         EnvelopeError: ``attachment.missing``: the package has no such attachment.
         NotBase64Error: its text is not Base64.
     """
-    for listed in all_of(tree, Q + "AttachmentEncoded"):
-        for element in all_of(listed, Q + "Attachment"):
+    for listed in find_children(tree, EDXML_PREFIX + "AttachmentEncoded"):
+        for element in find_children(listed, EDXML_PREFIX + "Attachment"):
             written = read_fields(element, _ATTACHMENT)
-            if normal_content_id(written["content_id"]) == content_id:
-                yield from decode_pieces(child_of(element, "ContentTransferEncoded").text or "")
+            if normalize_content_id(written["content_id"]) == content_id:
+                yield from decode_base64_chunks(
+                    require_child(element, "ContentTransferEncoded").text or ""
+                )
                 return
     raise EnvelopeError("attachment.missing", expected=content_id, got="–")
 
 
-def inline_contents(
-    attachments: Sequence[Attachment], tree: etree._Element, skeleton: Skeleton | None
+def iter_inline_contents(
+    attachments: Sequence[Attachment], tree: etree._Element, skeleton: PackageSkeleton | None
 ) -> Iterator[tuple[bytes, Callable[[], Iterator[bytes]]]]:
     """Yield each inline attachment's first bytes and a function that decodes its content."""
     if skeleton is not None and skeleton.holds(attachment.sha256 for attachment in attachments):
         for place in range(len(skeleton)):
             yield skeleton.content(place).head, partial(skeleton.decoded, place)
         return
-    for listed in all_of(tree, Q + "AttachmentEncoded"):
-        for element in all_of(listed, Q + "Attachment"):
-            text = child_of(element, "ContentTransferEncoded").text or ""
+    for listed in find_children(tree, EDXML_PREFIX + "AttachmentEncoded"):
+        for element in find_children(listed, EDXML_PREFIX + "Attachment"):
+            text = require_child(element, "ContentTransferEncoded").text or ""
             number = skeleton.number(text) if skeleton is not None else None
             if skeleton is not None and number is not None:
                 yield skeleton.content(number).head, partial(skeleton.decoded, number)
                 continue
             head = b""
-            for piece in decode_pieces(text):
-                head += piece[: HEAD_BYTES - len(head)]
-                if len(head) == HEAD_BYTES:
+            for piece in decode_base64_chunks(text):
+                head += piece[: FILE_HEAD_BYTES - len(head)]
+                if len(head) == FILE_HEAD_BYTES:
                     break
-            yield head, partial(decode_pieces, text)
+            yield head, partial(decode_base64_chunks, text)
 
 
-def normal_content_id(written: str) -> str:
+def normalize_content_id(written: str) -> str:
     """Return a ContentId without the prefix ``cid:`` that some systems write."""
     return written[4:] if written[:4].lower() == "cid:" else written
 
@@ -198,190 +207,201 @@ def normal_content_id(written: str) -> str:
 # --- document and status envelopes ---------------------------------------------------------------
 
 
-def _document(
+def _read_document(
     tree: etree._Element,
     envelope: etree._Element,
     header: etree._Element,
     message: etree._Element,
-    skeleton: Skeleton | None,
+    skeleton: PackageSkeleton | None,
 ) -> DocumentEnvelope:
-    recipients: list[Organization] = []
+    recipients: list[EnvelopeOrganization] = []
     responses: list[ResponseFor] = []
     once: dict[str, etree._Element] = {}
     repeated = False
     for child in message:
         tag = child.tag
-        if tag == _TO:
-            recipients.append(_organization(child))
-        elif tag == _RESPONSE:
-            responses.append(_response_for(child))
+        if tag == _TO_TAG:
+            recipients.append(_read_organization(child))
+        elif tag == _RESPONSE_FOR_TAG:
+            responses.append(_read_response_for(child))
         else:
             repeated = repeated or tag in once
             once[tag] = child
     if repeated or not recipients or not once.keys() >= _REQUIRED_ONCE:
-        for fault in cardinality.faults(message, cardinality.MESSAGE_HEADER):
+        for fault in cardinality.iter_cardinality_errors(
+            message, cardinality.MESSAGE_HEADER_OCCURS
+        ):
             raise fault
-    due = once.get(Q + "DueDate")
-    due_text = text_of(due)
-    steering = once.get(Q + "SteeringType")
-    steering_text = text_of(steering)
-    other = once.get(Q + "OtherInfo")
-    task = once.get(Q + "ResponseForTask")
-    trace, business = _trace(header)
+    due = once.get(EDXML_PREFIX + "DueDate")
+    due_text = get_text(due)
+    steering = once.get(EDXML_PREFIX + "SteeringType")
+    steering_text = get_text(steering)
+    other = once.get(EDXML_PREFIX + "OtherInfo")
+    task = once.get(EDXML_PREFIX + "ResponseForTask")
+    trace, business = _read_trace_headers(header)
     return DocumentEnvelope(
-        sender=_organization(once[Q + "From"]),
+        sender=_read_organization(once[EDXML_PREFIX + "From"]),
         recipients=tuple(recipients),
-        document_id=DocumentId(filled(once[Q + "DocumentId"])),
-        code=Code(**read_fields(once[Q + "Code"], _CODE)),
-        promulgation_info=_promulgation_info(once[Q + "PromulgationInfo"]),
-        document_type=DocumentType(**read_fields(once[Q + "DocumentType"], _DOCUMENT_TYPE)),
-        subject=filled(once[Q + "Subject"]),
-        signer_info=SignerInfo(**read_fields(once[Q + "SignerInfo"], _SIGNER_INFO)),
-        content=text_of(once.get(Q + "Content")),
-        due_date=written_date(due_text, due) if due is not None and due_text else None,
-        other_info=OtherInfo() if other is None else _other_info(other),
+        document_id=DocumentId(require_text(once[EDXML_PREFIX + "DocumentId"])),
+        code=DocumentNumber(**read_fields(once[EDXML_PREFIX + "Code"], _CODE)),
+        promulgation_info=_read_promulgation_info(once[EDXML_PREFIX + "PromulgationInfo"]),
+        document_type=DocumentType(
+            **read_fields(once[EDXML_PREFIX + "DocumentType"], _DOCUMENT_TYPE)
+        ),
+        subject=require_text(once[EDXML_PREFIX + "Subject"]),
+        signer_info=SignerInfo(**read_fields(once[EDXML_PREFIX + "SignerInfo"], _SIGNER_INFO)),
+        content=get_text(once.get(EDXML_PREFIX + "Content")),
+        due_date=read_date_element(due_text, due) if due is not None and due_text else None,
+        other_info=OtherInfo() if other is None else _read_other_info(other),
         response_for=tuple(responses),
         steering_type=(
-            number(steering_text, steering) if steering is not None and steering_text else None
+            read_integer(steering_text, steering)
+            if steering is not None and steering_text
+            else None
         ),
-        to_places=lines_of(once.get(Q + "ToPlaces"), "Place"),
-        response_for_task=None if task is None else _task(task),
+        to_places=list_child_texts(once.get(EDXML_PREFIX + "ToPlaces"), "Place"),
+        response_for_task=None if task is None else _read_response_for_task(task),
         trace=trace,
         business=business,
-        manifest=manifest_of(envelope),
-        attachments=attachments_of(tree, skeleton),
-        signature=signature_of(header),
+        manifest=read_manifest(envelope),
+        attachments=read_attachments(tree, skeleton),
+        signature=read_signature_kind(header),
     )
 
 
-def _status(header: etree._Element, message: etree._Element) -> StatusEnvelope:
-    children = children_of(message)
-    code = child_of(message, "StatusCode")
-    stamp = child_of(message, "Timestamp")
-    staff = children.get(Q + "StaffInfo")
-    written = filled(code)
+def _read_status(header: etree._Element, message: etree._Element) -> StatusEnvelope:
+    children = index_children(message)
+    code = require_child(message, "StatusCode")
+    stamp = require_child(message, "Timestamp")
+    staff = children.get(EDXML_PREFIX + "StaffInfo")
+    written = require_text(code)
     try:
         status_code = StatusCode(written)
     except ValueError as error:
-        raise invalid(written, code, " | ".join(StatusCode)) from error
+        raise build_invalid_value_error(written, code, " | ".join(StatusCode)) from error
     return StatusEnvelope(
-        sender=_organization(child_of(message, "From")),
-        response_for=_response_for(child_of(message, "ResponseFor")),
+        sender=_read_organization(require_child(message, "From")),
+        response_for=_read_response_for(require_child(message, "ResponseFor")),
         status_code=status_code,
-        description=text_of(children.get(Q + "Description")),
-        timestamp=written_time(filled(stamp), stamp),
+        description=get_text(children.get(EDXML_PREFIX + "Description")),
+        timestamp=read_time_element(require_text(stamp), stamp),
         staff_info=None if staff is None else StaffInfo(**read_fields(staff, _STAFF_INFO)),
-        trace=_trace(header)[0],
-        signature=signature_of(header),
+        trace=_read_trace_headers(header)[0],
+        signature=read_signature_kind(header),
     )
 
 
 # --- child elements ------------------------------------------------------------------------------
 
 
-def _organization(element: etree._Element) -> Organization:
-    return Organization(**read_fields(element, _ORGANIZATION))
+def _read_organization(element: etree._Element) -> EnvelopeOrganization:
+    return EnvelopeOrganization(**read_fields(element, _ORGANIZATION))
 
 
-def _promulgation_info(element: etree._Element) -> PromulgationInfo:
+def _read_promulgation_info(element: etree._Element) -> PromulgationInfo:
     return PromulgationInfo(**{"place": None, **read_fields(element, _PROMULGATION_INFO)})
 
 
-def _other_info(element: etree._Element) -> OtherInfo:
-    appendixes = first(element, Q + "Appendixes")
+def _read_other_info(element: etree._Element) -> OtherInfo:
+    appendixes = find_child(element, EDXML_PREFIX + "Appendixes")
     return OtherInfo(
-        appendixes=lines_of(appendixes, "Appendix"), **read_fields(element, _OTHER_INFO)
+        appendixes=list_child_texts(appendixes, "Appendix"), **read_fields(element, _OTHER_INFO)
     )
 
 
-def _response_for(element: etree._Element) -> ResponseFor:
+def _read_response_for(element: etree._Element) -> ResponseFor:
     return ResponseFor(**read_fields(element, _RESPONSE_FOR))
 
 
-def _task(element: etree._Element) -> ResponseForTask:
-    for fault in cardinality.faults(element, cardinality.RESPONSE_FOR_TASK):
+def _read_response_for_task(element: etree._Element) -> ResponseForTask:
+    for fault in cardinality.iter_cardinality_errors(element, cardinality.RESPONSE_FOR_TASK_OCCURS):
         raise fault
     return ResponseForTask(
-        task_codes=lines_of(element, "TaskCode"),
-        application_type=text_of(first(element, Q + "ApplicationType")),
+        task_codes=list_child_texts(element, "TaskCode"),
+        application_type=get_text(find_child(element, EDXML_PREFIX + "ApplicationType")),
     )
 
 
-def _trace(header: etree._Element) -> tuple[tuple[TraceHeader, ...], Business]:
-    listed = first(header, Q + "TraceHeaderList")
+def _read_trace_headers(header: etree._Element) -> tuple[tuple[TraceHeader, ...], BusinessInfo]:
+    listed = find_child(header, EDXML_PREFIX + "TraceHeaderList")
     if listed is None:
-        return (), Business()
+        return (), BusinessInfo()
     hops: list[TraceHeader] = []
-    business: Business | None = None
+    business: BusinessInfo | None = None
     for child in listed:
-        if child.tag == Q + "TraceHeader":
+        if child.tag == EDXML_PREFIX + "TraceHeader":
             hop = {"organ_id": None, "timestamp": None, **read_fields(child, _TRACE_HEADER)}
             hops.append(TraceHeader(**hop))
-        elif child.tag == Q + "Bussiness":
+        elif child.tag == EDXML_PREFIX + "Bussiness":
             if business is not None:
-                for fault in cardinality.faults(listed, cardinality.TRACE_HEADER_LIST):
+                for fault in cardinality.iter_cardinality_errors(
+                    listed, cardinality.TRACE_HEADER_LIST_OCCURS
+                ):
                     raise fault
-            business = _business(child)
-    return tuple(hops), business or Business()
+            business = _read_business(child)
+    return tuple(hops), business or BusinessInfo()
 
 
-def _business(element: etree._Element) -> Business:
-    children = children_of(element)
-    info = children.get(Q + "BussinessDocumentInfo")
-    replaced = children.get(Q + "ReplacementInfoList")
-    staff = children.get(Q + "StaffInfo")
+def _read_business(element: etree._Element) -> BusinessInfo:
+    children = index_children(element)
+    info = children.get(EDXML_PREFIX + "BussinessDocumentInfo")
+    replaced = children.get(EDXML_PREFIX + "ReplacementInfoList")
+    staff = children.get(EDXML_PREFIX + "StaffInfo")
     changes = {} if info is None else read_fields(info, _DOCUMENT_INFO)
-    return Business(
-        receivers=() if info is None else _receivers(info),
-        replacements=() if replaced is None else tuple(map(_replacement, replaced)),
+    return BusinessInfo(
+        receivers=() if info is None else _read_receivers(info),
+        replacements=() if replaced is None else tuple(map(_read_replacement, replaced)),
         staff_info=None if staff is None else StaffInfo(**read_fields(staff, _STAFF_INFO)),
         **read_fields(element, _BUSINESS),
         **changes,
     )
 
 
-def _receivers(info: etree._Element) -> tuple[Receiver, ...]:
-    listed = first(info, Q + "ReceiverList")
+def _read_receivers(info: etree._Element) -> tuple[ReceiverChange, ...]:
+    listed = find_child(info, EDXML_PREFIX + "ReceiverList")
     if listed is None:
         return ()
     return tuple(
-        Receiver(**read_fields(element, _RECEIVER)) for element in all_of(listed, Q + "Receiver")
+        ReceiverChange(**read_fields(element, _RECEIVER))
+        for element in find_children(listed, EDXML_PREFIX + "Receiver")
     )
 
 
-def _replacement(element: etree._Element) -> Replacement:
-    listed = first(element, Q + "OrganIdList")
-    return Replacement(
-        document_id=DocumentId(filled(child_of(element, "DocumentId"))),
-        organ_ids=tuple(map(OrganId, lines_of(listed, "OrganId"))),
+def _read_replacement(element: etree._Element) -> ReplacementInfo:
+    listed = find_child(element, EDXML_PREFIX + "OrganIdList")
+    return ReplacementInfo(
+        document_id=DocumentId(require_text(require_child(element, "DocumentId"))),
+        organ_ids=tuple(map(OrganId, list_child_texts(listed, "OrganId"))),
     )
 
 
-def manifest_of(envelope: etree._Element) -> tuple[ManifestReference, ...]:
+def read_manifest(envelope: etree._Element) -> tuple[ManifestReference, ...]:
     """Return the attachments that the manifest lists."""
     references: list[ManifestReference] = []
-    for body in all_of(envelope, Q + "edXMLBody"):
-        for manifest in all_of(body, Q + "edXMLManifest"):
-            for element in all_of(manifest, Q + "Reference"):
+    for body in find_children(envelope, EDXML_PREFIX + "edXMLBody"):
+        for manifest in find_children(body, EDXML_PREFIX + "edXMLManifest"):
+            for element in find_children(manifest, EDXML_PREFIX + "Reference"):
                 written = read_fields(element, _REFERENCE)
-                written["content_id"] = normal_content_id(written["content_id"])
+                written["content_id"] = normalize_content_id(written["content_id"])
                 references.append(ManifestReference(**written))
     return tuple(references)
 
 
-def attachments_of(tree: etree._Element, skeleton: Skeleton | None) -> tuple[Attachment, ...]:
+def read_attachments(
+    tree: etree._Element, skeleton: PackageSkeleton | None
+) -> tuple[Attachment, ...]:
     """Return the attachments inside the package, decoded and hashed."""
     attachments: list[Attachment] = []
-    for listed in all_of(tree, Q + "AttachmentEncoded"):
-        elements = all_of(listed, Q + "Attachment")
-        attachments.extend(_attachment(element, skeleton) for element in elements)
+    for listed in find_children(tree, EDXML_PREFIX + "AttachmentEncoded"):
+        elements = find_children(listed, EDXML_PREFIX + "Attachment")
+        attachments.extend(_read_attachment(element, skeleton) for element in elements)
     return tuple(attachments)
 
 
-def _attachment(element: etree._Element, skeleton: Skeleton | None) -> Attachment:
+def _read_attachment(element: etree._Element, skeleton: PackageSkeleton | None) -> Attachment:
     written = read_fields(element, _ATTACHMENT)
-    written["content_id"] = normal_content_id(written["content_id"])
-    encoded = child_of(element, "ContentTransferEncoded")
+    written["content_id"] = normalize_content_id(written["content_id"])
+    encoded = require_child(element, "ContentTransferEncoded")
     text = encoded.text or ""
     number = skeleton.number(text) if skeleton is not None else None
     if skeleton is not None and number is not None:
@@ -389,31 +409,33 @@ def _attachment(element: etree._Element, skeleton: Skeleton | None) -> Attachmen
         return Attachment(
             sha256=content.sha256,
             size_bytes=content.size_bytes,
-            is_zip=content.head.startswith(_ZIP),
+            is_zip=content.head.startswith(_ZIP_SIGNATURE),
             **written,
         )
     digest, size, head = hashlib.sha256(), 0, b""
     try:
-        for piece in decode_pieces(text):
+        for piece in decode_base64_chunks(text):
             digest.update(piece)
             size += len(piece)
             if len(head) < _HEAD_BYTES:
                 head += piece[:_HEAD_BYTES]
     except NotBase64Error as error:
-        raise NotBase64Error(place=place_of(encoded), **error.facts) from error
+        raise NotBase64Error(place=get_element_position(encoded), **error.facts) from error
     return Attachment(
-        sha256=digest.digest(), size_bytes=size, is_zip=head.startswith(_ZIP), **written
+        sha256=digest.digest(), size_bytes=size, is_zip=head.startswith(_ZIP_SIGNATURE), **written
     )
 
 
-def signature_of(header: etree._Element) -> SignatureKind:
+def read_signature_kind(header: etree._Element) -> SignatureKind:
     """Return the kind of Signature element in a header."""
     kinds = {child.tag for child in header}
-    if f"{{{XMLDSIG}}}Signature" in kinds:
+    if f"{{{XMLDSIG_NAMESPACE}}}Signature" in kinds:
         return SignatureKind.XMLDSIG
-    if not kinds.isdisjoint(_PLACEHOLDERS):
+    if not kinds.isdisjoint(_PLACEHOLDER_SIGNATURE_TAGS):
         return SignatureKind.PLACEHOLDER
     return SignatureKind.NONE
 
 
-_PLACEHOLDERS: Final = frozenset({Q + "Signature", Q + "DigitalSignature"})
+_PLACEHOLDER_SIGNATURE_TAGS: Final = frozenset(
+    {EDXML_PREFIX + "Signature", EDXML_PREFIX + "DigitalSignature"}
+)

@@ -9,36 +9,43 @@ from typing import Final
 
 from lxml import etree
 
-from axis.envelope.quoting import shown
-from axis.envelope.tree import place_of
-from axis.errors import Fact, Lang, Place
+from axis.envelope.quoting import quote_untrusted
+from axis.envelope.tree import get_element_position
+from axis.errors import ErrorLocation, Fact, Lang
 
 #: Zero-width and soft characters, direction marks, embeddings, overrides, isolates.
-INVISIBLE: Final = re.compile("[\u00ad\u061c\u200b-\u200f\u202a-\u202e\u2060-\u206f\ufeff]")
+INVISIBLE_CHARACTERS: Final = re.compile(
+    "[\u00ad\u061c\u200b-\u200f\u202a-\u202e\u2060-\u206f\ufeff]"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Remark:
+class LintWarning:
     """A lint warning about a package that is nevertheless valid."""
 
     code: str
     facts: Mapping[str, Fact] = field(default_factory=dict)
-    place: Place | None = None
+    place: ErrorLocation | None = None
 
     def text(self, lang: Lang = "en") -> str:
         """Return the warning message in the given language."""
-        english, vietnamese = REMARKS[self.code]
+        english, vietnamese = LINT_MESSAGES[self.code]
         return (vietnamese if lang == "vi" else english).format_map(self.facts)
 
 
-def remark(code: str, at: etree._Element | None, **facts: Fact) -> Remark:
+def build_lint_warning(code: str, at: etree._Element | None, **facts: Fact) -> LintWarning:
     """Create a lint warning with the given code at the position of an element."""
-    quoted = {name: shown(fact) if isinstance(fact, str) else fact for name, fact in facts.items()}
-    return Remark(code=code, facts=quoted, place=None if at is None else place_of(at))
+    quoted = {
+        name: quote_untrusted(fact) if isinstance(fact, str) else fact
+        for name, fact in facts.items()
+    }
+    return LintWarning(
+        code=code, facts=quoted, place=None if at is None else get_element_position(at)
+    )
 
 
 #: Every warning in English and Vietnamese; ``{got}`` is the value in the package.
-REMARKS: Final[Mapping[str, tuple[str, str]]] = {
+LINT_MESSAGES: Final[Mapping[str, tuple[str, str]]] = {
     "lint.attachment-apart": (
         "attachment {got} is in the manifest and not in the package: it must travel apart",
         "tệp {got} có trong manifest nhưng không nằm trong gói: phải gửi riêng",

@@ -14,58 +14,58 @@ from typing import Final
 
 from lxml import etree
 
-from axis.envelope.elements import Q, all_of
+from axis.envelope.elements import EDXML_PREFIX, find_children
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import DEFAULT, Limits
-from axis.envelope.quoting import shown
-from axis.envelope.tree import XMLDSIG, place_of
-from axis.envelope.values import BusinessType, DocumentEnvelope, Envelope, Message
-from axis.errors import Place
+from axis.envelope.limits import DEFAULT_LIMITS, PackageLimits
+from axis.envelope.quoting import quote_untrusted
+from axis.envelope.tree import XMLDSIG_NAMESPACE, get_element_position
+from axis.envelope.values import BusinessType, CustomMessage, DocumentEnvelope, Envelope
+from axis.errors import ErrorLocation
 
 #: Control characters, line and paragraph separators, embeddings, overrides, isolates, surrogates.
-UNSAFE_IN_NAMES: Final = re.compile(
+UNSAFE_NAME_CHARACTERS: Final = re.compile(
     "[\x00-\x1f\x7f-\x9f\u2028\u2029\u202a-\u202e\u2066-\u2069\ud800-\udfff]"
 )
 
 _WORD: Final = re.compile(r"[^\W\d_]+")
-_LATIN: Final = re.compile("[A-Za-z\u00c0-\u024f\u1e00-\u1eff]")
+_LATIN_LETTERS: Final = re.compile("[A-Za-z\u00c0-\u024f\u1e00-\u1eff]")
 #: Cyrillic and Greek letters that look like Latin ones (Unicode confusables).
-_LOOK_ALIKE: Final = re.compile(
+_CONFUSABLE_LETTERS: Final = re.compile(
     "[\u0405\u0406\u0408\u0410\u0412\u0415\u041a\u041c-\u041e\u0420-\u0422\u0425\u0430\u0435\u043e"
     "\u0440\u0441\u0443\u0445\u0455\u0456\u0458\u04bb\u04cf\u0501\u051b\u051d"
     "\u0391\u0392\u0395-\u0397\u0399\u039a\u039c\u039d\u039f\u03a1\u03a4\u03a5\u03a7\u03bd\u03bf\u03c1]"
 )
-_SIGNATURE: Final = f"{{{XMLDSIG}}}Signature"
-_SIGNED: Final = f"{{{XMLDSIG}}}Reference"
-_HEADER: Final = ("edXMLEnvelope", "edXMLHeader")
-_MESSAGE: Final = (*_HEADER, "MessageHeader")
-_BUSINESS: Final = (*_HEADER, "TraceHeaderList", "Bussiness")
-_REFERENCE: Final = ("edXMLEnvelope", "edXMLBody", "edXMLManifest", "Reference")
-_ATTACHMENT: Final = ("AttachmentEncoded", "Attachment")
+_SIGNATURE_TAG: Final = f"{{{XMLDSIG_NAMESPACE}}}Signature"
+_SIGNATURE_REFERENCE_TAG: Final = f"{{{XMLDSIG_NAMESPACE}}}Reference"
+_HEADER_PATH: Final = ("edXMLEnvelope", "edXMLHeader")
+_MESSAGE_HEADER_PATH: Final = (*_HEADER_PATH, "MessageHeader")
+_BUSINESS_PATH: Final = (*_HEADER_PATH, "TraceHeaderList", "Bussiness")
+_REFERENCE_PATH: Final = ("edXMLEnvelope", "edXMLBody", "edXMLManifest", "Reference")
+_ATTACHMENT_PATH: Final = ("AttachmentEncoded", "Attachment")
 
 
 @dataclass(frozen=True, slots=True)
-class Case:
+class RuleContext:
     """The input of a validation rule: a package's XML tree, envelope and limits."""
 
     tree: etree._Element
     envelope: Envelope
-    limits: Limits
+    limits: PackageLimits
     attachments_apart: bool
 
-    def place(self, path: tuple[str, ...], index: int = 0) -> Place:
+    def place(self, path: tuple[str, ...], index: int = 0) -> ErrorLocation:
         """Return the position of the element at a path; the index counts from 0."""
         element = self.tree
         for name in path[:-1]:
-            element = next(element.iterchildren(Q + name), element)
-        elements = list(element.iterchildren(Q + path[-1]))
-        return place_of(elements[index] if index < len(elements) else element)
+            element = next(element.iterchildren(EDXML_PREFIX + name), element)
+        elements = list(element.iterchildren(EDXML_PREFIX + path[-1]))
+        return get_element_position(elements[index] if index < len(elements) else element)
 
 
-def check(
+def check_package_rules(
     tree: etree._Element,
     envelope: Envelope,
-    limits: Limits = DEFAULT,
+    limits: PackageLimits = DEFAULT_LIMITS,
     *,
     attachments_apart: bool = False,
 ) -> None:
@@ -81,29 +81,29 @@ def check(
     Raises:
         EnvelopeError: the first violation.
     """
-    for fault in faults(tree, envelope, limits, attachments_apart=attachments_apart):
+    for fault in iter_rule_violations(tree, envelope, limits, attachments_apart=attachments_apart):
         raise fault
 
 
-def faults(
+def iter_rule_violations(
     tree: etree._Element,
     envelope: Envelope,
-    limits: Limits = DEFAULT,
+    limits: PackageLimits = DEFAULT_LIMITS,
     *,
     attachments_apart: bool = False,
 ) -> Iterator[EnvelopeError]:
     """Yield an error for every rule that a package violates."""
-    context = Case(tree, envelope, limits, attachments_apart)
+    context = RuleContext(tree, envelope, limits, attachments_apart)
     if isinstance(envelope, DocumentEnvelope):
         for rule in DOCUMENT_RULES:
             yield from rule(context, envelope)
-    elif isinstance(envelope, Message):
+    elif isinstance(envelope, CustomMessage):
         for shared in SHARED_RULES:
             yield from shared(context, envelope)
     elif not (envelope.response_for.document_id or envelope.response_for.code):
         yield EnvelopeError(
             "business.document-missing",
-            place=context.place((*_MESSAGE, "ResponseFor")),
+            place=context.place((*_MESSAGE_HEADER_PATH, "ResponseFor")),
             rule="edXML status ResponseFor",
             expected="DocumentId | Code",
             got="–",
@@ -112,10 +112,10 @@ def faults(
 
 def is_manifest_signed(tree: etree._Element) -> bool:
     """Return whether the signature references attachments, so that they may be detached."""
-    for envelope in all_of(tree, Q + "edXMLEnvelope"):
-        for header in all_of(envelope, Q + "edXMLHeader"):
-            for signature in all_of(header, _SIGNATURE):
-                for reference in signature.iter(_SIGNED):
+    for envelope in find_children(tree, EDXML_PREFIX + "edXMLEnvelope"):
+        for header in find_children(envelope, EDXML_PREFIX + "edXMLHeader"):
+            for signature in find_children(header, _SIGNATURE_TAG):
+                for reference in signature.iter(_SIGNATURE_REFERENCE_TAG):
                     if reference.get("URI", "").startswith("cid:"):
                         return True
     return False
@@ -124,20 +124,18 @@ def is_manifest_signed(tree: etree._Element) -> bool:
 # --- the rules of document packages --------------------------------------------------------------
 
 
-def _recipients_are_not_too_many(
-    case: Case, envelope: DocumentEnvelope | Message
+def _check_recipient_count(
+    case: RuleContext, envelope: DocumentEnvelope | CustomMessage
 ) -> Iterator[EnvelopeError]:
     limit, got = case.limits.recipients, len(envelope.recipients)
     if got > limit:
-        place = case.place((*_MESSAGE, "To"), limit)
+        place = case.place((*_MESSAGE_HEADER_PATH, "To"), limit)
         yield EnvelopeError(
             "envelope.too-many-recipients", place=place, expected=f"≤ {limit}", got=got
         )
 
 
-def _a_recall_or_update_names_its_document(
-    case: Case, envelope: DocumentEnvelope
-) -> Iterator[EnvelopeError]:
+def _check_change_target(case: RuleContext, envelope: DocumentEnvelope) -> Iterator[EnvelopeError]:
     business = envelope.business
     if business.doc_type not in {BusinessType.RECALL, BusinessType.UPDATE}:
         return
@@ -146,59 +144,59 @@ def _a_recall_or_update_names_its_document(
         return
     yield EnvelopeError(
         "business.document-missing",
-        place=case.place(_BUSINESS),
+        place=case.place(_BUSINESS_PATH),
         expected="Bussiness/DocumentId | ResponseFor",
         got="–",
     )
 
 
-def _an_update_of_receivers_lists_them(
-    case: Case, envelope: DocumentEnvelope
+def _check_updated_receivers(
+    case: RuleContext, envelope: DocumentEnvelope
 ) -> Iterator[EnvelopeError]:
     business = envelope.business
     changes = business.doc_type is BusinessType.UPDATE and business.document_receiver
     if changes and not business.receivers:
         yield EnvelopeError(
             "business.receivers-missing",
-            place=case.place((*_BUSINESS, "BussinessDocumentInfo")),
+            place=case.place((*_BUSINESS_PATH, "BussinessDocumentInfo")),
             expected="ReceiverList/Receiver ≥ 1",
             got=0,
         )
 
 
-def _a_replacement_names_what_it_replaces(
-    case: Case, envelope: DocumentEnvelope
+def _check_replacement_targets(
+    case: RuleContext, envelope: DocumentEnvelope
 ) -> Iterator[EnvelopeError]:
     business = envelope.business
     if business.doc_type is BusinessType.REPLACE and not business.replacements:
         yield EnvelopeError(
             "business.replacements-missing",
-            place=case.place(_BUSINESS),
+            place=case.place(_BUSINESS_PATH),
             expected="ReplacementInfo ≥ 1",
             got=0,
         )
 
 
-def _attachments_are_not_too_many(
-    case: Case, envelope: DocumentEnvelope | Message
+def _check_attachment_count(
+    case: RuleContext, envelope: DocumentEnvelope | CustomMessage
 ) -> Iterator[EnvelopeError]:
     limit = case.limits.attachments
     for path, got in (
-        (_REFERENCE, len(envelope.manifest)),
-        (_ATTACHMENT, len(envelope.attachments)),
+        (_REFERENCE_PATH, len(envelope.manifest)),
+        (_ATTACHMENT_PATH, len(envelope.attachments)),
     ):
         if got > limit:
             place = case.place(path, limit)
             yield EnvelopeError("attachment.too-many", place=place, expected=f"≤ {limit}", got=got)
 
 
-def _manifest_and_attachments_agree(
-    case: Case, envelope: DocumentEnvelope | Message
+def _check_manifest_consistency(
+    case: RuleContext, envelope: DocumentEnvelope | CustomMessage
 ) -> Iterator[EnvelopeError]:
     listed: dict[str, str | None] = {}
     for index, reference in enumerate(envelope.manifest):
         if reference.content_id in listed:
-            place = case.place(_REFERENCE, index)
+            place = case.place(_REFERENCE_PATH, index)
             yield EnvelopeError(
                 "attachment.repeated", place=place, expected="1", got=reference.content_id
             )
@@ -207,26 +205,29 @@ def _manifest_and_attachments_agree(
     for index, attachment in enumerate(envelope.attachments):
         content_id, name = attachment.content_id, attachment.attachment_name
         if content_id in inside:
-            place = case.place(_ATTACHMENT, index)
+            place = case.place(_ATTACHMENT_PATH, index)
             yield EnvelopeError("attachment.repeated", place=place, expected="1", got=content_id)
         inside[content_id] = name
         if content_id not in listed:
-            place = case.place(_ATTACHMENT, index)
+            place = case.place(_ATTACHMENT_PATH, index)
             yield EnvelopeError("attachment.unlisted", place=place, expected=content_id, got="–")
         elif name and (stated := listed[content_id]) and name != stated:
-            place = case.place(_ATTACHMENT, index)
+            place = case.place(_ATTACHMENT_PATH, index)
             yield EnvelopeError(
-                "attachment.name-mismatch", place=place, expected=shown(stated), got=shown(name)
+                "attachment.name-mismatch",
+                place=place,
+                expected=quote_untrusted(stated),
+                got=quote_untrusted(name),
             )
     for index, reference in enumerate(envelope.manifest):
         if reference.content_id not in inside:
             if not case.attachments_apart:
-                place = case.place(_REFERENCE, index)
+                place = case.place(_REFERENCE_PATH, index)
                 yield EnvelopeError(
                     "attachment.missing", place=place, expected=reference.content_id, got="–"
                 )
         elif not (reference.attachment_name or inside[reference.content_id]):
-            place = case.place(_REFERENCE, index)
+            place = case.place(_REFERENCE_PATH, index)
             yield EnvelopeError(
                 "schema.missing-element",
                 place=place,
@@ -236,31 +237,31 @@ def _manifest_and_attachments_agree(
             )
 
 
-def _names_are_safe_to_show(
-    case: Case, envelope: DocumentEnvelope | Message
+def _check_attachment_names(
+    case: RuleContext, envelope: DocumentEnvelope | CustomMessage
 ) -> Iterator[EnvelopeError]:
     for path, names in (
-        (_REFERENCE, [reference.attachment_name for reference in envelope.manifest]),
-        (_ATTACHMENT, [attachment.attachment_name for attachment in envelope.attachments]),
+        (_REFERENCE_PATH, [reference.attachment_name for reference in envelope.manifest]),
+        (_ATTACHMENT_PATH, [attachment.attachment_name for attachment in envelope.attachments]),
     ):
         for index, name in enumerate(names):
             if name:
-                yield from _name_faults(case, path, index, name)
+                yield from _iter_name_errors(case, path, index, name)
 
 
-def _name_faults(
-    case: Case, path: tuple[str, ...], index: int, name: str
+def _iter_name_errors(
+    case: RuleContext, path: tuple[str, ...], index: int, name: str
 ) -> Iterator[EnvelopeError]:
-    unsafe = UNSAFE_IN_NAMES.search(name)
+    unsafe = UNSAFE_NAME_CHARACTERS.search(name)
     if unsafe is not None:
         place = case.place(path, index)
         got = f"U+{ord(unsafe[0]):04X} @ {unsafe.start()}"
         yield EnvelopeError("attachment.name-unsafe", place=place, expected="–", got=got)
-    deceptive = next(filter(_mixes_alphabets, _WORD.findall(name)), None)
+    deceptive = next(filter(_has_mixed_scripts, _WORD.findall(name)), None)
     if deceptive is not None:
         place = case.place(path, index)
         yield EnvelopeError(
-            "attachment.name-deceptive", place=place, expected="–", got=shown(deceptive)
+            "attachment.name-deceptive", place=place, expected="–", got=quote_untrusted(deceptive)
         )
     limit = case.limits.attachment_name_bytes
     size = len(unicodedata.normalize("NFC", name).encode("utf-8", "surrogatepass"))
@@ -271,28 +272,30 @@ def _name_faults(
         )
 
 
-def _mixes_alphabets(word: str) -> bool:
+def _has_mixed_scripts(word: str) -> bool:
     """Return whether a word mixes Latin letters with look-alikes of another script."""
-    return _LOOK_ALIKE.search(word) is not None and _LATIN.search(word) is not None
+    return _CONFUSABLE_LETTERS.search(word) is not None and _LATIN_LETTERS.search(word) is not None
 
 
 #: The rules for all packages with recipients and attachments, in the order of reporting.
 SHARED_RULES: Final[
-    tuple[Callable[[Case, DocumentEnvelope | Message], Iterator[EnvelopeError]], ...]
+    tuple[Callable[[RuleContext, DocumentEnvelope | CustomMessage], Iterator[EnvelopeError]], ...]
 ] = (
-    _recipients_are_not_too_many,
-    _attachments_are_not_too_many,
-    _manifest_and_attachments_agree,
-    _names_are_safe_to_show,
+    _check_recipient_count,
+    _check_attachment_count,
+    _check_manifest_consistency,
+    _check_attachment_names,
 )
 
 #: Every rule of document packages, in the order in which they are reported.
-DOCUMENT_RULES: Final[tuple[Callable[[Case, DocumentEnvelope], Iterator[EnvelopeError]], ...]] = (
-    _recipients_are_not_too_many,
-    _a_recall_or_update_names_its_document,
-    _an_update_of_receivers_lists_them,
-    _a_replacement_names_what_it_replaces,
-    _attachments_are_not_too_many,
-    _manifest_and_attachments_agree,
-    _names_are_safe_to_show,
+DOCUMENT_RULES: Final[
+    tuple[Callable[[RuleContext, DocumentEnvelope], Iterator[EnvelopeError]], ...]
+] = (
+    _check_recipient_count,
+    _check_change_target,
+    _check_updated_receivers,
+    _check_replacement_targets,
+    _check_attachment_count,
+    _check_manifest_consistency,
+    _check_attachment_names,
 )

@@ -11,24 +11,31 @@ from typing import Any, Final
 
 from lxml import etree
 
-from axis.envelope.elements import Q, first
+from axis.envelope.elements import EDXML_PREFIX, find_child
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.quoting import shown
-from axis.envelope.reader import is_status
-from axis.envelope.translation import translate
-from axis.envelope.tree import EDXML, MESSAGE, local_name, place_of
-from axis.envelope.vocabulary import Kind, schema_path
+from axis.envelope.quoting import quote_untrusted
+from axis.envelope.reader import is_status_header
+from axis.envelope.translation import translate_error_log
+from axis.envelope.tree import (
+    EDXML_NAMESPACE,
+    MESSAGE_NAMESPACE,
+    get_element_position,
+    get_local_name,
+)
+from axis.envelope.vocabulary import PackageKind, get_schema_path
 
-PAYLOAD: Final = f"{{{MESSAGE}}}Payload"
+PAYLOAD_TAG: Final = f"{{{MESSAGE_NAMESPACE}}}Payload"
 
 _XSI: Final = "http://www.w3.org/2001/XMLSchema-instance"
 
 
-class _Gate(threading.local):
+class _SchemaCache(threading.local):
     """A per-thread cache of the compiled XML schemas."""
 
     def __init__(self) -> None:
-        self.schemas = {kind: etree.XMLSchema(file=str(schema_path(kind.value))) for kind in Kind}
+        self.schemas = {
+            kind: etree.XMLSchema(file=str(get_schema_path(kind.value))) for kind in PackageKind
+        }
         self._instance = etree.XPath("descendant-or-self::*/@xsi:*", namespaces={"xsi": _XSI})
 
     def refuse_instance_attributes(self, tree: etree._Element) -> None:
@@ -38,16 +45,16 @@ class _Gate(threading.local):
             got = f"xsi:{str(attribute.attrname).rpartition('}')[2]}"
             raise EnvelopeError(
                 "envelope.schema-instance",
-                place=place_of(attribute.getparent()),
+                place=get_element_position(attribute.getparent()),
                 expected="–",
                 got=got,
             )
 
 
-_GATE: Final = _Gate()
+_SCHEMA_CACHE: Final = _SchemaCache()
 
 
-def validate(tree: etree._Element) -> Kind:
+def validate_schema(tree: etree._Element) -> PackageKind:
     """Validate a package against the schema of its kind, and return the kind.
 
     For messages of custom types, only the frame is validated.
@@ -55,64 +62,67 @@ def validate(tree: etree._Element) -> Kind:
     Raises:
         EnvelopeError: the first error, with its XPath, line, rule, and expected and actual values.
     """
-    kind = kind_for_schema(tree)
-    schema = _GATE.schemas[kind]
+    kind = select_schema_kind(tree)
+    schema = _SCHEMA_CACHE.schemas[kind]
     if not schema.validate(tree):
         unexplained = EnvelopeError(
-            "schema.violation", place=place_of(tree), expected="–", got="libxml2"
+            "schema.violation", place=get_element_position(tree), expected="–", got="libxml2"
         )
-        raise next(translate(tree, schema.error_log, kind), unexplained)
+        raise next(translate_error_log(tree, schema.error_log, kind), unexplained)
     return kind
 
 
-def faults(tree: etree._Element) -> list[EnvelopeError]:
+def list_schema_errors(tree: etree._Element) -> list[EnvelopeError]:
     """Return every schema error that libxml2 finds in a package, in document order."""
     try:
-        kind = kind_for_schema(tree)
+        kind = select_schema_kind(tree)
     except EnvelopeError as refusal:
         return [refusal]
-    schema = _GATE.schemas[kind]
-    return [] if schema.validate(tree) else list(translate(tree, schema.error_log, kind))
+    schema = _SCHEMA_CACHE.schemas[kind]
+    return [] if schema.validate(tree) else list(translate_error_log(tree, schema.error_log, kind))
 
 
-def kind_of(tree: etree._Element) -> Kind:
+def detect_package_kind(tree: etree._Element) -> PackageKind:
     """Return whether a package is a document, a status or a custom-type message.
 
     A package that has neither a MessageHeader nor a payload is treated as a document.
     """
     element: etree._Element | None = tree
     for name in ("edXMLEnvelope", "edXMLHeader", "MessageHeader"):
-        element = None if element is None else first(element, Q + name)
+        element = None if element is None else find_child(element, EDXML_PREFIX + name)
     if element is not None:
-        return Kind.STATUS if is_status(element) else Kind.DOCUMENT
-    return Kind.DOCUMENT if payload_of(tree) is None else Kind.MESSAGE
+        return PackageKind.STATUS if is_status_header(element) else PackageKind.DOCUMENT
+    return PackageKind.DOCUMENT if find_payload(tree) is None else PackageKind.MESSAGE
 
 
-def payload_of(tree: etree._Element) -> etree._Element | None:
+def find_payload(tree: etree._Element) -> etree._Element | None:
     """Return the payload element of a custom-type message, or None."""
     element: etree._Element | None = tree
-    for tag in (Q + "edXMLEnvelope", Q + "edXMLBody", PAYLOAD):
-        element = None if element is None else first(element, tag)
+    for tag in (EDXML_PREFIX + "edXMLEnvelope", EDXML_PREFIX + "edXMLBody", PAYLOAD_TAG):
+        element = None if element is None else find_child(element, tag)
     return element
 
 
-def kind_for_schema(tree: etree._Element) -> Kind:
+def select_schema_kind(tree: etree._Element) -> PackageKind:
     """Check that a package is safe to validate, and return which schema applies to it.
 
     Raises:
         EnvelopeError: the package is not edXML, or has an xsi attribute.
     """
-    if tree.tag != Q + "edXML":
-        if local_name(tree) != "edXML":
+    if tree.tag != EDXML_PREFIX + "edXML":
+        if get_local_name(tree) != "edXML":
             raise EnvelopeError(
                 "envelope.wrong-root",
-                place=place_of(tree),
+                place=get_element_position(tree),
                 expected="edXML",
-                got=shown(local_name(tree)),
+                got=quote_untrusted(get_local_name(tree)),
             )
         got = etree.QName(tree).namespace or "–"
         raise EnvelopeError(
-            "envelope.wrong-namespace", place=place_of(tree), expected=EDXML, got=shown(got, 120)
+            "envelope.wrong-namespace",
+            place=get_element_position(tree),
+            expected=EDXML_NAMESPACE,
+            got=quote_untrusted(got, 120),
         )
-    _GATE.refuse_instance_attributes(tree)
-    return kind_of(tree)
+    _SCHEMA_CACHE.refuse_instance_attributes(tree)
+    return detect_package_kind(tree)

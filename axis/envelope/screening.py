@@ -12,12 +12,12 @@ from typing import IO, Final
 import msgspec
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.executables import HEAD_BYTES, describe_executable, find_extension
+from axis.envelope.executables import FILE_HEAD_BYTES, describe_executable, find_extension
 from axis.envelope.package import ParsedPackage
-from axis.envelope.reader import inline_contents
-from axis.envelope.unzip import Archive, Entry, ZipLimits
+from axis.envelope.reader import iter_inline_contents
+from axis.envelope.unzip import BoundedZipArchive, ZipEntry, ZipLimits
 from axis.envelope.values import Attachment
-from axis.errors import Fault, Refusal
+from axis.errors import FaultCategory, Refusal
 
 #: Limits for all archives inside one package, or for one detached attachment.
 MAX_ENTRIES: Final = 5000
@@ -26,15 +26,15 @@ MAX_DEPTH: Final = 4
 #: An archive that unpacks to more than ``MAX_UNPACKED_BYTES`` may not exceed this ratio.
 MAX_RATIO: Final = 100
 
-_ZIP: Final = b"PK\x03\x04"
-_OTHER_ARCHIVES: Final = (
+_ZIP_SIGNATURE: Final = b"PK\x03\x04"
+_OTHER_ARCHIVE_SIGNATURES: Final = (
     *(b"Rar!\x1a\x07", b"7z\xbc\xaf\x27\x1c", b"MSCF\x00\x00"),
     *(b"\x1f\x8b\x08", b"\xfd7zXZ\x00"),
 )
 #: Entries that identify Office and OpenDocument files, whose entries are not separate files.
 _DOCUMENT_ENTRIES: Final = frozenset({"[Content_Types].xml", "mimetype"})
 _MIN_TABLE_ENTRY_BYTES: Final = 46
-_MAX_NAME: Final = 200
+_MAX_NAME_LENGTH: Final = 200
 
 
 class FindingCode(StrEnum):
@@ -62,7 +62,7 @@ class AttachmentFinding(msgspec.Struct, frozen=True, gc=False):
     def explain(self, name: str) -> Refusal:
         """Return the error message for this finding, given the attachment's name."""
         facts = {"name": name, "detail": self.detail}
-        return Refusal(code=self.code.value, fault=Fault.INPUT, facts=facts)
+        return Refusal(code=self.code.value, fault=FaultCategory.INPUT, facts=facts)
 
 
 class ScreenedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -91,9 +91,9 @@ def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:
         return ()
     names = {reference.content_id: reference.attachment_name for reference in envelope.manifest}
     screener = AttachmentScreener()
-    contents = inline_contents(envelope.attachments, package.tree, package.skeleton)
+    contents = iter_inline_contents(envelope.attachments, package.tree, package.skeleton)
     return tuple(
-        screener.screen(attachment, names.get(attachment.content_id), head, _opener(decode))
+        screener.screen(attachment, names.get(attachment.content_id), head, _create_opener(decode))
         for attachment, (head, decode) in zip(envelope.attachments, contents, strict=True)
     )
 
@@ -122,7 +122,7 @@ class AttachmentScreener:
         Args:
             attachment: its id, digest, size and own name.
             listed_name: its name in the manifest; receivers may use either name.
-            head: its first ``HEAD_BYTES`` bytes.
+            head: its first ``FILE_HEAD_BYTES`` bytes.
             open_file: opens the whole content; it is called only for archives.
         """
         name = listed_name or attachment.attachment_name
@@ -155,7 +155,7 @@ class AttachmentScreener:
             archive = self._open_archive(file, depth)
             is_document = any(entry.written_name in _DOCUMENT_ENTRIES for entry in archive.entries)
             for entry in archive.entries:
-                name, head = entry.written_name, archive.read_head(entry, HEAD_BYTES)
+                name, head = entry.written_name, archive.read_head(entry, FILE_HEAD_BYTES)
                 found = _screen_file(name, head)
                 if _is_zip(name, head):
                     content = b"".join(self._unpack(archive, entry))
@@ -163,21 +163,23 @@ class AttachmentScreener:
                     inside, _ = self._screen_archive(io.BytesIO(content), members, depth=depth + 1)
                     found = found or inside
                 elif not is_document and entry.unpacked_bytes <= self._bytes_left:
-                    members.append(_hash_pieces(self._unpack(archive, entry)))
+                    members.append(_hash_chunks(self._unpack(archive, entry)))
                 if found is not None:
-                    detail = ": ".join(filter(None, (name[-_MAX_NAME:], found.detail)))
+                    detail = ": ".join(filter(None, (name[-_MAX_NAME_LENGTH:], found.detail)))
                     findings.append(AttachmentFinding(found.code, detail))
                 wraps_pdf = len(archive.entries) == 1 and is_pdf(name, head)
         except EnvelopeError as error:
-            findings.append(AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, _name_rule(error)))
+            findings.append(
+                AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, _describe_zip_error(error))
+            )
         order = list(FindingCode)
         return min(findings, key=lambda found: order.index(found.code), default=None), wraps_pdf
 
-    def _open_archive(self, file: IO[bytes], depth: int) -> Archive:
+    def _open_archive(self, file: IO[bytes], depth: int) -> BoundedZipArchive:
         size = file.seek(0, io.SEEK_END)
         limits = ZipLimits(entries=self._entries_left, ratio=MAX_UNPACKED_BYTES, depth=MAX_DEPTH)
         try:
-            archive = Archive(file, limits, depth=depth)
+            archive = BoundedZipArchive(file, limits, depth=depth)
         except EnvelopeError:
             # Reading a table of contents takes time even if the archive is refused afterwards.
             self._entries_left -= min(self._entries_left, size // _MIN_TABLE_ENTRY_BYTES)
@@ -188,7 +190,7 @@ class AttachmentScreener:
             raise EnvelopeError("attachment.zip-refused", rule="zip: ratio")
         return archive
 
-    def _unpack(self, archive: Archive, entry: Entry) -> Iterator[bytes]:
+    def _unpack(self, archive: BoundedZipArchive, entry: ZipEntry) -> Iterator[bytes]:
         if entry.unpacked_bytes > self._bytes_left:
             raise EnvelopeError("attachment.zip-refused", rule="zip: total_bytes")
         self._bytes_left -= entry.unpacked_bytes
@@ -198,21 +200,23 @@ class AttachmentScreener:
 def _screen_file(name: str | None, head: bytes) -> AttachmentFinding | None:
     if (kind := describe_executable(name, head)) is not None:
         return AttachmentFinding(FindingCode.EXECUTABLE, kind)
-    if head.startswith(_OTHER_ARCHIVES):
+    if head.startswith(_OTHER_ARCHIVE_SIGNATURES):
         return AttachmentFinding(FindingCode.ARCHIVE_UNSUPPORTED)
     return None
 
 
 def _is_zip(name: str | None, head: bytes) -> bool:
     """Return whether archive tools would open a file as ZIP; they skip leading bytes."""
-    if head.startswith(_ZIP):
+    if head.startswith(_ZIP_SIGNATURE):
         return True
     return (
-        bool(head) and find_extension(name or "") == "zip" and not head.startswith(_OTHER_ARCHIVES)
+        bool(head)
+        and find_extension(name or "") == "zip"
+        and not head.startswith(_OTHER_ARCHIVE_SIGNATURES)
     )
 
 
-def _name_rule(error: EnvelopeError) -> str:
+def _describe_zip_error(error: EnvelopeError) -> str:
     rule = str(error.facts.get("rule")).removeprefix("zip: ")
     return {
         "encryption": "password-protected",
@@ -224,12 +228,12 @@ def _name_rule(error: EnvelopeError) -> str:
     }.get(rule, "damaged")
 
 
-def _hash_pieces(pieces: Iterator[bytes]) -> bytes:
+def _hash_chunks(pieces: Iterator[bytes]) -> bytes:
     hasher = hashlib.sha256()
     for piece in pieces:
         hasher.update(piece)
     return hasher.digest()
 
 
-def _opener(decode: Callable[[], Iterator[bytes]]) -> Callable[[], IO[bytes]]:
+def _create_opener(decode: Callable[[], Iterator[bytes]]) -> Callable[[], IO[bytes]]:
     return lambda: io.BytesIO(b"".join(decode()))

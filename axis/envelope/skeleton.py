@@ -15,22 +15,22 @@ from typing import Final
 
 import msgspec
 
-from axis.envelope.base64 import decode_plain
+from axis.envelope.base64 import decode_raw_base64
 from axis.envelope.errors import NotBase64Error
-from axis.envelope.executables import HEAD_BYTES
+from axis.envelope.executables import FILE_HEAD_BYTES
 
-WORTHWHILE: Final = 4 * 1024  #: shorter texts stay in the package
+MIN_REPLACED_TEXT_BYTES: Final = 4 * 1024  #: shorter texts stay in the package
 
 
-class Content(msgspec.Struct, frozen=True, gc=False):
+class DecodedContentInfo(msgspec.Struct, frozen=True, gc=False):
     """The digest, size and first bytes of a decoded attachment."""
 
     sha256: bytes
     size_bytes: int
-    head: bytes  #: the first ``HEAD_BYTES`` bytes
+    head: bytes  #: the first ``FILE_HEAD_BYTES`` bytes
 
 
-class Skeleton:
+class PackageSkeleton:
     """A package whose large attachment texts are replaced by short placeholders."""
 
     __slots__ = ("_body", "_contents", "_numbers", "_ranges", "mark", "marks", "skeleton")
@@ -39,17 +39,17 @@ class Skeleton:
         """Replace each large, plain Base64 text in the given ranges with a placeholder."""
         self._body = body
         self._ranges: list[tuple[int, int]] = []
-        self._contents: list[Content] = []
+        self._contents: list[DecodedContentInfo] = []
         kept = []
         at = 0
         for start, end in texts:
             if (
-                end - start < WORTHWHILE
+                end - start < MIN_REPLACED_TEXT_BYTES
                 or body[start - 1 : start] != b">"
                 or body[end : end + 1] != b"<"
             ):
                 continue
-            content = _content(memoryview(body)[start:end])
+            content = _summarize_content(memoryview(body)[start:end])
             if content is None:
                 continue
             self._ranges.append((start, end))
@@ -85,7 +85,7 @@ class Skeleton:
         key = text if isinstance(text, bytes) else text.encode("utf-8", "surrogatepass")
         return self._numbers.get(key)
 
-    def content(self, number: int) -> Content:
+    def content(self, number: int) -> DecodedContentInfo:
         """Return the digest and size of the replaced attachment with the given index."""
         return self._contents[number]
 
@@ -100,7 +100,7 @@ class Skeleton:
 
     def decoded(self, number: int) -> Iterator[bytes]:
         """Decode a replaced attachment and yield its bytes in chunks."""
-        return decode_plain(self.text(number))
+        return decode_raw_base64(self.text(number))
 
     def restore(self, canonical: bytes) -> Iterator[bytes | memoryview]:
         """Yield canonical XML with the original attachment texts in place of placeholders.
@@ -121,16 +121,16 @@ class Skeleton:
             yield view[at:]
 
 
-def _content(text: memoryview) -> Content | None:
+def _summarize_content(text: memoryview) -> DecodedContentInfo | None:
     """Return the digest and size of decoded Base64 text, or None if it is not plain Base64."""
     hasher = hashlib.sha256()
     size, head = 0, b""
     try:
-        for piece in decode_plain(text):
+        for piece in decode_raw_base64(text):
             hasher.update(piece)
             size += len(piece)
-            if len(head) < HEAD_BYTES:
-                head += piece[: HEAD_BYTES - len(head)]
+            if len(head) < FILE_HEAD_BYTES:
+                head += piece[: FILE_HEAD_BYTES - len(head)]
     except NotBase64Error:
         return None
-    return Content(hasher.digest(), size, head)
+    return DecodedContentInfo(hasher.digest(), size, head)

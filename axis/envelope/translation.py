@@ -14,38 +14,43 @@ from typing import Final
 
 from lxml import etree
 
-from axis.envelope.cardinality import MESSAGE_HEADER
+from axis.envelope.cardinality import MESSAGE_HEADER_OCCURS
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.quoting import shown
-from axis.envelope.tree import EDXML, local_name, path_of, place_of
-from axis.envelope.vocabulary import Kind, Type, vocabulary
-from axis.errors import Place
+from axis.envelope.quoting import quote_untrusted
+from axis.envelope.tree import (
+    EDXML_NAMESPACE,
+    get_element_path,
+    get_element_position,
+    get_local_name,
+)
+from axis.envelope.vocabulary import PackageKind, SchemaType, load_vocabulary
+from axis.errors import ErrorLocation
 
-MOST: Final = 100  #: maximum number of errors that are reported for one package
+MAX_REPORTED_ERRORS: Final = 100  #: maximum number of errors that are reported for one package
 
-_STEP: Final = re.compile(r"(?:([^:\[\]]+):)?([^:\[\]]+)(?:\[(\d+)\])?")
-_ATTRIBUTE: Final = re.compile(r", attribute '([^']{1,80})'")
+_PATH_STEP_PATTERN: Final = re.compile(r"(?:([^:\[\]]+):)?([^:\[\]]+)(?:\[(\d+)\])?")
+_ATTRIBUTE_PATTERN: Final = re.compile(r", attribute '([^']{1,80})'")
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class RawSchemaError:
     """A schema error from libxml2 or xmlschema: its class and its node."""
 
     name: str  #: libxml2's error class, such as ``SCHEMAV_ELEMENT_CONTENT``
     node: etree._Element
-    kind: Kind
+    kind: PackageKind
     attribute: str | None = None
     misplaced: bool = False  #: True if the node is not allowed there; False if it lacks a child
 
     @property
-    def type(self) -> Type | None:
+    def type(self) -> SchemaType | None:
         """The schema type of the node."""
-        return vocabulary(self.kind).type_at(path_of(self.node))
+        return load_vocabulary(self.kind).type_at(get_element_path(self.node))
 
     @property
-    def parent_type(self) -> Type | None:
+    def parent_type(self) -> SchemaType | None:
         """The schema type of the node's parent."""
-        return vocabulary(self.kind).type_at(path_of(self.node)[:-1])
+        return load_vocabulary(self.kind).type_at(get_element_path(self.node)[:-1])
 
     @property
     def rule(self) -> str:
@@ -54,12 +59,12 @@ class Finding:
         return node_type.rule if node_type else self.kind.value
 
     @property
-    def place(self) -> Place:
+    def place(self) -> ErrorLocation:
         """The position of the error, including the attribute name if there is one."""
-        place = place_of(self.node)
+        place = get_element_position(self.node)
         if self.attribute is None:
             return place
-        return Place(xpath=f"{place.xpath}/@{self.attribute}", line=place.line)
+        return ErrorLocation(xpath=f"{place.xpath}/@{self.attribute}", line=place.line)
 
     @property
     def value(self) -> str:
@@ -68,16 +73,16 @@ class Finding:
         return str(text or "")
 
 
-def translate(
-    tree: etree._Element, log: etree._ListErrorLog, kind: Kind
+def translate_error_log(
+    tree: etree._Element, log: etree._ListErrorLog, kind: PackageKind
 ) -> Iterator[EnvelopeError]:
     """Yield an :class:`EnvelopeError` for each of the first 100 errors in libxml2's log."""
-    for entry in islice(log, MOST):
-        attribute = _ATTRIBUTE.search(entry.message)
-        yield refusal_of(
-            Finding(
+    for entry in islice(log, MAX_REPORTED_ERRORS):
+        attribute = _ATTRIBUTE_PATTERN.search(entry.message)
+        yield translate_schema_error(
+            RawSchemaError(
                 name=entry.type_name,
-                node=_resolve(tree, entry.path or "/*"),
+                node=_find_node(tree, entry.path or "/*"),
                 kind=kind,
                 attribute=attribute[1] if attribute else None,
                 misplaced="Missing child" not in entry.message,
@@ -85,19 +90,19 @@ def translate(
         )
 
 
-def refusal_of(finding: Finding) -> EnvelopeError:
+def translate_schema_error(finding: RawSchemaError) -> EnvelopeError:
     """Convert a schema error to an :class:`EnvelopeError`.
 
     An unknown error class gives ``schema.violation``.
     """
-    return _BY_NAME.get(finding.name, _violation)(finding)
+    return _ERROR_BUILDERS.get(finding.name, _build_generic_error)(finding)
 
 
-def _resolve(tree: etree._Element, path: str) -> etree._Element:
+def _find_node(tree: etree._Element, path: str) -> etree._Element:
     """Find the node of libxml2's path, such as ``/*/edXML:edXMLEnvelope/*[2]``."""
     node = tree
     for step in path.split("/")[2:]:
-        match = _STEP.fullmatch(step)
+        match = _PATH_STEP_PATTERN.fullmatch(step)
         if match is None:
             break
         prefix, name, position = match.groups()
@@ -105,7 +110,7 @@ def _resolve(tree: etree._Element, path: str) -> etree._Element:
             child
             for child in node.iterchildren("*")
             if (name == "*" and prefix is None)
-            or (local_name(child) == name and child.prefix == prefix)
+            or (get_local_name(child) == name and child.prefix == prefix)
         ]
         index = int(position or 1) - 1
         if index >= len(like):
@@ -114,12 +119,12 @@ def _resolve(tree: etree._Element, path: str) -> etree._Element:
     return node
 
 
-def _content(finding: Finding) -> EnvelopeError:
+def _build_content_error(finding: RawSchemaError) -> EnvelopeError:
     """Return the error for an element that is misplaced or lacks a required child."""
     if not finding.misplaced:
-        return _missing(finding.node, finding.type, finding.rule)
+        return _build_missing_error(finding.node, finding.type, finding.rule)
     node, parent = finding.node, finding.parent_type
-    name = local_name(node)
+    name = get_local_name(node)
     namespace = etree.QName(node).namespace or ""
     member = parent.members.get(name) if parent else None
     rule = parent.rule if parent else finding.rule
@@ -128,7 +133,7 @@ def _content(finding: Finding) -> EnvelopeError:
             "envelope.wrong-namespace",
             place=finding.place,
             expected=member.namespace,
-            got=shown(namespace, 120) or "–",
+            got=quote_untrusted(namespace, 120) or "–",
         )
     if member is not None and _is_repeated(node, member.repeats):
         return EnvelopeError(
@@ -139,35 +144,44 @@ def _content(finding: Finding) -> EnvelopeError:
             got=name,
         )
     above = node.getparent()
-    if member is not None and above is not None and parent is not None and _lacks(above, parent):
-        return _missing(above, parent, rule)
+    if (
+        member is not None
+        and above is not None
+        and parent is not None
+        and _list_missing_children(above, parent)
+    ):
+        return _build_missing_error(above, parent, rule)
     return EnvelopeError(
         "schema.unexpected-element",
         place=finding.place,
         rule=rule,
-        expected=_list(parent.members) if parent else "edXML",
-        got=name if namespace == EDXML else shown(f"{{{namespace}}}{name}", 160),
+        expected=_join_names(parent.members) if parent else "edXML",
+        got=name
+        if namespace == EDXML_NAMESPACE
+        else quote_untrusted(f"{{{namespace}}}{name}", 160),
     )
 
 
-def _missing(node: etree._Element, node_type: Type | None, rule: str) -> EnvelopeError:
+def _build_missing_error(
+    node: etree._Element, node_type: SchemaType | None, rule: str
+) -> EnvelopeError:
     return EnvelopeError(
         "schema.missing-element",
-        place=place_of(node),
+        place=get_element_position(node),
         rule=rule,
-        expected=_list(_lacks(node, node_type) if node_type else ()),
-        got=_list(dict.fromkeys(local_name(child) for child in node.iterchildren("*"))),
+        expected=_join_names(_list_missing_children(node, node_type) if node_type else ()),
+        got=_join_names(dict.fromkeys(get_local_name(child) for child in node.iterchildren("*"))),
     )
 
 
-def _lacks(node: etree._Element, node_type: Type) -> list[str]:
-    present = {local_name(child) for child in node.iterchildren("*")}
-    return [name for name in _required(node_type) if name not in present]
+def _list_missing_children(node: etree._Element, node_type: SchemaType) -> list[str]:
+    present = {get_local_name(child) for child in node.iterchildren("*")}
+    return [name for name in _list_required_children(node_type) if name not in present]
 
 
-def _required(node_type: Type) -> list[str]:
+def _list_required_children(node_type: SchemaType) -> list[str]:
     if node_type.rule == "document.xsd MessageHeader":  # see cardinality.py
-        return [name for name, (minimum, _) in MESSAGE_HEADER.items() if minimum]
+        return [name for name, (minimum, _) in MESSAGE_HEADER_OCCURS.items() if minimum]
     return [member.name for member in node_type.members.values() if member.required]
 
 
@@ -175,28 +189,28 @@ def _is_repeated(node: etree._Element, may_repeat: bool) -> bool:
     return not may_repeat and next(node.itersiblings(node.tag, preceding=True), None) is not None
 
 
-def _value(finding: Finding) -> EnvelopeError:
+def _build_value_error(finding: RawSchemaError) -> EnvelopeError:
     text = finding.value.strip()
-    expected = _expected(finding)
+    expected = _describe_expected_value(finding)
     if not text:
         return EnvelopeError(
             "schema.empty-value", place=finding.place, rule=finding.rule, expected=expected, got="–"
         )
-    if local_name(finding.node) == "StatusCode" and text == "14":
+    if get_local_name(finding.node) == "StatusCode" and text == "14":
         return EnvelopeError("status.code-14", place=finding.place, expected="15 | 16", got=text)
     return EnvelopeError(
         "schema.invalid-value",
         place=finding.place,
         rule=finding.rule,
         expected=expected,
-        got=shown(text),
+        got=quote_untrusted(text),
     )
 
 
-def _too_long(finding: Finding) -> EnvelopeError:
+def _build_too_long_error(finding: RawSchemaError) -> EnvelopeError:
     node_type = finding.type
     limit = node_type.most_characters if node_type and finding.attribute is None else None
-    limit = limit or vocabulary(finding.kind).types["Key"].most_characters
+    limit = limit or load_vocabulary(finding.kind).types["Key"].most_characters
     return EnvelopeError(
         "schema.too-long",
         place=finding.place,
@@ -206,17 +220,17 @@ def _too_long(finding: Finding) -> EnvelopeError:
     )
 
 
-def _empty(finding: Finding) -> EnvelopeError:
+def _build_empty_error(finding: RawSchemaError) -> EnvelopeError:
     return EnvelopeError(
         "schema.empty-value",
         place=finding.place,
         rule=finding.rule,
-        expected=_expected(finding),
+        expected=_describe_expected_value(finding),
         got="–",
     )
 
 
-def _text(finding: Finding) -> EnvelopeError:
+def _build_text_error(finding: RawSchemaError) -> EnvelopeError:
     texts = [finding.node.text, *(child.tail for child in finding.node)]
     got = next((text.strip() for text in texts if text and text.strip()), "–")
     node_type = finding.type
@@ -224,41 +238,41 @@ def _text(finding: Finding) -> EnvelopeError:
         "schema.unexpected-text",
         place=finding.place,
         rule=finding.rule,
-        expected=_list(node_type.members) if node_type else "–",
-        got=shown(got),
+        expected=_join_names(node_type.members) if node_type else "–",
+        got=quote_untrusted(got),
     )
 
 
-def _attribute(finding: Finding) -> EnvelopeError:
+def _build_attribute_error(finding: RawSchemaError) -> EnvelopeError:
     node_type = finding.type
     got = finding.attribute or next(iter(map(str, finding.node.attrib)), "–")
     return EnvelopeError(
         "schema.unexpected-attribute",
         place=finding.place,
         rule=finding.rule,
-        expected=_list(node_type.attributes) if node_type else "–",
+        expected=_join_names(node_type.attributes) if node_type else "–",
         got=got,
     )
 
 
-def _child_of_text(finding: Finding) -> EnvelopeError:
+def _build_unexpected_child_error(finding: RawSchemaError) -> EnvelopeError:
     child = next(finding.node.iterchildren("*"), finding.node)
     return EnvelopeError(
         "schema.unexpected-element",
-        place=place_of(child),
+        place=get_element_position(child),
         rule=finding.rule,
-        expected=_expected(finding),
-        got=local_name(child),
+        expected=_describe_expected_value(finding),
+        got=get_local_name(child),
     )
 
 
-def _violation(finding: Finding) -> EnvelopeError:
+def _build_generic_error(finding: RawSchemaError) -> EnvelopeError:
     return EnvelopeError(
         "schema.violation", place=finding.place, rule=finding.rule, expected="–", got=finding.name
     )
 
 
-def _expected(finding: Finding) -> str:
+def _describe_expected_value(finding: RawSchemaError) -> str:
     if finding.attribute is not None:
         return "NCName"
     node_type = finding.type
@@ -267,21 +281,21 @@ def _expected(finding: Finding) -> str:
     return node_type.notation or f"1 … {node_type.most_characters}"
 
 
-def _list(names: Iterable[str]) -> str:
+def _join_names(names: Iterable[str]) -> str:
     return ", ".join(names) or "–"
 
 
-_BY_NAME: Final[Mapping[str, Callable[[Finding], EnvelopeError]]] = {
-    "SCHEMAV_ELEMENT_CONTENT": _content,
-    "SCHEMAV_CVC_PATTERN_VALID": _value,
-    "SCHEMAV_CVC_ENUMERATION_VALID": _value,
-    "SCHEMAV_CVC_DATATYPE_VALID_1_2_1": _value,
-    "SCHEMAV_CVC_MAXLENGTH_VALID": _too_long,
-    "SCHEMAV_CVC_MINLENGTH_VALID": _empty,
-    "SCHEMAV_CVC_COMPLEX_TYPE_2_3": _text,
-    "SCHEMAV_CVC_COMPLEX_TYPE_2_1": _text,
-    "SCHEMAV_CVC_COMPLEX_TYPE_3_2_1": _attribute,
-    "SCHEMAV_CVC_COMPLEX_TYPE_3_2_2": _attribute,
-    "SCHEMAV_CVC_TYPE_3_1_1": _attribute,
-    "SCHEMAV_CVC_TYPE_3_1_2": _child_of_text,
+_ERROR_BUILDERS: Final[Mapping[str, Callable[[RawSchemaError], EnvelopeError]]] = {
+    "SCHEMAV_ELEMENT_CONTENT": _build_content_error,
+    "SCHEMAV_CVC_PATTERN_VALID": _build_value_error,
+    "SCHEMAV_CVC_ENUMERATION_VALID": _build_value_error,
+    "SCHEMAV_CVC_DATATYPE_VALID_1_2_1": _build_value_error,
+    "SCHEMAV_CVC_MAXLENGTH_VALID": _build_too_long_error,
+    "SCHEMAV_CVC_MINLENGTH_VALID": _build_empty_error,
+    "SCHEMAV_CVC_COMPLEX_TYPE_2_3": _build_text_error,
+    "SCHEMAV_CVC_COMPLEX_TYPE_2_1": _build_text_error,
+    "SCHEMAV_CVC_COMPLEX_TYPE_3_2_1": _build_attribute_error,
+    "SCHEMAV_CVC_COMPLEX_TYPE_3_2_2": _build_attribute_error,
+    "SCHEMAV_CVC_TYPE_3_1_1": _build_attribute_error,
+    "SCHEMAV_CVC_TYPE_3_1_2": _build_unexpected_child_error,
 }

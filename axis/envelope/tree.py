@@ -9,13 +9,17 @@ from lxml import etree
 
 from axis.envelope import counting
 from axis.envelope.errors import EnvelopeError
-from axis.errors import Place
+from axis.errors import ErrorLocation
 
-EDXML: Final = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
-XMLDSIG: Final = "http://www.w3.org/2000/09/xmldsig#"
-MESSAGE: Final = "urn:axis:message:1"  #: namespace of the frame around payloads of other types
+EDXML_NAMESPACE: Final = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
+XMLDSIG_NAMESPACE: Final = "http://www.w3.org/2000/09/xmldsig#"
+MESSAGE_NAMESPACE: Final = (
+    "urn:axis:message:1"  #: namespace of the frame around payloads of other types
+)
 
-_LOCAL: Final = threading.local()  # lxml serialises calls of one parser: each thread has its own
+_THREAD_LOCAL: Final = (
+    threading.local()
+)  # lxml serialises calls of one parser: each thread has its own
 
 
 def parse_tree(body: bytes, *, whole: bytes | None = None) -> etree._Element:
@@ -32,41 +36,41 @@ def parse_tree(body: bytes, *, whole: bytes | None = None) -> etree._Element:
         EnvelopeError: the package is not well-formed; the code gives the reason.
     """
     try:
-        return etree.fromstring(body, _parser())
+        return etree.fromstring(body, _get_parser())
     except etree.XMLSyntaxError as error:
-        raise _explain(whole or body, error.lineno) from error
+        raise _build_syntax_error(whole or body, error.lineno) from error
     except ValueError as error:  # lxml raises this for bodies that it does not recognise as XML
-        raise _explain(whole or body, None) from error
+        raise _build_syntax_error(whole or body, None) from error
 
 
-def xpath_of(element: etree._Element) -> str:
+def get_xpath(element: etree._Element) -> str:
     """Return the XPath of an element: local names, with an index where names repeat."""
     steps: list[str] = []
     node: etree._Element | None = element
     while node is not None:
-        steps.append(_step(node))
+        steps.append(_format_xpath_step(node))
         node = node.getparent()
     return "/" + "/".join(reversed(steps))
 
 
-def path_of(element: etree._Element) -> tuple[str, ...]:
+def get_element_path(element: etree._Element) -> tuple[str, ...]:
     """Return the local names from the root to an element."""
-    names = [local_name(element), *(local_name(above) for above in element.iterancestors())]
+    names = [get_local_name(element), *(get_local_name(above) for above in element.iterancestors())]
     return tuple(reversed(names))
 
 
-def place_of(element: etree._Element) -> Place:
+def get_element_position(element: etree._Element) -> ErrorLocation:
     """Return the position of an element for error messages."""
-    return Place(xpath=xpath_of(element), line=cast("int | None", element.sourceline))
+    return ErrorLocation(xpath=get_xpath(element), line=cast("int | None", element.sourceline))
 
 
-def local_name(element: etree._Element) -> str:
+def get_local_name(element: etree._Element) -> str:
     """Return an element's name without its namespace."""
     return str(element.tag).rpartition("}")[2]
 
 
-def _step(node: etree._Element) -> str:
-    name = local_name(node)
+def _format_xpath_step(node: etree._Element) -> str:
+    name = get_local_name(node)
     same = f"{{*}}{name}"
     before = sum(1 for _ in node.itersiblings(same, preceding=True))
     if before == 0 and next(node.itersiblings(same), None) is None:
@@ -74,10 +78,10 @@ def _step(node: etree._Element) -> str:
     return f"{name}[{before + 1}]"
 
 
-def _parser() -> etree.XMLParser:
-    parser: etree.XMLParser | None = getattr(_LOCAL, "parser", None)
+def _get_parser() -> etree.XMLParser:
+    parser: etree.XMLParser | None = getattr(_THREAD_LOCAL, "parser", None)
     if parser is None:
-        parser = _LOCAL.parser = etree.XMLParser(
+        parser = _THREAD_LOCAL.parser = etree.XMLParser(
             resolve_entities=False,
             load_dtd=False,
             no_network=True,
@@ -88,14 +92,14 @@ def _parser() -> etree.XMLParser:
     return parser
 
 
-def _explain(body: bytes, line: int | None) -> Exception:
+def _build_syntax_error(body: bytes, line: int | None) -> Exception:
     """Return the error for an XML syntax error, using expat to find its position."""
-    refusal = counting.explain(body)
+    refusal = counting.find_well_formedness_error(body)
     if refusal is not None:
         return refusal
     return EnvelopeError(
         "envelope.not-well-formed",
-        place=Place(line=line),
+        place=ErrorLocation(line=line),
         expected="XML 1.0",
         got=f"line {line or 1}",
     )

@@ -18,31 +18,31 @@ from pathlib import PurePosixPath
 from typing import IO, Final, NoReturn
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.filenames import file_name
+from axis.envelope.filenames import make_safe_filename
 
-_MAGIC: Final = b"PK\x03\x04"
-_PIECE: Final = 64 * 1024
-_ENCRYPTED: Final = 0x1
-_METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED})
+_ZIP_SIGNATURE: Final = b"PK\x03\x04"
+_CHUNK_BYTES: Final = 64 * 1024
+_ENCRYPTED_FLAG: Final = 0x1
+_SUPPORTED_METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED})
 #: Extensions of formats that are ZIP files themselves.
-_ARCHIVES: Final = (
+_ZIP_BASED_EXTENSIONS: Final = (
     *(".zip", ".jar", ".apk", ".epub", ".asice", ".odt", ".ods", ".odp"),
     *(".docx", ".xlsx", ".pptx", ".docm", ".xlsm", ".pptm", ".kmz"),
 )
 #: The name of the entry in the SDK's wrapper, without its extension.
 _UUID: Final = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 #: Exceptions that the library raises for broken archives.
-_BROKEN: Final = (
+_ZIP_ERRORS: Final = (
     *(zipfile.BadZipFile, zlib.error, struct.error, EOFError, OSError),
     *(ValueError, LookupError, OverflowError, RuntimeError),
 )
-_LOCAL: Final = struct.Struct("<4s5H3L2H")  # size of the header before each entry
-_TABLE_BYTES: Final = 1024  #: maximum bytes per entry in the table of contents
+_LOCAL_HEADER: Final = struct.Struct("<4s5H3L2H")  # size of the header before each entry
+_MAX_TOC_BYTES_PER_ENTRY: Final = 1024  #: maximum bytes per entry in the table of contents
 #: decompressed bytes that are allowed for any entry, whatever its ratio
-_FREE_BYTES: Final = 1024 * 1024
+_RATIO_EXEMPT_BYTES: Final = 1024 * 1024
 
 
-def _limit(number: int, en: str, vi: str) -> int:
+def _define_limit(number: int, en: str, vi: str) -> int:
     value: int = field(default=number, metadata={"en": en, "vi": vi})
     return value
 
@@ -51,30 +51,30 @@ def _limit(number: int, en: str, vi: str) -> int:
 class ZipLimits:
     """The inclusive limits on the entries, unpacked size and nesting of a ZIP archive."""
 
-    entries: int = _limit(200, "entries of an archive", "số mục trong tệp nén")
-    entry_bytes: int = _limit(
+    entries: int = _define_limit(200, "entries of an archive", "số mục trong tệp nén")
+    entry_bytes: int = _define_limit(
         1024 * 1024 * 1024, "bytes of one entry, unpacked", "số byte của một mục sau khi giải nén"
     )
-    total_bytes: int = _limit(
+    total_bytes: int = _define_limit(
         2 * 1024 * 1024 * 1024,
         "bytes of all entries, unpacked",
         "tổng số byte sau khi giải nén",
     )
-    ratio: int = _limit(
+    ratio: int = _define_limit(
         100,
         "unpacked bytes for each packed one, beyond the first MiB of an entry",
         "số byte giải nén trên mỗi byte nén, sau MiB đầu tiên của một mục",
     )
-    depth: int = _limit(
+    depth: int = _define_limit(
         1, "archives within each other that are opened", "số lớp tệp nén lồng nhau được mở"
     )
 
 
-DEFAULT: Final = ZipLimits()
+DEFAULT_ZIP_LIMITS: Final = ZipLimits()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Entry:
+class ZipEntry:
     """The metadata of a file in a ZIP archive."""
 
     name: str  #: safe as a path component, and unique within the archive
@@ -83,10 +83,12 @@ class Entry:
     unpacked_bytes: int = 0  #: as declared; unpacking never yields more
 
 
-class Archive:
+class BoundedZipArchive:
     """A ZIP archive that is read within limits on its size and number of entries."""
 
-    def __init__(self, file: IO[bytes], limits: ZipLimits = DEFAULT, *, depth: int = 1) -> None:
+    def __init__(
+        self, file: IO[bytes], limits: ZipLimits = DEFAULT_ZIP_LIMITS, *, depth: int = 1
+    ) -> None:
         """Open a ZIP archive and check its table of contents against the limits.
 
         Args:
@@ -98,7 +100,7 @@ class Archive:
             EnvelopeError: ``attachment.zip-refused``: it is not an archive, or exceeds the limits.
         """
         if depth > limits.depth:
-            _refuse("depth", f"≤ {limits.depth}", depth)
+            _raise_zip_error("depth", f"≤ {limits.depth}", depth)
         self._limits = limits
         self._file = file
         self._left = limits.total_bytes
@@ -107,11 +109,11 @@ class Archive:
             self._archive = zipfile.ZipFile(file)
             infos = [info for info in self._archive.infolist() if not info.filename.endswith("/")]
             self._check(infos)
-        except _BROKEN:
-            _refuse("form", "ZIP", "a damaged archive")
-        self.entries: tuple[Entry, ...] = tuple(
-            Entry(
-                name=file_name(info.filename.rpartition("/")[2], number),
+        except _ZIP_ERRORS:
+            _raise_zip_error("form", "ZIP", "a damaged archive")
+        self.entries: tuple[ZipEntry, ...] = tuple(
+            ZipEntry(
+                name=make_safe_filename(info.filename.rpartition("/")[2], number),
                 written_name=info.filename,
                 packed_bytes=info.compress_size,
                 unpacked_bytes=info.file_size,
@@ -123,27 +125,33 @@ class Archive:
     def _refuse_long_table(self) -> None:
         """Refuse a table of contents that would take too much memory, before it is read."""
         record = zipfile._EndRecData(self._file)  # type: ignore[attr-defined]  # noqa: SLF001
-        max_bytes = self._limits.entries * _TABLE_BYTES
+        max_bytes = self._limits.entries * _MAX_TOC_BYTES_PER_ENTRY
         if record is not None and record[5] > max_bytes:
-            _refuse("entries", f"≤ {max_bytes} B", f"{record[5]} B")
+            _raise_zip_error("entries", f"≤ {max_bytes} B", f"{record[5]} B")
 
     def _check(self, infos: list[zipfile.ZipInfo]) -> None:
         limits = self._limits
         if len(self._archive.infolist()) > limits.entries:
-            _refuse("entries", f"≤ {limits.entries}", len(self._archive.infolist()))
+            _raise_zip_error("entries", f"≤ {limits.entries}", len(self._archive.infolist()))
         end = 0
         for info in sorted(infos, key=lambda member: member.header_offset):
-            if info.flag_bits & _ENCRYPTED:
-                _refuse("encryption", "none", info.filename[:80])
-            if info.compress_type not in _METHODS:
-                _refuse("method", "stored | deflated", info.compress_type)
+            if info.flag_bits & _ENCRYPTED_FLAG:
+                _raise_zip_error("encryption", "none", info.filename[:80])
+            if info.compress_type not in _SUPPORTED_METHODS:
+                _raise_zip_error("method", "stored | deflated", info.compress_type)
             if info.header_offset < end:
-                _refuse("overlap", f"≥ {end}", info.header_offset)
+                _raise_zip_error("overlap", f"≥ {end}", info.header_offset)
             self._file.seek(info.header_offset)
-            header = _LOCAL.unpack(self._file.read(_LOCAL.size))
-            end = info.header_offset + _LOCAL.size + header[-2] + header[-1] + info.compress_size
+            header = _LOCAL_HEADER.unpack(self._file.read(_LOCAL_HEADER.size))
+            end = (
+                info.header_offset
+                + _LOCAL_HEADER.size
+                + header[-2]
+                + header[-1]
+                + info.compress_size
+            )
 
-    def read_head(self, entry: Entry, size: int) -> bytes:
+    def read_head(self, entry: ZipEntry, size: int) -> bytes:
         """Return the first bytes of an archive entry.
 
         Raises:
@@ -152,10 +160,10 @@ class Archive:
         try:
             with self._archive.open(self._infos[entry]) as packed:
                 return packed.read(size)
-        except _BROKEN:
-            _refuse("form", "ZIP", "a damaged archive")
+        except _ZIP_ERRORS:
+            _raise_zip_error("form", "ZIP", "a damaged archive")
 
-    def unpack(self, entry: Entry) -> Iterator[bytes]:
+    def unpack(self, entry: ZipEntry) -> Iterator[bytes]:
         """Yield the unpacked bytes of an archive entry.
 
         The caller must discard them if the iteration ends in an error.
@@ -166,24 +174,26 @@ class Archive:
         """
         info = self._infos[entry]
         limits = self._limits
-        max_bytes = min(limits.entry_bytes, max(_FREE_BYTES, limits.ratio * info.compress_size))
+        max_bytes = min(
+            limits.entry_bytes, max(_RATIO_EXEMPT_BYTES, limits.ratio * info.compress_size)
+        )
         size = 0
         try:
             with self._archive.open(info) as packed:
-                while piece := packed.read(_PIECE):
+                while piece := packed.read(_CHUNK_BYTES):
                     size += len(piece)
                     self._left -= len(piece)
                     if size > max_bytes:
                         what = "entry_bytes" if max_bytes == limits.entry_bytes else "ratio"
-                        _refuse(what, f"≤ {max_bytes}", f"≥ {size}")
+                        _raise_zip_error(what, f"≤ {max_bytes}", f"≥ {size}")
                     if self._left < 0:
-                        _refuse("total_bytes", f"≤ {limits.total_bytes}", "more")
+                        _raise_zip_error("total_bytes", f"≤ {limits.total_bytes}", "more")
                     yield piece
-        except _BROKEN:
-            _refuse("form", "ZIP", "a damaged archive")
+        except _ZIP_ERRORS:
+            _raise_zip_error("form", "ZIP", "a damaged archive")
 
 
-def is_wrapped(head: bytes, name: str | None) -> bool:
+def is_zip_wrapped(head: bytes, name: str | None) -> bool:
     """Return whether an attachment is an ordinary file that was wrapped in a ZIP archive.
 
     Workbooks and other formats that are ZIP files themselves are distinguished from a wrapper by
@@ -193,33 +203,37 @@ def is_wrapped(head: bytes, name: str | None) -> bool:
         head: the first 1,024 bytes of the attachment, or all of it.
         name: the name that the sender gave it.
     """
-    if not head.startswith(_MAGIC):
+    if not head.startswith(_ZIP_SIGNATURE):
         return False
     name = (name or "").strip().lower()
-    if not name.endswith(_ARCHIVES):
+    if not name.endswith(_ZIP_BASED_EXTENSIONS):
         return True
-    if len(head) < _LOCAL.size:
+    if len(head) < _LOCAL_HEADER.size:
         return False
-    length = _LOCAL.unpack_from(head)[-2]
-    entry = PurePosixPath(head[_LOCAL.size : _LOCAL.size + length].decode("latin-1").lower())
+    length = _LOCAL_HEADER.unpack_from(head)[-2]
+    entry = PurePosixPath(
+        head[_LOCAL_HEADER.size : _LOCAL_HEADER.size + length].decode("latin-1").lower()
+    )
     has_ending = entry.suffix != "" and name.endswith(entry.suffix)
     is_generated = _UUID.fullmatch(entry.stem) is not None
     # Users put all kinds of files into their own ZIP files, even other ZIP files.
     return has_ending and is_generated if name.endswith(".zip") else has_ending or is_generated
 
 
-def unwrap(file: IO[bytes], limits: ZipLimits = DEFAULT) -> tuple[Entry, Iterator[bytes]]:
+def unwrap_zip(
+    file: IO[bytes], limits: ZipLimits = DEFAULT_ZIP_LIMITS
+) -> tuple[ZipEntry, Iterator[bytes]]:
     """Return the single file in a ZIP-wrapped attachment, and its bytes as a stream.
 
     Raises:
         EnvelopeError: ``attachment.zip-refused``: it is not an archive with exactly one file, or
             exceeds a limit.
     """
-    archive = Archive(file, limits)
+    archive = BoundedZipArchive(file, limits)
     if len(archive.entries) != 1:
-        _refuse("entries", "1", len(archive.entries))
+        _raise_zip_error("entries", "1", len(archive.entries))
     return archive.entries[0], archive.unpack(archive.entries[0])
 
 
-def _refuse(rule: str, expected: str, got: str | int) -> NoReturn:
+def _raise_zip_error(rule: str, expected: str, got: str | int) -> NoReturn:
     raise EnvelopeError("attachment.zip-refused", rule=f"zip: {rule}", expected=expected, got=got)

@@ -14,43 +14,43 @@ from typing import ClassVar, Final
 import msgspec
 
 from axis.envelope.basics import (
-    DOCUMENT,
+    DOCUMENT_MESSAGE_TYPE,
     EDXML_VERSION,
-    STATUS,
-    TASK,
+    STATUS_MESSAGE_TYPE,
+    TASK_MESSAGE_TYPE,
     Attachment,
     DocumentId,
+    EnvelopeOrganization,
     ManifestReference,
     OrganId,
-    Organization,
     SignatureKind,
     SystemId,
 )
-from axis.envelope.dates import WrittenDate, WrittenTime
-from axis.envelope.message import Message
+from axis.envelope.dates import EdxmlDate, EdxmlTimestamp
+from axis.envelope.message import CustomMessage
 
 __all__ = [
-    "DOCUMENT",
+    "DOCUMENT_MESSAGE_TYPE",
     "EDXML_VERSION",
-    "STATUS",
-    "TASK",
+    "STATUS_MESSAGE_TYPE",
+    "TASK_MESSAGE_TYPE",
     "Attachment",
-    "Business",
+    "BusinessInfo",
     "BusinessType",
-    "Code",
+    "CustomMessage",
     "DocumentEnvelope",
     "DocumentId",
+    "DocumentNumber",
     "DocumentType",
     "Envelope",
+    "EnvelopeOrganization",
     "ManifestReference",
-    "Message",
     "OrganId",
-    "Organization",
     "OtherInfo",
     "PromulgationInfo",
-    "Receiver",
+    "ReceiverChange",
     "ReceiverType",
-    "Replacement",
+    "ReplacementInfo",
     "ResponseFor",
     "ResponseForTask",
     "SignatureKind",
@@ -97,7 +97,7 @@ class ReceiverType(IntEnum):
     ADDED = 1
 
 
-class Code(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class DocumentNumber(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The number and notation that identify an official document."""
 
     number: str
@@ -113,7 +113,7 @@ class PromulgationInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The place and date of a document's issue."""
 
     place: str | None
-    promulgation_date: WrittenDate
+    promulgation_date: EdxmlDate
 
 
 class DocumentType(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -154,7 +154,7 @@ class ResponseFor(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     organ_id: OrganId | None = None
     code: str | None = None  #: the full document number with its notation
-    promulgation_date: WrittenDate | None = None
+    promulgation_date: EdxmlDate | None = None
     document_id: DocumentId | None = None
 
     @property
@@ -183,17 +183,17 @@ class TraceHeader(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """One hop of a package's route, as recorded by an earlier system and not verified."""
 
     organ_id: OrganId | None
-    timestamp: WrittenTime | None
+    timestamp: EdxmlTimestamp | None
 
 
-class Receiver(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class ReceiverChange(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """A receiver that an update adds or removes."""
 
     organ_id: OrganId
     receiver_type: ReceiverType
 
 
-class Replacement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class ReplacementInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """A document that is replaced, and the offices for which it is replaced.
 
     An empty ``organ_ids`` means all of its receivers.
@@ -203,7 +203,7 @@ class Replacement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     organ_ids: tuple[OrganId, ...] = ()
 
 
-class Business(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class BusinessInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The ``Bussiness`` element, which describes the action of a document package.
 
     A package without this element is a new document.
@@ -214,8 +214,8 @@ class Business(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     document_id: DocumentId | None = None  #: the document that is recalled or updated
     document_info: bool | None = None  #: an update changes the document's content
     document_receiver: bool | None = None  #: an update changes the list of receivers
-    receivers: tuple[Receiver, ...] = ()
-    replacements: tuple[Replacement, ...] = ()
+    receivers: tuple[ReceiverChange, ...] = ()
+    replacements: tuple[ReplacementInfo, ...] = ()
     paper: bool | None = None  #: a paper copy is sent too
     staff_info: StaffInfo | None = None
 
@@ -228,31 +228,31 @@ class ResponseForTask(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class DocumentEnvelope(
-    msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag=DOCUMENT
+    msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag=DOCUMENT_MESSAGE_TYPE
 ):
     """The envelope of a package that sends, recalls, updates or replaces a document."""
 
-    type: ClassVar[str] = DOCUMENT
+    type: ClassVar[str] = DOCUMENT_MESSAGE_TYPE
     version: ClassVar[str] = EDXML_VERSION
     is_status: ClassVar[bool] = False
     order_key: ClassVar[str | None] = None
-    sender: Organization
-    recipients: tuple[Organization, ...]  #: at least one, in the order written
+    sender: EnvelopeOrganization
+    recipients: tuple[EnvelopeOrganization, ...]  #: at least one, in the order written
     document_id: DocumentId
-    code: Code
+    code: DocumentNumber
     promulgation_info: PromulgationInfo
     document_type: DocumentType
     subject: str
     signer_info: SignerInfo
     content: str | None = None
-    due_date: WrittenDate | None = None
+    due_date: EdxmlDate | None = None
     other_info: OtherInfo = OtherInfo()
     response_for: tuple[ResponseFor, ...] = ()
     steering_type: int | None = None  #: 0 no directive, 1 directive, 2 report on a directive
     to_places: tuple[str, ...] = ()
     response_for_task: ResponseForTask | None = None
     trace: tuple[TraceHeader, ...] = ()
-    business: Business = Business()
+    business: BusinessInfo = BusinessInfo()
     manifest: tuple[ManifestReference, ...] = ()
     attachments: tuple[Attachment, ...] = ()
     signature: SignatureKind = SignatureKind.NONE
@@ -324,17 +324,19 @@ class DocumentEnvelope(
         """The business cases of the document, which are the tasks that it responds to."""
         if self.response_for_task is None:
             return frozenset()
-        return frozenset((TASK, code) for code in self.response_for_task.task_codes if code)
+        return frozenset(
+            (TASK_MESSAGE_TYPE, code) for code in self.response_for_task.task_codes if code
+        )
 
 
 class StatusEnvelope(
-    msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag=STATUS
+    msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag=STATUS_MESSAGE_TYPE
 ):
     """The envelope of a status package, which reports progress or requests a recall."""
 
-    type: ClassVar[str] = STATUS
+    type: ClassVar[str] = STATUS_MESSAGE_TYPE
     version: ClassVar[str] = EDXML_VERSION
-    does: ClassVar[str] = STATUS  #: as policies name it
+    does: ClassVar[str] = STATUS_MESSAGE_TYPE  #: as policies name it
     is_status: ClassVar[bool] = True
     is_change: ClassVar[bool] = False
     due_on: ClassVar[date | None] = None
@@ -343,11 +345,11 @@ class StatusEnvelope(
     stories: ClassVar[frozenset[tuple[str, str]]] = frozenset()
     manifest: ClassVar[tuple[ManifestReference, ...]] = ()
     attachments: ClassVar[tuple[Attachment, ...]] = ()
-    sender: Organization
+    sender: EnvelopeOrganization
     response_for: ResponseFor  #: its organ_id is the office that the status is for
     status_code: StatusCode
     description: str | None
-    timestamp: WrittenTime
+    timestamp: EdxmlTimestamp
     staff_info: StaffInfo | None = None
     trace: tuple[TraceHeader, ...] = ()
     signature: SignatureKind = SignatureKind.NONE
@@ -373,16 +375,16 @@ class StatusEnvelope(
         return self.description
 
 
-Envelope = DocumentEnvelope | StatusEnvelope | Message
+Envelope = DocumentEnvelope | StatusEnvelope | CustomMessage
 
 
-def compose_document_id(organ_id: str, day: date, code: Code) -> DocumentId:
+def compose_document_id(organ_id: str, day: date, code: DocumentNumber) -> DocumentId:
     """Return a DocumentId in the standard's format ``OrganId,yyyy/MM/dd,Number/Notation``."""
     return DocumentId(f"{organ_id},{day.year:04d}/{day.month:02d}/{day.day:02d},{code.sign}")
 
 
 #: The name of each Priority (0…4), in English and as printed on Vietnamese documents.
-PRIORITIES: Final = (
+PRIORITY_NAMES: Final = (
     ("normal", "thường"),
     ("urgent", "khẩn"),
     ("very urgent", "thượng khẩn"),

@@ -16,13 +16,13 @@ from typing import Final
 
 from lxml import etree
 
-from axis.envelope.tree import EDXML
+from axis.envelope.tree import EDXML_NAMESPACE
 
 _XS: Final = "{http://www.w3.org/2001/XMLSchema}"
-_SHARED: Final = "types.xsd"
+_SHARED_SCHEMA_FILE: Final = "types.xsd"
 
 
-class Kind(Enum):
+class PackageKind(Enum):
     """The kind of a package, which determines the XML schema that applies to it."""
 
     DOCUMENT = "document.xsd"
@@ -31,23 +31,23 @@ class Kind(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Member:
+class SchemaMember:
     """A child element that the XML schema allows inside another element."""
 
     name: str
     type_name: str
     required: bool
     repeats: bool
-    namespace: str = EDXML
+    namespace: str = EDXML_NAMESPACE
 
 
 @dataclass(frozen=True, slots=True)
-class Type:
+class SchemaType:
     """An XML schema type, which defines the content that an element may have."""
 
     name: str
     file: str
-    members: Mapping[str, Member] = field(default_factory=dict)
+    members: Mapping[str, SchemaMember] = field(default_factory=dict)
     attributes: tuple[str, ...] = ()
     notation: str | None = None  #: the form of a text, such as ``yyyy/MM/dd``
     most_characters: int | None = None
@@ -59,13 +59,13 @@ class Type:
 
 
 @dataclass(frozen=True, slots=True)
-class Vocabulary:
+class SchemaVocabulary:
     """All XML schema types for one kind of package."""
 
     root: str  #: the type of the root element ``edXML``
-    types: Mapping[str, Type]
+    types: Mapping[str, SchemaType]
 
-    def type_at(self, path: Sequence[str]) -> Type | None:
+    def type_at(self, path: Sequence[str]) -> SchemaType | None:
         """Return the type of the element at a path of local names, ``edXML`` first."""
         if not path or path[0] != "edXML":
             return None
@@ -78,65 +78,66 @@ class Vocabulary:
         return element_type
 
 
-def schema_path(name: str) -> Path:
+def get_schema_path(name: str) -> Path:
     """Return the path of a bundled edXML schema file."""
     return Path(str(files("xsd").joinpath("edxml", "1.0", name)))
 
 
 @cache
-def vocabulary(kind: Kind) -> Vocabulary:
+def load_vocabulary(kind: PackageKind) -> SchemaVocabulary:
     """Load the XML schema types for one kind of package."""
     schemas = {
-        name: etree.fromstring(schema_path(name).read_bytes()) for name in (_SHARED, kind.value)
+        name: etree.fromstring(get_schema_path(name).read_bytes())
+        for name in (_SHARED_SCHEMA_FILE, kind.value)
     }
     groups = {
-        group.get("name", ""): tuple(_attribute_names(group))
+        group.get("name", ""): tuple(_list_attribute_names(group))
         for schema in schemas.values()
         for group in schema.iterchildren(_XS + "attributeGroup")
     }
-    types: dict[str, Type] = {}
+    types: dict[str, SchemaType] = {}
     for file, schema in schemas.items():
         for element in schema:
             name = element.get("name", "")
             if element.tag == _XS + "complexType":
-                types[name] = _complex(element, name, file, groups)
+                types[name] = _parse_complex_type(element, name, file, groups)
             elif element.tag == _XS + "simpleType":
-                types[name] = _simple(element, name, file)
+                types[name] = _parse_simple_type(element, name, file)
     root = next(schemas[kind.value].iterchildren(_XS + "element"))
-    return Vocabulary(root.get("type", ""), types)
+    return SchemaVocabulary(root.get("type", ""), types)
 
 
-def _complex(
+def _parse_complex_type(
     element: etree._Element, name: str, file: str, groups: Mapping[str, tuple[str, ...]]
-) -> Type:
-    attributes = list(_attribute_names(element))
+) -> SchemaType:
+    attributes = list(_list_attribute_names(element))
     for reference in element.iterchildren(_XS + "attributeGroup"):
         attributes.extend(groups[reference.get("ref", "")])
-    members = [_member(member) for member in element.iter(_XS + "element")]
-    return Type(name, file, {member.name: member for member in members}, tuple(attributes))
+    members = [_parse_member(member) for member in element.iter(_XS + "element")]
+    return SchemaType(name, file, {member.name: member for member in members}, tuple(attributes))
 
 
-def _member(element: etree._Element) -> Member:
+def _parse_member(element: etree._Element) -> SchemaMember:
     parent = element.getparent()
     choice = parent is not None and parent.tag == _XS + "choice"
     reference = element.get("ref")
-    return Member(
+    return SchemaMember(
         name=element.get("name", "") if reference is None else reference.partition(":")[2],
         type_name=element.get("type", ""),
         required=not choice and element.get("minOccurs", "1") != "0",
         repeats=choice or element.get("maxOccurs", "1") != "1",
-        namespace=EDXML if reference is None else _namespace(element, reference),
+        namespace=EDXML_NAMESPACE if reference is None else _resolve_namespace(element, reference),
     )
 
 
-def _namespace(element: etree._Element, reference: str) -> str:
-    return element.nsmap.get(reference.partition(":")[0], EDXML)
+def _resolve_namespace(element: etree._Element, reference: str) -> str:
+    return element.nsmap.get(reference.partition(":")[0], EDXML_NAMESPACE)
 
 
-def _simple(element: etree._Element, name: str, file: str) -> Type:
+def _parse_simple_type(element: etree._Element, name: str, file: str) -> SchemaType:
     notation = element.find(f"{_XS}annotation/{_XS}appinfo")
     length = element.find(f"{_XS}restriction/{_XS}maxLength")
-    return Type(
+    return SchemaType(
         name,
         file,
         notation=None if notation is None else notation.text,
@@ -144,5 +145,5 @@ def _simple(element: etree._Element, name: str, file: str) -> Type:
     )
 
 
-def _attribute_names(element: etree._Element) -> list[str]:
+def _list_attribute_names(element: etree._Element) -> list[str]:
     return [attribute.get("name", "") for attribute in element.iterchildren(_XS + "attribute")]

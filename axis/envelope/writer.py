@@ -13,12 +13,12 @@ from enum import Enum
 from typing import Final
 
 from axis.envelope import base64, fields
-from axis.envelope.dates import WrittenDate, WrittenTime
+from axis.envelope.dates import EdxmlDate, EdxmlTimestamp
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.tree import EDXML
+from axis.envelope.tree import EDXML_NAMESPACE
 from axis.envelope.values import (
     Attachment,
-    Business,
+    BusinessInfo,
     DocumentEnvelope,
     Envelope,
     ManifestReference,
@@ -28,7 +28,7 @@ from axis.envelope.values import (
 )
 
 
-class Order(Enum):
+class SdkProfile(Enum):
     """The SDK conventions that a package follows for element order and ``cid:`` prefixes."""
 
     STANDARD = "standard"  #: the order of the standard's numbers
@@ -36,7 +36,7 @@ class Order(Enum):
     JAVA = "java"  #: the order of the Java SDK
 
 
-_JAVA: Final = [
+_JAVA_ELEMENT_ORDER: Final = [
     "From",
     "To",
     "DocumentId",
@@ -53,7 +53,7 @@ _JAVA: Final = [
     "ToPlaces",
     "ResponseForTask",
 ]
-_STANDARD: Final = [
+_STANDARD_ELEMENT_ORDER: Final = [
     "From",
     "To",
     "Code",
@@ -71,16 +71,18 @@ _STANDARD: Final = [
     "ResponseForTask",
 ]
 #: Elements that the schema requires, but that may be empty.
-_EVEN_EMPTY: Final = frozenset({"Place", "TypeName", "BussinessDocReason"})
-_ILLEGAL: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_ALWAYS_WRITTEN_ELEMENTS: Final = frozenset({"Place", "TypeName", "BussinessDocReason"})
+_ILLEGAL_XML_CHARACTERS: Final = re.compile(
+    "[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]"
+)
 _ESCAPES: Final = {ord("&"): "&amp;", ord("<"): "&lt;", ord(">"): "&gt;", ord("\r"): "&#13;"}
 
 
-def encode(
+def encode_package(
     envelope: Envelope,
     attachments: Mapping[str, bytes] | None = None,
     *,
-    order: Order = Order.STANDARD,
+    order: SdkProfile = SdkProfile.STANDARD,
 ) -> bytes:
     """Serialise an envelope and its attachments as an unsigned edXML package.
 
@@ -98,20 +100,20 @@ def encode(
             allow.
     """
     given = attachments or {}
-    xml = _Lines()
+    xml = _XmlBuilder()
     xml.lines.append('<?xml version="1.0" encoding="UTF-8"?>')
-    xml.lines.append(f'<edXML xmlns="{EDXML}">')
-    xml.open("edXMLEnvelope", f' xmlns:edXML="{EDXML}"')
+    xml.lines.append(f'<edXML xmlns="{EDXML_NAMESPACE}">')
+    xml.open("edXMLEnvelope", f' xmlns:edXML="{EDXML_NAMESPACE}"')
     xml.open("edXMLHeader")
     if isinstance(envelope, StatusEnvelope):
-        _status(xml, envelope)
+        _write_status(xml, envelope)
         manifest: tuple[ManifestReference, ...] = ()
     else:
         assert isinstance(envelope, DocumentEnvelope)  # noqa: S101  other types are written elsewhere
-        _document(xml, envelope, order)
+        _write_document(xml, envelope, order)
         manifest = envelope.manifest
     xml.close("edXMLHeader")
-    _manifest(xml, manifest)
+    _write_manifest(xml, manifest)
     xml.close("edXMLEnvelope")
     unlisted = given.keys() - {reference.content_id for reference in manifest}
     if unlisted:
@@ -119,10 +121,10 @@ def encode(
             "envelope.unlisted-bytes", expected="–", got=", ".join(sorted(unlisted))
         )
     head = "\n".join(xml.lines).encode()
-    return b"".join((head, b"\n", *_encoded(manifest, given, order), b"</edXML>\n"))
+    return b"".join((head, b"\n", *_encode_attachments(manifest, given, order), b"</edXML>\n"))
 
 
-def attach(
+def describe_attachment(
     content_id: str,
     name: str,
     data: bytes,
@@ -149,7 +151,7 @@ def attach(
     return reference, attachment
 
 
-class _Lines:
+class _XmlBuilder:
     """A builder that collects the indented XML lines of an envelope."""
 
     def __init__(self) -> None:
@@ -164,39 +166,45 @@ class _Lines:
         self.depth -= 1
         self.lines.append(f"{'  ' * self.depth}</edXML:{name}>")
 
-    def leaf(self, name: str, value: object, *, always: bool = False) -> None:
+    def write_leaf(self, name: str, value: object, *, always: bool = False) -> None:
         """Write a text element, skipping None and empty values unless ``always`` is set."""
-        text = str(value).lower() if name == "Direction" and value is not None else _text(value)
+        text = (
+            str(value).lower()
+            if name == "Direction" and value is not None
+            else _format_value(value)
+        )
         if text or always:
             indent = "  " * self.depth
-            self.lines.append(f"{indent}<edXML:{name}>{escape(text)}</edXML:{name}>")
+            self.lines.append(f"{indent}<edXML:{name}>{escape_xml_text(text)}</edXML:{name}>")
 
-    def element(self, name: str, value: object, known: fields.Fields) -> None:
+    def write_element(self, name: str, value: object, known: fields.FieldNames) -> None:
         """Write an XML element whose children are the fields of a value."""
         self.open(name)
-        self.leaves(value, known)
+        self.write_fields(value, known)
         self.close(name)
 
-    def leaves(self, value: object, known: fields.Fields) -> None:
+    def write_fields(self, value: object, known: fields.FieldNames) -> None:
         for child, attribute in known.items():
-            self.leaf(child, getattr(value, attribute), always=child in _EVEN_EMPTY)
+            self.write_leaf(
+                child, getattr(value, attribute), always=child in _ALWAYS_WRITTEN_ELEMENTS
+            )
 
-    def texts(self, name: str, child: str, values: Sequence[str]) -> None:
+    def write_list(self, name: str, child: str, values: Sequence[str]) -> None:
         if values:
             self.open(name)
             for value in values:
-                self.leaf(child, value)
+                self.write_leaf(child, value)
             self.close(name)
 
 
-def escape(text: str) -> str:
+def escape_xml_text(text: str) -> str:
     """Escape a text as XML character data.
 
     Raises:
         EnvelopeError: ``envelope.unwritable-text``: it contains a character that XML does not
             allow.
     """
-    illegal = _ILLEGAL.search(text)
+    illegal = _ILLEGAL_XML_CHARACTERS.search(text)
     if illegal is not None:
         raise EnvelopeError(
             "envelope.unwritable-text", expected="XML 1.0 Char", got=f"U+{ord(illegal[0]):04X}"
@@ -204,7 +212,7 @@ def escape(text: str) -> str:
     return text.translate(_ESCAPES)
 
 
-def _text(value: object) -> str:
+def _format_value(value: object) -> str:
     match value:
         case None:
             return ""
@@ -212,148 +220,148 @@ def _text(value: object) -> str:
             return "1" if value else "0"
         case int():
             return str(int(value))
-        case WrittenDate() | WrittenTime():
+        case EdxmlDate() | EdxmlTimestamp():
             return value.raw
         case _:
             return str(value)
 
 
-def _document(xml: _Lines, envelope: DocumentEnvelope, order: Order) -> None:
+def _write_document(xml: _XmlBuilder, envelope: DocumentEnvelope, order: SdkProfile) -> None:
     xml.open("MessageHeader")
-    for name in _JAVA if order is Order.JAVA else _STANDARD:
+    for name in _JAVA_ELEMENT_ORDER if order is SdkProfile.JAVA else _STANDARD_ELEMENT_ORDER:
         _WRITERS[name](xml, envelope)
     xml.close("MessageHeader")
     business = envelope.business
-    if not envelope.trace and business == Business():
+    if not envelope.trace and business == BusinessInfo():
         return
     xml.open("TraceHeaderList")
-    if order is not Order.JAVA:
-        _business(xml, business)
-    _trace(xml, envelope.trace)
-    if order is Order.JAVA:
-        _business(xml, business)
+    if order is not SdkProfile.JAVA:
+        _write_business(xml, business)
+    _write_trace_headers(xml, envelope.trace)
+    if order is SdkProfile.JAVA:
+        _write_business(xml, business)
     xml.close("TraceHeaderList")
 
 
-def _status(xml: _Lines, envelope: StatusEnvelope) -> None:
+def _write_status(xml: _XmlBuilder, envelope: StatusEnvelope) -> None:
     xml.open("MessageHeader")
-    xml.element("From", envelope.sender, fields.ORGANIZATION)
-    xml.element("ResponseFor", envelope.response_for, fields.RESPONSE_FOR)
+    xml.write_element("From", envelope.sender, fields.ORGANIZATION_FIELDS)
+    xml.write_element("ResponseFor", envelope.response_for, fields.RESPONSE_FOR_FIELDS)
     if envelope.staff_info is not None:
-        xml.element("StaffInfo", envelope.staff_info, fields.STAFF_INFO)
-    xml.leaf("StatusCode", envelope.status_code)
-    xml.leaf("Description", envelope.description, always=True)
-    xml.leaf("Timestamp", envelope.timestamp)
+        xml.write_element("StaffInfo", envelope.staff_info, fields.STAFF_INFO_FIELDS)
+    xml.write_leaf("StatusCode", envelope.status_code)
+    xml.write_leaf("Description", envelope.description, always=True)
+    xml.write_leaf("Timestamp", envelope.timestamp)
     xml.close("MessageHeader")
     if envelope.trace:
         xml.open("TraceHeaderList")
-        _trace(xml, envelope.trace)
+        _write_trace_headers(xml, envelope.trace)
         xml.close("TraceHeaderList")
 
 
-def _recipients(xml: _Lines, envelope: DocumentEnvelope) -> None:
+def _write_recipients(xml: _XmlBuilder, envelope: DocumentEnvelope) -> None:
     for recipient in envelope.recipients:
-        xml.element("To", recipient, fields.ORGANIZATION)
+        xml.write_element("To", recipient, fields.ORGANIZATION_FIELDS)
 
 
-def _answers(xml: _Lines, envelope: DocumentEnvelope) -> None:
+def _write_response_for(xml: _XmlBuilder, envelope: DocumentEnvelope) -> None:
     for response in envelope.response_for:
-        xml.element("ResponseFor", response, fields.RESPONSE_FOR)
+        xml.write_element("ResponseFor", response, fields.RESPONSE_FOR_FIELDS)
 
 
-def _other_info(xml: _Lines, envelope: DocumentEnvelope) -> None:
+def _write_other_info(xml: _XmlBuilder, envelope: DocumentEnvelope) -> None:
     other = envelope.other_info
     xml.open("OtherInfo")  # optional, but existing receivers read it without checking
-    xml.leaves(other, fields.OTHER_INFO)
-    xml.texts("Appendixes", "Appendix", other.appendixes)
+    xml.write_fields(other, fields.OTHER_INFO_FIELDS)
+    xml.write_list("Appendixes", "Appendix", other.appendixes)
     xml.close("OtherInfo")
 
 
-def _task(xml: _Lines, envelope: DocumentEnvelope) -> None:
+def _write_response_for_task(xml: _XmlBuilder, envelope: DocumentEnvelope) -> None:
     task: ResponseForTask | None = envelope.response_for_task
     if task is None:
         return
     xml.open("ResponseForTask")
     for code in task.task_codes:
-        xml.leaf("TaskCode", code)
-    xml.leaf("ApplicationType", task.application_type)
+        xml.write_leaf("TaskCode", code)
+    xml.write_leaf("ApplicationType", task.application_type)
     xml.close("ResponseForTask")
 
 
-_WRITERS: Final[Mapping[str, Callable[[_Lines, DocumentEnvelope], None]]] = {
-    "From": lambda xml, value: xml.element("From", value.sender, fields.ORGANIZATION),
-    "To": _recipients,
-    "DocumentId": lambda xml, value: xml.leaf("DocumentId", value.document_id),
-    "Code": lambda xml, value: xml.element("Code", value.code, fields.CODE),
-    "PromulgationInfo": lambda xml, value: xml.element(
-        "PromulgationInfo", value.promulgation_info, fields.PROMULGATION_INFO
+_WRITERS: Final[Mapping[str, Callable[[_XmlBuilder, DocumentEnvelope], None]]] = {
+    "From": lambda xml, value: xml.write_element("From", value.sender, fields.ORGANIZATION_FIELDS),
+    "To": _write_recipients,
+    "DocumentId": lambda xml, value: xml.write_leaf("DocumentId", value.document_id),
+    "Code": lambda xml, value: xml.write_element("Code", value.code, fields.CODE_FIELDS),
+    "PromulgationInfo": lambda xml, value: xml.write_element(
+        "PromulgationInfo", value.promulgation_info, fields.PROMULGATION_INFO_FIELDS
     ),
-    "DocumentType": lambda xml, value: xml.element(
-        "DocumentType", value.document_type, fields.DOCUMENT_TYPE
+    "DocumentType": lambda xml, value: xml.write_element(
+        "DocumentType", value.document_type, fields.DOCUMENT_TYPE_FIELDS
     ),
-    "Subject": lambda xml, value: xml.leaf("Subject", value.subject),
-    "Content": lambda xml, value: xml.leaf("Content", value.content),
-    "SignerInfo": lambda xml, value: xml.element(
-        "SignerInfo", value.signer_info, fields.SIGNER_INFO
+    "Subject": lambda xml, value: xml.write_leaf("Subject", value.subject),
+    "Content": lambda xml, value: xml.write_leaf("Content", value.content),
+    "SignerInfo": lambda xml, value: xml.write_element(
+        "SignerInfo", value.signer_info, fields.SIGNER_INFO_FIELDS
     ),
-    "DueDate": lambda xml, value: xml.leaf("DueDate", value.due_date),
-    "OtherInfo": _other_info,
-    "ResponseFor": _answers,
-    "SteeringType": lambda xml, value: xml.leaf("SteeringType", value.steering_type),
-    "ToPlaces": lambda xml, value: xml.texts("ToPlaces", "Place", value.to_places),
-    "ResponseForTask": _task,
+    "DueDate": lambda xml, value: xml.write_leaf("DueDate", value.due_date),
+    "OtherInfo": _write_other_info,
+    "ResponseFor": _write_response_for,
+    "SteeringType": lambda xml, value: xml.write_leaf("SteeringType", value.steering_type),
+    "ToPlaces": lambda xml, value: xml.write_list("ToPlaces", "Place", value.to_places),
+    "ResponseForTask": _write_response_for_task,
 }
 
 
-def _trace(xml: _Lines, hops: Sequence[TraceHeader]) -> None:
+def _write_trace_headers(xml: _XmlBuilder, hops: Sequence[TraceHeader]) -> None:
     for hop in hops:
-        xml.element("TraceHeader", hop, fields.TRACE_HEADER)
+        xml.write_element("TraceHeader", hop, fields.TRACE_HEADER_FIELDS)
 
 
-def _business(xml: _Lines, business: Business) -> None:
-    if business == Business():
+def _write_business(xml: _XmlBuilder, business: BusinessInfo) -> None:
+    if business == BusinessInfo():
         return
     xml.open("Bussiness")
-    xml.leaves(business, fields.BUSINESS)
+    xml.write_fields(business, fields.BUSINESS_FIELDS)
     known = (business.document_info, business.document_receiver)
     if business.receivers or any(changed is not None for changed in known):
         xml.open("BussinessDocumentInfo")
-        xml.leaves(business, fields.DOCUMENT_INFO)
+        xml.write_fields(business, fields.DOCUMENT_INFO_FIELDS)
         if business.receivers:
             xml.open("ReceiverList")
             for receiver in business.receivers:
-                xml.element("Receiver", receiver, fields.RECEIVER)
+                xml.write_element("Receiver", receiver, fields.RECEIVER_FIELDS)
             xml.close("ReceiverList")
         xml.close("BussinessDocumentInfo")
     if business.replacements:
         xml.open("ReplacementInfoList")
         for replaced in business.replacements:
             xml.open("ReplacementInfo")
-            xml.leaf("DocumentId", replaced.document_id)
-            xml.texts("OrganIdList", "OrganId", replaced.organ_ids)
+            xml.write_leaf("DocumentId", replaced.document_id)
+            xml.write_list("OrganIdList", "OrganId", replaced.organ_ids)
             xml.close("ReplacementInfo")
         xml.close("ReplacementInfoList")
     if business.staff_info is not None:
-        xml.element("StaffInfo", business.staff_info, fields.STAFF_INFO)
+        xml.write_element("StaffInfo", business.staff_info, fields.STAFF_INFO_FIELDS)
     xml.close("Bussiness")
 
 
-def _manifest(xml: _Lines, manifest: Sequence[ManifestReference]) -> None:
+def _write_manifest(xml: _XmlBuilder, manifest: Sequence[ManifestReference]) -> None:
     if not manifest:
         return
     xml.open("edXMLBody")
     xml.open("edXMLManifest", ' version="1.0"')
     for reference in manifest:
         xml.open("Reference")
-        xml.leaf("ContentId", f"cid:{reference.content_id}")
-        xml.leaves(reference, _NAMED)
+        xml.write_leaf("ContentId", f"cid:{reference.content_id}")
+        xml.write_fields(reference, _ATTACHMENT_METADATA_FIELDS)
         xml.close("Reference")
     xml.close("edXMLManifest")
     xml.close("edXMLBody")
 
 
-def _encoded(
-    manifest: Sequence[ManifestReference], given: Mapping[str, bytes], order: Order
+def _encode_attachments(
+    manifest: Sequence[ManifestReference], given: Mapping[str, bytes], order: SdkProfile
 ) -> list[bytes]:
     """Serialise the attachments as Base64 in an ``AttachmentEncoded`` element.
 
@@ -363,15 +371,21 @@ def _encoded(
     """
     if not given:
         return []
-    pieces = [f'  <AttachmentEncoded xmlns:edXML="{EDXML}">\n'.encode()]
+    pieces = [f'  <AttachmentEncoded xmlns:edXML="{EDXML_NAMESPACE}">\n'.encode()]
     for reference in manifest:
         data = given.get(reference.content_id)
         if data is None:
             continue
-        prefix = "" if order is Order.DOTNET else "cid:"
+        prefix = "" if order is SdkProfile.DOTNET else "cid:"
         named = {"ContentId": f"{prefix}{reference.content_id}"}
-        named |= {name: getattr(reference, field) for name, field in _NAMED.items()}
-        lines = [f"      <{name}>{escape(text)}</{name}>\n" for name, text in named.items() if text]
+        named |= {
+            name: getattr(reference, field) for name, field in _ATTACHMENT_METADATA_FIELDS.items()
+        }
+        lines = [
+            f"      <{name}>{escape_xml_text(text)}</{name}>\n"
+            for name, text in named.items()
+            if text
+        ]
         pieces.append(f"    <Attachment>\n{''.join(lines)}".encode())
         pieces.append(b"      <edXML:ContentTransferEncoded>")
         pieces.append(base64.encode(data))
@@ -380,4 +394,6 @@ def _encoded(
     return pieces
 
 
-_NAMED: Final = {name: field for name, field in fields.REFERENCE.items() if name != "ContentId"}
+_ATTACHMENT_METADATA_FIELDS: Final = {
+    name: field for name, field in fields.REFERENCE_FIELDS.items() if name != "ContentId"
+}

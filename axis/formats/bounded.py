@@ -12,8 +12,8 @@ from axis.errors import AxisError
 #: The default limit, which is ample for keys, certificates, receipts and checkpoints.
 SMALL_FILE_BYTES: Final = 16 * 1024 * 1024
 #: The size limit of a package if the settings of the receiving axis are unknown.
-LARGEST_PACKAGE_BYTES: Final = 256 * 1024 * 1024
-_PIECE_BYTES: Final = 1024 * 1024
+MAX_PACKAGE_FILE_BYTES: Final = 256 * 1024 * 1024
+_CHUNK_BYTES: Final = 1024 * 1024
 
 
 def read_file(path: Path, limit: int = SMALL_FILE_BYTES, *, code: str = "file.too-large") -> bytes:
@@ -27,17 +27,17 @@ def read_file(path: Path, limit: int = SMALL_FILE_BYTES, *, code: str = "file.to
             ``got``.
         OSError: the file cannot be read.
     """
-    check_size(path, limit, code=code)
+    check_file_size(path, limit, code=code)
     content = io.BytesIO()
     with path.open("rb") as file:
-        while chunk := file.read(min(_PIECE_BYTES, limit + 1 - content.tell())):
+        while chunk := file.read(min(_CHUNK_BYTES, limit + 1 - content.tell())):
             content.write(chunk)
     if content.tell() > limit:
         raise AxisError(code, file=str(path), expected=f"≤ {limit}", got=f"> {limit}")
     return content.getvalue()
 
 
-def check_size(path: Path, limit: int, *, code: str = "file.too-large") -> None:
+def check_file_size(path: Path, limit: int, *, code: str = "file.too-large") -> None:
     """Raise an error if a file exceeds ``limit`` bytes, without opening it.
 
     A pipe always passes.
@@ -51,7 +51,7 @@ def check_size(path: Path, limit: int, *, code: str = "file.too-large") -> None:
         raise AxisError(code, file=str(path), expected=f"≤ {limit}", got=size)
 
 
-def read_package(path: Path, limit: int = LARGEST_PACKAGE_BYTES) -> bytes:
+def read_package(path: Path, limit: int = MAX_PACKAGE_FILE_BYTES) -> bytes:
     """Return the content of a package file, like :func:`read_file`.
 
     Raises:

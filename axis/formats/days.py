@@ -10,13 +10,13 @@ from typing import Final
 _YEAR_FIRST: Final = re.compile(r"(\d{4})[-/.](\d{1,2})[-/.](\d{1,2})")
 _YEAR_LAST: Final = re.compile(r"(\d{1,2})[-/.](\d{1,2})[-/.](\d{4}|\d{2})")
 #: The words around the numbers in ``ngày 1 tháng 7 năm 2025`` and ``1-Thg7-2025``.
-_WORDS: Final = re.compile(r"[\s/.\-]*(?:ngày|tháng|thg|năm)[\s/.\-]*", re.IGNORECASE)
+_DATE_WORDS: Final = re.compile(r"[\s/.\-]*(?:ngày|tháng|thg|năm)[\s/.\-]*", re.IGNORECASE)
 #: Months as Windows writes them in Vietnamese, ``01 Tháng Bảy 2025``; longer names first.
 _MONTHS_VI: Final = (
     *("mười hai", "mười một", "một", "hai", "ba", "tư", "năm", "sáu", "bảy", "tám", "chín"),
     *("mười", "giêng", "chạp"),
 )
-_NUMBERS_VI: Final = dict(zip(_MONTHS_VI, (12, 11, *range(1, 10), 10, 1, 12), strict=True))
+_MONTH_NUMBERS_VI: Final = dict(zip(_MONTHS_VI, (12, 11, *range(1, 10), 10, 1, 12), strict=True))
 _MONTH_VI: Final = re.compile(rf"(tháng\s+)({'|'.join(_MONTHS_VI)})(?=\s)", re.IGNORECASE)
 #: The day of the week, which is redundant.
 _WEEKDAY: Final = re.compile(r"(?:thứ \w+|chủ nhật|[a-z]+day),?\s+", re.IGNORECASE)
@@ -25,22 +25,22 @@ _MONTHS: Final = (
     *("jul", "aug", "sep", "oct", "nov", "dec"),
 )
 _MONTH: Final = f"({'|'.join(_MONTHS)})[a-z]*"
-_MONTH_NAMED: Final = re.compile(
+_DAY_MONTH_NAME_YEAR: Final = re.compile(
     rf"(\d{{1,2}})[\s/\-]*{_MONTH}[\s/.,\-]*(\d{{4}}|\d{{2}})", re.IGNORECASE
 )
-_MONTH_BEFORE: Final = re.compile(rf"{_MONTH}\.?\s+(\d{{1,2}}),?\s+(\d{{4}})", re.IGNORECASE)
+_MONTH_NAME_DAY_YEAR: Final = re.compile(rf"{_MONTH}\.?\s+(\d{{1,2}}),?\s+(\d{{4}})", re.IGNORECASE)
 _MIDNIGHT: Final = re.compile(r"[ T](?:0?0:00(?::00(?:\.0+)?)?|12:00(?::00)? ?(?:AM|SA))$")
-_COMPACT: Final = re.compile(r"((?:19|20)\d\d)(\d\d)(\d\d)")
+_COMPACT_DATE: Final = re.compile(r"((?:19|20)\d\d)(\d\d)(\d\d)")
 #: A time of day before or after the date, as users type it and as the axis displays it.
 _TIME: Final = r"(\d{1,2})\s?[:hg]\s?(\d\d)?(?::(\d\d))?"
-_HOUR_LAST: Final = re.compile(rf"(.+?)(?:[\s,]+|(?<=\d)T){_TIME}", re.IGNORECASE)
-_HOUR_FIRST: Final = re.compile(rf"{_TIME}[\s,]+(.+)", re.IGNORECASE)
-_IN_VIETNAM: Final = re.compile(r"\s*(?:UTC\+0?7|giờ Việt Nam)$", re.IGNORECASE)
+_DATE_THEN_TIME: Final = re.compile(rf"(.+?)(?:[\s,]+|(?<=\d)T){_TIME}", re.IGNORECASE)
+_TIME_THEN_DATE: Final = re.compile(rf"{_TIME}[\s,]+(.+)", re.IGNORECASE)
+_VIETNAM_TIME_SUFFIX: Final = re.compile(r"\s*(?:UTC\+0?7|giờ Việt Nam)$", re.IGNORECASE)
 #: Excel counts days from here; 20000 is in 1954, 80000 in 2119.
-_EXCEL: Final = date(1899, 12, 30)
+_EXCEL_EPOCH: Final = date(1899, 12, 30)
 
 
-def read_day(text: str, *, month_first: bool = False) -> str:
+def normalize_date(text: str, *, month_first: bool = False) -> str:
     """Normalise a date to the form ``2025-07-01``, returning other text unchanged.
 
     Two numbers before the year are read as day and month, as in Vietnam, unless ``month_first`` is
@@ -49,28 +49,28 @@ def read_day(text: str, *, month_first: bool = False) -> str:
     Raises:
         ValueError: the date does not exist.
     """
-    plain = _numbered(text)
+    plain = _strip_date_words(text)
     if match := _YEAR_FIRST.fullmatch(plain):
         year, month, day = map(int, match.groups())
     elif match := _YEAR_LAST.fullmatch(plain):
-        day, month, year = int(match[1]), int(match[2]), _full_year(match[3])
+        day, month, year = int(match[1]), int(match[2]), _expand_year(match[3])
         if month_first:
             day, month = month, day
-    elif match := _MONTH_NAMED.fullmatch(plain):
+    elif match := _DAY_MONTH_NAME_YEAR.fullmatch(plain):
         day, month = int(match[1]), _MONTHS.index(match[2].lower()) + 1
-        year = _full_year(match[3])
-    elif match := _MONTH_BEFORE.fullmatch(plain):
+        year = _expand_year(match[3])
+    elif match := _MONTH_NAME_DAY_YEAR.fullmatch(plain):
         month, day, year = _MONTHS.index(match[1].lower()) + 1, int(match[2]), int(match[3])
-    elif match := _COMPACT.fullmatch(plain):
+    elif match := _COMPACT_DATE.fullmatch(plain):
         year, month, day = map(int, match.groups())
     elif re.fullmatch(r"[2-7]\d{4}(\.0+)?", plain):
-        return (_EXCEL + timedelta(days=int(float(plain)))).isoformat()
+        return (_EXCEL_EPOCH + timedelta(days=int(float(plain)))).isoformat()
     else:
         return text
     return date(year, month, day).isoformat()
 
 
-def read_instant(text: str) -> str:
+def normalize_datetime(text: str) -> str:
     """Convert a date with an optional Vietnam time, such as ``14h30 1/7/2025``, to ISO 8601.
 
     Other text, such as a timestamp with an offset, is returned unchanged.
@@ -78,24 +78,24 @@ def read_instant(text: str) -> str:
     Raises:
         ValueError: the date or time does not exist.
     """
-    plain = _IN_VIETNAM.sub("", unicodedata.normalize("NFC", text.strip()))
-    if match := _HOUR_LAST.fullmatch(plain):
+    plain = _VIETNAM_TIME_SUFFIX.sub("", unicodedata.normalize("NFC", text.strip()))
+    if match := _DATE_THEN_TIME.fullmatch(plain):
         day, *parts = match.groups()
-    elif match := _HOUR_FIRST.fullmatch(plain):
+    elif match := _TIME_THEN_DATE.fullmatch(plain):
         *parts, day = match.groups()
     else:
-        return read_day(text)
+        return normalize_date(text)
     hour, minute, second = (int(part or 0) for part in parts)
-    day = read_day(day)
+    day = normalize_date(day)
     return f"{day}T{time(hour, minute, second)}+07:00" if _YEAR_FIRST.fullmatch(day) else text
 
 
-def is_whole_day(text: str) -> bool:
+def is_date_only(text: str) -> bool:
     """Return whether a valid date or timestamp is a date without a time of day."""
-    return _YEAR_FIRST.fullmatch(read_instant(text)) is not None
+    return _YEAR_FIRST.fullmatch(normalize_datetime(text)) is not None
 
 
-def add_clamped(at: datetime, duration: timedelta) -> datetime:
+def add_duration_clamped(at: datetime, duration: timedelta) -> datetime:
     """Add a duration to a time, clamped to the range that is valid in every time zone.
 
     Programs write ``9999-12-31`` and ``0001-01-01`` for ranges without an end or a start.
@@ -104,15 +104,15 @@ def add_clamped(at: datetime, duration: timedelta) -> datetime:
     return min(max(at, first), last - duration) + duration
 
 
-def _numbered(text: str) -> str:
+def _strip_date_words(text: str) -> str:
     """Reduce a date to its numbers by removing Vietnamese words, the weekday and midnight."""
     plain = _WEEKDAY.sub("", _MIDNIGHT.sub("", unicodedata.normalize("NFC", text.strip())), 1)
-    plain = _MONTH_VI.sub(lambda found: found[1] + str(_NUMBERS_VI[found[2].lower()]), plain)
-    plain, count = _WORDS.subn("/", plain)
+    plain = _MONTH_VI.sub(lambda found: found[1] + str(_MONTH_NUMBERS_VI[found[2].lower()]), plain)
+    plain, count = _DATE_WORDS.subn("/", plain)
     return re.sub(r"[\s/]+", "/", plain).strip("/") if count else plain
 
 
-def _full_year(year: str) -> int:
+def _expand_year(year: str) -> int:
     """Expand a two-digit year as Excel does, mapping 00 to 29 to this century."""
     return int(year) + (0 if len(year) == 4 else 2000 if int(year) < 30 else 1900)
 
@@ -123,7 +123,7 @@ def has_month_first(text: str) -> bool:
     return match is not None and int(match[1]) <= 12 < int(match[2]) <= 31
 
 
-def is_ambiguous(text: str) -> bool:
+def is_ambiguous_date(text: str) -> bool:
     """Return whether swapping the day and month gives a different valid date."""
     if match := _YEAR_LAST.fullmatch(_MIDNIGHT.sub("", text.strip())):
         first, second = int(match[1]), int(match[2])

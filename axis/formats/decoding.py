@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Final
 
 from axis.formats.bounded import read_file
-from axis.formats.old_fonts import CONVERSIONS, has_foreign_letters, is_unicode
-from axis.formats.syllables import share_of_syllables
+from axis.formats.old_fonts import LEGACY_CONVERSIONS, has_foreign_letters, has_unicode_letters
+from axis.formats.syllables import compute_syllable_ratio
 
 #: Longer byte order marks come first, because the UTF-32 mark begins like the UTF-16 mark.
-_MARKS: Final = (
+_BYTE_ORDER_MARKS: Final = (
     (codecs.BOM_UTF8, "UTF-8"),
     (codecs.BOM_UTF32_LE, "UTF-32"),
     (codecs.BOM_UTF32_BE, "UTF-32"),
@@ -23,7 +23,7 @@ _MARKS: Final = (
     (codecs.BOM_UTF16_BE, "UTF-16"),
 )
 #: The number of characters used to detect the encoding.
-_SAMPLE: Final = 200_000
+_SAMPLE_CHARS: Final = 200_000
 
 
 class UndecodableError(ValueError):
@@ -35,14 +35,14 @@ class UndecodableError(ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Decoded:
+class DecodedText:
     """Decoded text and the name of its original encoding."""
 
     text: str
     encoding: str
 
 
-def decode(data: bytes) -> Decoded:
+def decode_text(data: bytes) -> DecodedText:
     """Decode a file in UTF-8, UTF-16 (with or without a BOM) or a Windows code page.
 
     Text in a legacy font encoding is returned as Western letters, which ``axis.formats.old_fonts``
@@ -51,15 +51,15 @@ def decode(data: bytes) -> Decoded:
     Raises:
         UndecodableError: no encoding is plausible, or several are.
     """
-    for mark, encoding in _MARKS:
+    for mark, encoding in _BYTE_ORDER_MARKS:
         if data.startswith(mark):
             return _decode_as(encoding, data)
-    if unmarked := _utf16_without_mark(data):
+    if unmarked := _detect_utf16_without_bom(data):
         return _decode_as(unmarked, data)
     try:
-        return Decoded(data.decode("utf-8"), "UTF-8")
+        return DecodedText(data.decode("utf-8"), "UTF-8")
     except UnicodeDecodeError as error:
-        return _from_code_page(data, error.start)
+        return _decode_code_page(data, error.start)
 
 
 def read_text(path: Path) -> str:
@@ -69,7 +69,7 @@ def read_text(path: Path) -> str:
         OSError: the file cannot be read.
         ValueError: the file does not contain text.
     """
-    return decode(read_file(path)).text.strip()
+    return decode_text(read_file(path)).text.strip()
 
 
 def read_secret(path: Path) -> bytes:
@@ -79,21 +79,23 @@ def read_secret(path: Path) -> bytes:
         OSError: the file cannot be read.
     """
     data = read_file(path)
-    if data.startswith(tuple(mark for mark, _ in _MARKS)):  # Notepad writes a byte order mark
+    if data.startswith(
+        tuple(mark for mark, _ in _BYTE_ORDER_MARKS)
+    ):  # Notepad writes a byte order mark
         with suppress(UndecodableError):
-            data = decode(data).text.removeprefix("\ufeff").encode()
+            data = decode_text(data).text.removeprefix("\ufeff").encode()
     return data.rstrip(b"\r\n")
 
 
-def _decode_as(encoding: str, data: bytes) -> Decoded:
+def _decode_as(encoding: str, data: bytes) -> DecodedText:
     name = "utf-8-sig" if encoding == "UTF-8" else encoding
     try:
-        return Decoded(data.decode(name), encoding)
+        return DecodedText(data.decode(name), encoding)
     except UnicodeDecodeError as error:
         raise UndecodableError(error.start) from error
 
 
-def _utf16_without_mark(data: bytes) -> str | None:
+def _detect_utf16_without_bom(data: bytes) -> str | None:
     """Recognise UTF-16 by the zero bytes of its ASCII letters."""
     sample = data[:4096]
     even, odd = sample[::2].count(0), sample[1::2].count(0)
@@ -102,9 +104,9 @@ def _utf16_without_mark(data: bytes) -> str | None:
     return "UTF-16LE" if odd > even else "UTF-16BE"
 
 
-def _from_code_page(data: bytes, offset: int) -> Decoded:
+def _decode_code_page(data: bytes, offset: int) -> DecodedText:
     """Decode with the Vietnamese or Western code page, whichever gives more valid words."""
-    if is_unicode(data.decode("utf-8", "replace")):
+    if has_unicode_letters(data.decode("utf-8", "replace")):
         raise UndecodableError(offset)  # UTF-8 with a damaged byte sequence
     candidates: dict[str, str] = {}
     for encoding in ("cp1258", "cp1252"):
@@ -115,23 +117,23 @@ def _from_code_page(data: bytes, offset: int) -> Decoded:
         candidates[encoding] = unicodedata.normalize("NFC", text)
     western = candidates["cp1252"]
     if western == candidates["cp1258"]:
-        return Decoded(western, "Windows-1252")
-    scores = {"Windows-1258": _share(candidates["cp1258"])}
-    scores["Windows-1252"] = _share(western)
+        return DecodedText(western, "Windows-1252")
+    scores = {"Windows-1258": _score_text(candidates["cp1258"])}
+    scores["Windows-1252"] = _score_text(western)
     if has_foreign_letters(western):
         for name in ("TCVN3", "VNI"):
-            scores[name] = _share(CONVERSIONS[name](western[:_SAMPLE]))
+            scores[name] = _score_text(LEGACY_CONVERSIONS[name](western[:_SAMPLE_CHARS]))
     ranked = sorted(scores, key=lambda name: -scores[name])
     best, second = ranked[0], ranked[1]
     if scores[best] < 0.6 or scores[best] == scores[second]:
         raise UndecodableError(offset)
-    return Decoded(candidates["cp1258" if best == "Windows-1258" else "cp1252"], best)
+    return DecodedText(candidates["cp1258" if best == "Windows-1258" else "cp1252"], best)
 
 
-def _share(text: str) -> float:
-    return share_of_syllables(text[:_SAMPLE])
+def _score_text(text: str) -> float:
+    return compute_syllable_ratio(text[:_SAMPLE_CHARS])
 
 
-def line_of(data: bytes, offset: int) -> int:
+def find_line_number(data: bytes, offset: int) -> int:
     """Return the number of the line that contains a byte offset."""
     return len(re.findall(rb"\r\n|\r|\n", data[:offset])) + 1

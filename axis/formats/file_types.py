@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 #: The magic bytes and the name of each file type.
-_KINDS: Final = (
+_MAGIC_BYTES: Final = (
     (b"%PDF", "PDF"),
     (b"{\\rtf", "RTF"),
     (b"\x89PNG", "PNG"),
@@ -16,15 +16,15 @@ _KINDS: Final = (
     (b"7z\xbc\xaf", "7-Zip"),
 )
 #: Some programs save HTML or XML with the file extension of a workbook.
-_MARKUP: Final = re.compile(
+_MARKUP_START: Final = re.compile(
     rb"\s*(?:<\?[^>]*>\s*)*<(?:!doctype html|html|head|meta|table|(?:\w+:)?workbook)\b",
     re.IGNORECASE,
 )
 
 
-def kind_of(data: bytes) -> str | None:
+def detect_file_type(data: bytes) -> str | None:
     """Return the name of a file's binary or markup format, or None if it is not recognised."""
-    for magic, kind in _KINDS:
+    for magic, kind in _MAGIC_BYTES:
         if data.startswith(magic):
             return kind
-    return "HTML / XML" if _MARKUP.match(data.removeprefix(b"\xef\xbb\xbf")) else None
+    return "HTML / XML" if _MARKUP_START.match(data.removeprefix(b"\xef\xbb\xbf")) else None

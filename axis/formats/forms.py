@@ -18,20 +18,20 @@ from typing import Any, Final, TypeVar
 
 import msgspec
 
-from axis.errors import AxisError, Fact, catalogue
-from axis.formats.file_types import kind_of
-from axis.formats.numbers import THOUSANDS
-from axis.structs import ready
+from axis.errors import AxisError, Fact, load_error_catalogue
+from axis.formats.file_types import detect_file_type
+from axis.formats.numbers import DOTTED_THOUSANDS
+from axis.structs import prepare_struct_type
 
 T = TypeVar("T")
 
-MOST_BYTES: Final = 1024 * 1024  #: the maximum size of a form or settings file
+MAX_FORM_BYTES: Final = 1024 * 1024  #: the maximum size of a form or settings file
 #: A quoted Windows path, whose backslashes TOML and JSON would treat as escapes.
 _WINDOWS_PATH: Final = re.compile(r'([=:\[{,]\s*)"((?:[A-Za-z]:|\\\\[\w.\-]+)\\(?!\\)[^"\n]*)"')
 #: The magic bytes of Word and Excel files.
-_OFFICE: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
+_MS_OFFICE_MAGIC: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 #: Two e-mail addresses in one string.
-_ADDRESSES: Final = re.compile(r'@[^"\s,;]+[,;]\s*[^"\s,;]+@')
+_MULTIPLE_EMAILS: Final = re.compile(r'@[^"\s,;]+[,;]\s*[^"\s,;]+@')
 
 
 def read_form(
@@ -60,57 +60,61 @@ def read_form(
     Raises:
         AxisError: ``code``: the file cannot be parsed, or a key or value is invalid.
     """
-    refuse = _Refusals(code, source)
-    text = data if isinstance(data, str) else _decode(data, refuse)
+    refuse = _FormErrorBuilder(code, source)
+    text = data if isinstance(data, str) else _decode_form(data, refuse)
     text = re.sub("\r\n?", "\n", text.removeprefix("\ufeff"))
     if "\\" in text:
         text = _WINDOWS_PATH.sub(lambda found: found[1] + json.dumps(found[2]), text)
-    is_plain = not (THOUSANDS.search(text) or _ADDRESSES.search(text))
+    is_plain = not (DOTTED_THOUSANDS.search(text) or _MULTIPLE_EMAILS.search(text))
 
     def merged(values: Mapping[str, Any]) -> dict[str, Any]:
-        return _merge(_merge(defaults or {}, values), overrides or {})
+        return _merge_values(_merge_values(defaults or {}, values), overrides or {})
 
     # 1. Parse strictly. This is enough for most files, and most commands read a file.
     if text.isascii() and is_plain:
         with suppress(ValueError, RecursionError):
-            return msgspec.convert(merged(_parse(text)), ready(kind), strict=False)
+            return msgspec.convert(
+                merged(_parse_toml_or_json(text)), prepare_struct_type(kind), strict=False
+            )
     # 2. Parse leniently, repairing typing mistakes.
     from axis.formats import mistakes
 
     if tidy:
-        text = mistakes.without_unseen(text)
-    values = merged(mistakes.in_unicode(mistakes.parse_mended(text, _parse, refuse)))
+        text = mistakes.remove_invisible_chars(text)
+    values = merged(
+        mistakes.convert_legacy_text(mistakes.parse_with_repairs(text, _parse_toml_or_json, refuse))
+    )
     if is_plain:
         with suppress(msgspec.ValidationError):
-            return msgspec.convert(values, ready(kind), strict=False)
-    shaped = mistakes.shape(values, kind)
+            return msgspec.convert(values, prepare_struct_type(kind), strict=False)
+    shaped = mistakes.coerce_values(values, kind)
     try:
-        return msgspec.convert(shaped, ready(kind), strict=False)
+        return msgspec.convert(shaped, prepare_struct_type(kind), strict=False)
     except msgspec.ValidationError as error:
-        problem = mistakes.find_problem(str(error), shaped, kind, text)
-        if prefix and mistakes.value_at(overrides or {}, problem.path) is not None:
-            refuse = _Refusals(code, prefix + "_".join(problem.path).upper())
+        problem = mistakes.explain_validation_error(str(error), shaped, kind, text)
+        if prefix and mistakes.get_nested_value(overrides or {}, problem.path) is not None:
+            refuse = _FormErrorBuilder(code, prefix + "_".join(problem.path).upper())
             problem.facts["line"] = 1
         raise refuse(problem.code, **problem.facts) from error
 
 
-def as_saved(path: Path) -> Path:
+def resolve_saved_path(path: Path) -> Path:
     """Return the path of a form or settings file, which Notepad may have saved as ``.toml.txt``."""
     renamed = path.with_name(f"{path.name}.txt")
     return renamed if not path.exists() and renamed.is_file() else path
 
 
-def read_bytes(path: Path) -> bytes:
+def read_form_bytes(path: Path) -> bytes:
     """Read a form or settings file, stopping one byte beyond the size limit.
 
     Raises:
         OSError: the file cannot be read.
     """
     with path.open("rb") as file:
-        return file.read(MOST_BYTES + 1)
+        return file.read(MAX_FORM_BYTES + 1)
 
 
-class _Refusals:
+class _FormErrorBuilder:
     """A factory for the errors of one form or settings file."""
 
     def __init__(self, code: str, source: str) -> None:
@@ -119,24 +123,24 @@ class _Refusals:
 
     def __call__(self, problem: str, **facts: Fact) -> AxisError:
         facts = {"source": self._source, "problem": problem, **facts}
-        facts["reason"] = catalogue()[problem].en.format_map(facts)
+        facts["reason"] = load_error_catalogue()[problem].en.format_map(facts)
         return AxisError(self._code, place=None, **facts)
 
 
-def _decode(data: bytes, refuse: _Refusals) -> str:
-    if len(data) > MOST_BYTES:
-        raise refuse("form.too-large", expected=f"≤ {MOST_BYTES // 1024} kB")
-    if data.startswith(_OFFICE) or kind_of(data):
-        raise refuse("form.other-file", kind=kind_of(data) or "Word, Excel, ZIP")
+def _decode_form(data: bytes, refuse: _FormErrorBuilder) -> str:
+    if len(data) > MAX_FORM_BYTES:
+        raise refuse("form.too-large", expected=f"≤ {MAX_FORM_BYTES // 1024} kB")
+    if data.startswith(_MS_OFFICE_MAGIC) or detect_file_type(data):
+        raise refuse("form.other-file", kind=detect_file_type(data) or "Word, Excel, ZIP")
     if b"\0" not in data:
         try:
             return data.decode("utf-8")
         except UnicodeDecodeError:
             pass
-    from axis.formats.decoding import UndecodableError, decode
+    from axis.formats.decoding import UndecodableError, decode_text
 
     try:
-        text = decode(data).text
+        text = decode_text(data).text
     except UndecodableError as error:
         raise refuse("form.encoding") from error
     if re.search("[\x80-\x9f]", text):  # control characters from an unrecognised code page
@@ -144,7 +148,7 @@ def _decode(data: bytes, refuse: _Refusals) -> str:
     return text
 
 
-def _parse(text: str) -> dict[str, Any]:
+def _parse_toml_or_json(text: str) -> dict[str, Any]:
     """Parse JSON if the text begins with a brace, else TOML.
 
     Decimal numbers are kept as strings, so that 1.10 does not become 1.1.
@@ -155,7 +159,7 @@ def _parse(text: str) -> dict[str, Any]:
     return tomllib.loads(text, parse_float=str)
 
 
-def _merge(base: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
+def _merge_values(base: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
     """Merge two mappings, and their sections key by key, giving precedence to the second."""
     merged = dict(base)
     for key, value in overrides.items():

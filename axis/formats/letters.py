@@ -6,21 +6,26 @@ import re
 from typing import Final
 
 from axis.errors import AxisError, Refusal
-from axis.formats.old_fonts import CONVERSIONS, find_conversion, has_foreign_letters, is_unicode
-from axis.formats.problems import Line, Problems
-from axis.formats.syllables import share_of_syllables
+from axis.formats.old_fonts import (
+    LEGACY_CONVERSIONS,
+    find_conversion,
+    has_foreign_letters,
+    has_unicode_letters,
+)
+from axis.formats.problems import TableErrorCollector, TableLine
+from axis.formats.syllables import compute_syllable_ratio
 
 #: A file without these markers has no cell that lost characters or its value.
-_SIGNS: Final = ("?", "\ufffd", "#", "E+")
+_DATA_LOSS_MARKERS: Final = ("?", "\ufffd", "#", "E+")
 #: Question marks in place of letters.
-_LOST: Final = re.compile(r"\w\?|\?\w|\ufffd")
+_LOST_CHARACTERS: Final = re.compile(r"\w\?|\?\w|\ufffd")
 #: The text that a spreadsheet writes for an error, a too narrow column or a long number.
-_NO_VALUE: Final = re.compile(
+_LOST_VALUE: Final = re.compile(
     r"##+|#(?:N/A|REF!|VALUE!|NAME\?|DIV/0!|NULL!|NUM!)|\d(?:[.,]\d+)?E\+\d+"
 )
 
 
-class Letters:
+class LegacyTextConverter:
     """A converter that detects a file's legacy encoding and converts its cells to Unicode.
 
     Raises:
@@ -28,7 +33,7 @@ class Letters:
     """
 
     def __init__(self, text: str) -> None:
-        self.is_suspect = any(sign in text for sign in _SIGNS)
+        self.is_suspect = any(sign in text for sign in _DATA_LOSS_MARKERS)
         self._is_mixed = False
         self._example: tuple[str, str] | None = None
         self.conversion: str | None = None
@@ -37,32 +42,32 @@ class Letters:
                 self.conversion = find_conversion(text)
             except ValueError as error:
                 raise AxisError("table.misread-letters", got=str(error)[:80]) from error
-            self._is_mixed = is_unicode(text)
+            self._is_mixed = has_unicode_letters(text)
 
     def convert(self, cell: str) -> str:
         """Convert a cell to Unicode, leaving the valid cells of a mixed file unchanged."""
         if self.conversion is None or cell.isascii():
             return cell
-        if self._is_mixed and not has_foreign_letters(cell) and share_of_syllables(cell) == 1:
+        if self._is_mixed and not has_foreign_letters(cell) and compute_syllable_ratio(cell) == 1:
             return cell
         try:
-            converted = CONVERSIONS[self.conversion](cell)
+            converted = LEGACY_CONVERSIONS[self.conversion](cell)
         except ValueError:
             return cell
         if self._example is None and converted != cell:
             self._example = cell, converted
         return converted
 
-    def check(self, line: Line, problems: Problems) -> None:
+    def check(self, line: TableLine, problems: TableErrorCollector) -> None:
         """Add a problem for each cell that lost letters or its value before the file was saved.
 
         Such cells can occur only if ``is_suspect`` is true.
         """
         for column, text in line.cells.items():
-            if _NO_VALUE.fullmatch(text):
-                problems.at(line, column, "table.lost-value", got=text)
-            elif _LOST.search(text):
-                problems.at(line, column, "table.lost-letters", got=text)
+            if _LOST_VALUE.fullmatch(text):
+                problems.add_cell_error(line, column, "table.lost-value", got=text)
+            elif _LOST_CHARACTERS.search(text):
+                problems.add_cell_error(line, column, "table.lost-letters", got=text)
 
     def remarks(self) -> list[Refusal]:
         """Return a warning if any text was converted."""

@@ -7,22 +7,22 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from axis.errors import AxisError, Place, Refusal
-from axis.formats.problems import Line, Problems
-from axis.formats.sources import Source
-from axis.formats.spelling import tidy
-from axis.formats.writing import read_cell
+from axis.errors import AxisError, ErrorLocation, Refusal
+from axis.formats.problems import TableErrorCollector, TableLine
+from axis.formats.sources import RowSource
+from axis.formats.spelling import clean_up_text
+from axis.formats.writing import unescape_csv_cell
 
 #: Printed tables number their columns in the row below the header.
-_NUMBERED: Final = re.compile(r"\(?\d{1,2}\)?")
+_COLUMN_NUMBER: Final = re.compile(r"\(?\d{1,2}\)?")
 #: The start of a totals row, which is recognised even if a row requires only one value.
-_SUM: Final = re.compile(r"(?:tổng (?:cộng|số)|cộng|ghi chú|total)\b", re.IGNORECASE)
+_TOTALS_ROW: Final = re.compile(r"(?:tổng (?:cộng|số)|cộng|ghi chú|total)\b", re.IGNORECASE)
 #: The formula that users write to preserve the leading zeros of a code in CSV.
-_AS_TEXT: Final = re.compile(r'="(.*)"', re.DOTALL)
+_TEXT_FORMULA: Final = re.compile(r'="(.*)"', re.DOTALL)
 
 
 @dataclass(frozen=True, slots=True)
-class Header:
+class TableHeader:
     """The header row of a table."""
 
     number: int
@@ -33,7 +33,7 @@ class Header:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Needed:
+class ColumnRequirements:
     """The columns and values that a table must contain."""
 
     required: Sequence[str]  #: columns that must be present
@@ -42,18 +42,23 @@ class Needed:
 
 
 @dataclass(frozen=True, slots=True)
-class _Incomplete:
+class _IncompleteRow:
     """A row that lacks a required value and may be a heading or a note."""
 
-    line: Line
+    line: TableLine
     missing: Sequence[str]
     has_number: bool  #: the row has a serial number, like the data rows
     is_sum: bool  #: the row is a total or a remark on the table
 
 
-def read_lines(
-    source: Source, header: Header, problems: Problems, *, needed: Needed, sheet: str = ""
-) -> tuple[list[Line], list[Refusal]]:
+def read_table_rows(
+    source: RowSource,
+    header: TableHeader,
+    problems: TableErrorCollector,
+    *,
+    needed: ColumnRequirements,
+    sheet: str = "",
+) -> tuple[list[TableLine], list[Refusal]]:
     """Return the data rows of a table, and a warning for each skipped heading or note.
 
     Args:
@@ -69,15 +74,15 @@ def read_lines(
     width = len(header.cells)
     min_width = max((header.places[column] + 1 for column in needed.required), default=0)
     one_of = [column for column in needed.one_of if column in positions]
-    lines: list[Line] = []
-    incomplete: list[_Incomplete] = []
+    lines: list[TableLine] = []
+    incomplete: list[_IncompleteRow] = []
 
     def clean(cell: str) -> str:
         text = cell if cell.isascii() else letters.convert(cell)
         # Only text files escape cells to prevent their interpretation as formulas.
         if not source.sheet and ("'" in text or '="' in text):
-            text = _as_meant(text)
-        return " ".join(text.split()) if text.isascii() else tidy(text)
+            text = _unescape_cell(text)
+        return " ".join(text.split()) if text.isascii() else clean_up_text(text)
 
     for number, row in source.rows():
         cells = row
@@ -86,28 +91,32 @@ def read_lines(
         if len(cells) != width:
             filled_cells = [cell for cell in cells if cell.strip()]
             is_short = len(cells) < min_width and not source.sheet
-            is_split = is_short and filled_cells and not (len(filled_cells) == 1 and _is_prose(filled_cells[0]))
+            is_split = (
+                is_short
+                and filled_cells
+                and not (len(filled_cells) == 1 and _is_prose(filled_cells[0]))
+            )
             if is_split or any(map(str.strip, cells[width:])):
-                place = Place(line=number, column=min(len(cells), width) + 1)
-                problems.add(wrong_columns(place, header.cells, ", ".join(cells)))
+                place = ErrorLocation(line=number, column=min(len(cells), width) + 1)
+                problems.add(build_wrong_columns_error(place, header.cells, ", ".join(cells)))
                 continue
             cells = [*row, *[""] * (width - len(row))]
         texts = [clean(cells[place]) for place in places]
         # Printed tables repeat the header on each page.
-        if not any(texts) or texts == names or (not lines and _is_numbering(texts)):
+        if not any(texts) or texts == names or (not lines and _is_column_numbering(texts)):
             continue
-        line = Line(
+        line = TableLine(
             number=number,
             cells=dict(zip(header.places, texts, strict=True)),
             positions=positions,
             sheet=sheet,
         )
-        missing = _missing(line, needed.filled, one_of) if "" in texts else []
-        is_sum = texts.count("") == len(texts) - 1 and _SUM.match("".join(texts)) is not None
+        missing = _find_missing_values(line, needed.filled, one_of) if "" in texts else []
+        is_sum = texts.count("") == len(texts) - 1 and _TOTALS_ROW.match("".join(texts)) is not None
         if missing or is_sum:
             first = next(place for place in sorted(places) if cells[place].strip())
             has_number = any(cell.strip(" .").isdecimal() for cell in cells[:first])
-            incomplete.append(_Incomplete(line, missing, has_number, is_sum))
+            incomplete.append(_IncompleteRow(line, missing, has_number, is_sum))
         lines.append(line)
     notes = _find_notes(lines, incomplete, is_wide=len(needed.filled) > 1)
     if notes:
@@ -115,20 +124,22 @@ def read_lines(
     for each in incomplete:
         if each.line.number not in notes:
             for column in each.missing:
-                problems.at(each.line, column, "directory.missing-value")
+                problems.add_cell_error(each.line, column, "directory.missing-value")
     if letters.is_suspect:
         for line in lines:
             letters.check(line, problems)
     return lines, list(notes.values())
 
 
-def _missing(line: Line, filled: Sequence[str], one_of: Sequence[str]) -> list[str]:
+def _find_missing_values(
+    line: TableLine, filled: Sequence[str], one_of: Sequence[str]
+) -> list[str]:
     missing = [column for column in filled if not line.cells[column]]
     has_one = not one_of or any(line.cells[column] for column in one_of)
     return missing if has_one else [*missing, one_of[0]]
 
 
-def wrong_columns(place: Place, expected: Sequence[str], got: str) -> AxisError:
+def build_wrong_columns_error(place: ErrorLocation, expected: Sequence[str], got: str) -> AxisError:
     """Return the error for a row whose cells do not fit the columns."""
     return AxisError(
         "directory.wrong-columns", place=place, expected=", ".join(expected), got=got[:200]
@@ -136,7 +147,7 @@ def wrong_columns(place: Place, expected: Sequence[str], got: str) -> AxisError:
 
 
 def _find_notes(
-    lines: Sequence[Line], incomplete: Sequence[_Incomplete], *, is_wide: bool
+    lines: Sequence[TableLine], incomplete: Sequence[_IncompleteRow], *, is_wide: bool
 ) -> dict[int, Refusal]:
     """Return a warning for each row that is a heading or note, keyed by row number.
 
@@ -155,7 +166,7 @@ def _find_notes(
         is_below = has_gap and line.number > lines[last].number
         is_note = is_below or (is_wide and len(texts) == 1)
         if each.is_sum or (is_note and not each.has_number and all(map(_is_prose, texts))):
-            place, got = Place(line=line.number), " – ".join(texts)[:80]
+            place, got = ErrorLocation(line=line.number), " – ".join(texts)[:80]
             remark = AxisError("table.note", place=place, line=line.where, got=got)
             notes[line.number] = remark.refusal
     return notes
@@ -166,18 +177,18 @@ def _is_prose(text: str) -> bool:
     return " " in text.strip() or text.rstrip().endswith(":")
 
 
-def _is_numbering(texts: Sequence[str]) -> bool:
+def _is_column_numbering(texts: Sequence[str]) -> bool:
     """Return whether a row only numbers the columns, as in 1, 2, 3 or (1), (2), (3)."""
-    if len(texts) < 2 or not all(map(_NUMBERED.fullmatch, texts)):
+    if len(texts) < 2 or not all(map(_COLUMN_NUMBER.fullmatch, texts)):
         return False
     numbers = sorted(int(text.strip("()")) for text in texts)
     return numbers == list(range(numbers[0], numbers[0] + len(numbers)))
 
 
-def _as_meant(text: str) -> str:
+def _unescape_cell(text: str) -> str:
     """Remove the escaping that prevents a spreadsheet from reformatting a cell."""
     if "'" in text:
-        return read_cell(text.strip())
-    if text.startswith('="') and (match := _AS_TEXT.fullmatch(text.strip())):
+        return unescape_csv_cell(text.strip())
+    if text.startswith('="') and (match := _TEXT_FORMULA.fullmatch(text.strip())):
         return match[1]
     return text

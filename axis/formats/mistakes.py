@@ -18,56 +18,68 @@ from typing import Any, Final, Protocol
 from msgspec import inspect
 
 from axis.errors import AxisError, Fact
-from axis.formats.days import read_day
-from axis.formats.numbers import THOUSANDS
-from axis.formats.old_fonts import CONVERSIONS, find_conversion, has_foreign_letters, is_unicode
-from axis.formats.spelling import comparable
-from axis.structs import described
+from axis.formats.days import normalize_date
+from axis.formats.numbers import DOTTED_THOUSANDS
+from axis.formats.old_fonts import (
+    LEGACY_CONVERSIONS,
+    find_conversion,
+    has_foreign_letters,
+    has_unicode_letters,
+)
+from axis.formats.spelling import to_comparison_key
+from axis.structs import get_type_info
 
 #: The maximum number of characters to parse again. More faulty lines are not typing mistakes.
-_PARSED_AGAIN: Final = 4_000_000
-_LONGEST_LINE: Final = 2_000  #: longer lines are not repaired
+_MAX_REPARSED_CHARS: Final = 4_000_000
+_MAX_LINE_CHARS: Final = 2_000  #: longer lines are not repaired
 
-_DOUBLE, _SINGLE = '"“”„‟″«»', "'‘’‚‛′`"
+_DOUBLE_QUOTES, _SINGLE_QUOTES = '"“”„‟″«»', "'‘’‚‛′`"
 #: A quoted string, with straight or typographic quotes.
-_QUOTED: Final = rf"(?:[{_DOUBLE}][^{_DOUBLE}]*[{_DOUBLE}]|[{_SINGLE}][^{_SINGLE}]*[{_SINGLE}])"
-_ONE: Final = re.compile(_QUOTED)
-_LIST: Final = re.compile(rf"(\[?)\s*({_QUOTED}(?:\s*[,;]\s*{_QUOTED})*)\s*[,;]?\s*(\]?)(\s*#.*)?")
+_QUOTED_PATTERN: Final = (
+    rf"(?:[{_DOUBLE_QUOTES}][^{_DOUBLE_QUOTES}]*[{_DOUBLE_QUOTES}]|[{_SINGLE_QUOTES}"
+    rf"][^{_SINGLE_QUOTES}]*[{_SINGLE_QUOTES}])"
+)
+_QUOTED_STRING: Final = re.compile(_QUOTED_PATTERN)
+_QUOTED_LIST: Final = re.compile(
+    rf"(\[?)\s*({_QUOTED_PATTERN}(?:\s*[,;]\s*{_QUOTED_PATTERN})*)\s*[,;]?\s*(\]?)(\s*#.*)?"
+)
 #: A quoted string that itself contains quotes.
-_NESTED: Final = re.compile(
-    rf"[{_DOUBLE}](.*?)[{_DOUBLE}](\s*#.*)?|[{_SINGLE}](.*?)[{_SINGLE}](\s*#.*)?"
+_NESTED_QUOTES: Final = re.compile(
+    rf"[{_DOUBLE_QUOTES}](.*?)[{_DOUBLE_QUOTES}](\s*#.*)?|[{_SINGLE_QUOTES}](.*?)[{_SINGLE_QUOTES}](\s*#.*)?"
 )
 #: The first and the last line of a string that spans several lines.
-_OPEN: Final = re.compile(rf"(\s*[\w.\-]+\s*[=:]\s*)[{_DOUBLE}]([^{_DOUBLE}]*)")
-_END: Final = re.compile(rf"([^{_DOUBLE}=]*)[{_DOUBLE}]\s*")
-_MOST_LINES: Final = 10  #: for a string that an editor wrapped
+_UNTERMINATED_STRING: Final = re.compile(
+    rf"(\s*[\w.\-]+\s*[=:]\s*)[{_DOUBLE_QUOTES}]([^{_DOUBLE_QUOTES}]*)"
+)
+_STRING_END: Final = re.compile(rf"([^{_DOUBLE_QUOTES}=]*)[{_DOUBLE_QUOTES}]\s*")
+_MAX_WRAPPED_LINES: Final = 10  #: for a string that an editor wrapped
 #: Comment markers of older configuration formats, and the code fence of copied text.
-_REMARK: Final = re.compile(r"\s*(?:;|//|```)")
-_YES: Final = frozenset({"có", "yes", "đúng", "x", "on"})
-_NO: Final = frozenset({"không", "no", "sai", "off"})
-_BARE: Final = re.compile(rf"[^\[\]{{}}#{_DOUBLE}]+")
-_BARE_LIST: Final = re.compile(rf"\[([^\[\]{{}}#{_DOUBLE}{_SINGLE}]+)\]")
-_PAIR: Final = re.compile(
-    rf"\s*([{_DOUBLE}{_SINGLE}]?)([\w.\-]+)[{_DOUBLE}{_SINGLE}]?\s*[=:]\s*(\S.*)"
+_COMMENT_START: Final = re.compile(r"\s*(?:;|//|```)")
+_TRUE_WORDS: Final = frozenset({"có", "yes", "đúng", "x", "on"})
+_FALSE_WORDS: Final = frozenset({"không", "no", "sai", "off"})
+_UNQUOTED_VALUE: Final = re.compile(rf"[^\[\]{{}}#{_DOUBLE_QUOTES}]+")
+_UNQUOTED_LIST: Final = re.compile(rf"\[([^\[\]{{}}#{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]+)\]")
+_KEY_VALUE_PAIR: Final = re.compile(
+    rf"\s*([{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]?)([\w.\-]+)[{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]?\s*[=:]\s*(\S.*)"
 )
 #: JSON strings, which are kept, and comments and trailing commas, which JSON does not allow.
-_BETWEEN: Final = re.compile(r'("(?:[^"\\\n]|\\.)*")|(?<!\S)//[^\n]*|,(?=\s*[}\]])')
+_JSON_EXTENSIONS: Final = re.compile(r'("(?:[^"\\\n]|\\.)*")|(?<!\S)//[^\n]*|,(?=\s*[}\]])')
 
 #: Addresses contain no comma or space, so one string may safely list several.
 _ADDRESS: Final = re.compile(r"[^\s@]+@[^\s@]+|https?://\S+")
 #: A date range.
-_FROM_TO: Final = re.compile(r"(?:từ\s+)?(\S.*?)\s+(?:-|–|→|đến|to)\s+(\S.*)", re.IGNORECASE)
-_MOST_DAYS: Final = 60
+_DATE_RANGE: Final = re.compile(r"(?:từ\s+)?(\S.*?)\s+(?:-|–|→|đến|to)\s+(\S.*)", re.IGNORECASE)
+_MAX_RANGE_DAYS: Final = 60
 #: Invisible spaces and marks that come with text copied from a web page or a chat.
-_UNSEEN: Final = str.maketrans(
+_INVISIBLE_CHARS: Final = str.maketrans(
     {"\u00a0": " ", "\u202f": " "} | dict.fromkeys("\u00ad\u200b\u2060\ufeff")
 )
 #: Control characters that no document may contain. Word processors use them as line breaks.
-_CONTROLS: Final = re.compile("[\0-\x08\x0b\x0c\x0e-\x1f\x7f\u2028\u2029]")
+_CONTROL_CHARS: Final = re.compile("[\0-\x08\x0b\x0c\x0e-\x1f\x7f\u2028\u2029]")
 
 
 @dataclass(frozen=True, slots=True)
-class Problem:
+class FormProblem:
     """An invalid form value, with its error code, message facts and key path."""
 
     code: str
@@ -75,14 +87,14 @@ class Problem:
     path: list[str]
 
 
-class Refuse(Protocol):
+class FormErrorFactory(Protocol):
     """A callable that creates the error for a problem in a form."""
 
     def __call__(self, problem: str, **facts: Fact) -> AxisError: ...
 
 
-def parse_mended(
-    text: str, parse: Callable[[str], dict[str, Any]], refuse: Refuse
+def parse_with_repairs(
+    text: str, parse: Callable[[str], dict[str, Any]], refuse: FormErrorFactory
 ) -> dict[str, Any]:
     """Parse TOML or JSON, repairing each line at which the parser fails.
 
@@ -99,7 +111,7 @@ def parse_mended(
             raise refuse("form.line", line=1, start="–") from error
         except ValueError as error:
             if is_json and not is_trimmed:
-                text, is_trimmed = _BETWEEN.sub(lambda part: part[1] or "", text), True
+                text, is_trimmed = _JSON_EXTENSIONS.sub(lambda part: part[1] or "", text), True
                 continue
             lines = text.split("\n")
             found = re.search(r"\bline (\d+)", str(error))
@@ -107,156 +119,156 @@ def parse_mended(
             number = int(found[1]) if found else last
             line = lines[number - 1]
             if re.search("overwrite|twice", str(error)):
-                raise refuse("form.repeated-key", line=number, key=_start(line)) from error
-            new = _mend(line, is_json)
-            if new == line and not is_json and (joined := _close(lines, number)):
+                raise refuse("form.repeated-key", line=number, key=_extract_key(line)) from error
+            new = _repair_line(line, is_json)
+            if new == line and not is_json and (joined := _close_open_string(lines, number)):
                 new = joined
-            is_over_limit = len(repaired) * len(text) > _PARSED_AGAIN
+            is_over_limit = len(repaired) * len(text) > _MAX_REPARSED_CHARS
             if new == line or number in repaired or is_over_limit:
-                raise refuse("form.line", line=number, start=_start(line)) from error
+                raise refuse("form.line", line=number, start=_extract_key(line)) from error
             repaired.add(number)
             lines[number - 1] = new
             text = "\n".join(lines)
 
 
-def _close(lines: list[str], number: int) -> str | None:
+def _close_open_string(lines: list[str], number: int) -> str | None:
     """Return a line with its unterminated string joined to the continuation lines below.
 
     The continuation lines are blanked. If the string does not end below, the missing closing quote
     is added.
     """
-    begin = _OPEN.fullmatch(lines[number - 1])
-    if begin is None or len(begin[0]) > _LONGEST_LINE:
+    begin = _UNTERMINATED_STRING.fullmatch(lines[number - 1])
+    if begin is None or len(begin[0]) > _MAX_LINE_CHARS:
         return None
     parts = [begin[2].strip()]
-    for at in range(number, min(len(lines), number + _MOST_LINES)):
-        if end := _END.fullmatch(lines[at]):
+    for at in range(number, min(len(lines), number + _MAX_WRAPPED_LINES)):
+        if end := _STRING_END.fullmatch(lines[at]):
             lines[number : at + 1] = [""] * (at + 1 - number)
-            return begin[1] + _quote(" ".join([*parts, end[1].strip()]).strip())
+            return begin[1] + _quote_string(" ".join([*parts, end[1].strip()]).strip())
         if "=" in lines[at] or not lines[at].strip():
             break
         parts.append(lines[at].strip())
-    return begin[1] + _quote(parts[0]) if parts[0] else None
+    return begin[1] + _quote_string(parts[0]) if parts[0] else None
 
 
-def _start(line: str) -> str:
+def _extract_key(line: str) -> str:
     """Return only the key of a line, because the rest may be a secret."""
     found = re.match(r"\W*([\w.\-]{1,40})", line)
     return found[1] if found else "–"
 
 
-def _mend(line: str, is_json: bool) -> str:
+def _repair_line(line: str, is_json: bool) -> str:
     """Return a line with its value in straight quotes, or unchanged if it is ambiguous."""
-    if len(line) > _LONGEST_LINE:
+    if len(line) > _MAX_LINE_CHARS:
         return line
-    line = line.translate(_UNSEEN).rstrip()
-    if _REMARK.match(line):
+    line = line.translate(_INVISIBLE_CHARS).rstrip()
+    if _COMMENT_START.match(line):
         return f"#{line}"
-    pair = _PAIR.fullmatch(line)
+    pair = _KEY_VALUE_PAIR.fullmatch(line)
     if pair is None:
-        return _ONE.sub(lambda found: _quote(found[0][1:-1]), line)
+        return _QUOTED_STRING.sub(lambda found: _quote_string(found[0][1:-1]), line)
     quote, key, value = pair.groups()
     comma = "," if is_json and value.endswith(",") else ""
-    new = _mend_value(value.removesuffix(comma))
+    new = _repair_value(value.removesuffix(comma))
     if new is None:
         return line
     if is_json:
-        return f"{_quote(key)}: {new}{comma}"
-    return f"{_quote(key) if quote or not key.isascii() else key} = {new}"
+        return f"{_quote_string(key)}: {new}{comma}"
+    return f"{_quote_string(key) if quote or not key.isascii() else key} = {new}"
 
 
-def _mend_value(value: str) -> str | None:
-    if (found := _LIST.fullmatch(value)) and bool(found[1]) == bool(found[3]):
-        texts = [_quote(text[1:-1]) for text in _ONE.findall(found[2])]
+def _repair_value(value: str) -> str | None:
+    if (found := _QUOTED_LIST.fullmatch(value)) and bool(found[1]) == bool(found[3]):
+        texts = [_quote_string(text[1:-1]) for text in _QUOTED_STRING.findall(found[2])]
         return f"[{', '.join(texts)}]" if found[1] or len(texts) > 1 else texts[0]
-    if found := _LIST.fullmatch(value):  # a list that spans several lines
-        return _ONE.sub(lambda text: _quote(text[0][1:-1]), value)
-    if found := _NESTED.fullmatch(value):
-        return _quote(found[1] if found[1] is not None else found[3])
-    if found := _BARE_LIST.fullmatch(value):
+    if found := _QUOTED_LIST.fullmatch(value):  # a list that spans several lines
+        return _QUOTED_STRING.sub(lambda text: _quote_string(text[0][1:-1]), value)
+    if found := _NESTED_QUOTES.fullmatch(value):
+        return _quote_string(found[1] if found[1] is not None else found[3])
+    if found := _UNQUOTED_LIST.fullmatch(value):
         texts = [text.strip() for text in re.split("[,;]", found[1])]
-        return f"[{', '.join(_quote(text) for text in texts if text)}]"
-    return _quote(value) if _BARE.fullmatch(value) else None
+        return f"[{', '.join(_quote_string(text) for text in texts if text)}]"
+    return _quote_string(value) if _UNQUOTED_VALUE.fullmatch(value) else None
 
 
-def _quote(text: str) -> str:
+def _quote_string(text: str) -> str:
     return json.dumps(text, ensure_ascii=False)
 
 
-def without_unseen(text: str) -> str:
+def remove_invisible_chars(text: str) -> str:
     """Normalise spaces, compose letters and remove invisible characters."""
-    return unicodedata.normalize("NFC", _CONTROLS.sub(" ", text.translate(_UNSEEN)))
+    return unicodedata.normalize("NFC", _CONTROL_CHARS.sub(" ", text.translate(_INVISIBLE_CHARS)))
 
 
-def in_unicode(values: Any) -> Any:
+def convert_legacy_text(values: Any) -> Any:
     """Convert all strings that use a legacy font encoding or misread UTF-8 to Unicode."""
-    texts = "\n".join(_texts(values))
+    texts = "\n".join(_iter_strings(values))
     try:
         name = find_conversion(texts) if has_foreign_letters(texts) else None
     except ValueError:  # text in another language
         name = None
     if name is None:
         return values
-    is_mixed = is_unicode(texts)
+    is_mixed = has_unicode_letters(texts)
 
     def convert(text: str) -> str:
         if text.isascii() or (is_mixed and not has_foreign_letters(text)):
             return text
         try:
-            return CONVERSIONS[name](text)
+            return LEGACY_CONVERSIONS[name](text)
         except ValueError:
             return text
 
-    return _converted(values, convert)
+    return _map_strings(values, convert)
 
 
-def _texts(value: Any) -> Iterator[str]:
+def _iter_strings(value: Any) -> Iterator[str]:
     if isinstance(value, str):
         yield value
     elif isinstance(value, list | dict):
         for item in value.values() if isinstance(value, dict) else value:
-            yield from _texts(item)
+            yield from _iter_strings(item)
 
 
-def _converted(value: Any, convert: Callable[[str], str]) -> Any:
+def _map_strings(value: Any, convert: Callable[[str], str]) -> Any:
     match value:
         case dict():
-            return {key: _converted(item, convert) for key, item in value.items()}
+            return {key: _map_strings(item, convert) for key, item in value.items()}
         case list():
-            return [_converted(item, convert) for item in value]
+            return [_map_strings(item, convert) for item in value]
         case str():
             return convert(value)
         case _:
             return value
 
 
-def shape(values: dict[str, Any], kind: type) -> Any:
+def coerce_values(values: dict[str, Any], kind: type) -> Any:
     """Coerce values to the field types of a struct where the conversion is unambiguous."""
-    return _shape(values, described(kind))
+    return _coerce_value(values, get_type_info(kind))
 
 
-def _shape(value: Any, kind: inspect.Type) -> Any:
+def _coerce_value(value: Any, kind: inspect.Type) -> Any:
     match kind:
         case inspect.UnionType():
-            return _shape(value, _member(value, kind))
+            return _coerce_value(value, _select_union_member(value, kind))
         case inspect.StructType() if isinstance(value, dict):
             fields = {field.encode_name: field.type for field in kind.fields}
             shaped = {}
             for written, item in value.items():
-                key = _key(written, fields.keys() - value.keys())
-                if item is None or (item == "" and _is_number(fields.get(key))):
+                key = _match_field_name(written, fields.keys() - value.keys())
+                if item is None or (item == "" and _is_number_or_bool(fields.get(key))):
                     continue  # treat the key as absent
-                shaped[key] = _shape(item, fields[key]) if key in fields else item
+                shaped[key] = _coerce_value(item, fields[key]) if key in fields else item
             return shaped
         case inspect.ListType() | inspect.VarTupleType():
             items = value if isinstance(value, list | tuple) else [value] if value != "" else []
-            parts = [part for item in items for part in _parts(item, kind.item_type)]
-            return [_shape(part, kind.item_type) for part in parts]
+            parts = [part for item in items for part in _split_list_item(item, kind.item_type)]
+            return [_coerce_value(part, kind.item_type) for part in parts]
         case inspect.DictType() if isinstance(value, dict):
-            return {key: _shape(item, kind.value_type) for key, item in value.items()}
+            return {key: _coerce_value(item, kind.value_type) for key, item in value.items()}
         case inspect.DateType() if isinstance(value, str):
             with suppress(ValueError):
-                return read_day(value)
+                return normalize_date(value)
             return value
         case inspect.StrType() if isinstance(value, date):
             return value.isoformat().replace("T", " ")
@@ -265,75 +277,75 @@ def _shape(value: Any, kind: inspect.Type) -> Any:
         case inspect.StrType() if isinstance(value, int) and not isinstance(value, bool):
             return str(value)
         case inspect.IntType() if isinstance(value, str):
-            return f"{value} " if THOUSANDS.fullmatch(value) else value.strip()
+            return f"{value} " if DOTTED_THOUSANDS.fullmatch(value) else value.strip()
         case inspect.FloatType() if isinstance(value, str):
             return re.sub(r"^(\d+),(\d{1,2})$", r"\1.\2", value.strip())
         case inspect.BoolType() if isinstance(value, str):
             word = value.strip().lower()
-            return True if word in _YES else False if word in _NO else value
+            return True if word in _TRUE_WORDS else False if word in _FALSE_WORDS else value
         case inspect.LiteralType() if isinstance(value, str):
-            return _choice(value, kind) or value
+            return _match_choice(value, kind) or value
         case _:
             return value
 
 
-def _parts(item: Any, kind: inspect.Type) -> list[Any]:
+def _split_list_item(item: Any, kind: inspect.Type) -> list[Any]:
     """Split a list item that contains several addresses, dates or date ranges."""
     if not isinstance(item, str):
         return [item]
     parts = [part.strip() for part in re.split("[,;\n]", item) if part.strip()]
     if isinstance(kind, inspect.DateType):
-        return [day for part in parts for day in _days_of(part)]
+        return [day for part in parts for day in _expand_date_range(part)]
     return parts if len(parts) > 1 and all(map(_ADDRESS.fullmatch, parts)) else [item]
 
 
-def _days_of(text: str) -> list[str]:
+def _expand_date_range(text: str) -> list[str]:
     """Expand a date range such as ``14/02/2026 - 22/02/2026``, leaving other text unchanged."""
-    found = _FROM_TO.fullmatch(text)
+    found = _DATE_RANGE.fullmatch(text)
     if found is None:
         return [text]
     try:
-        first, last = (date.fromisoformat(read_day(day)) for day in found.groups())
+        first, last = (date.fromisoformat(normalize_date(day)) for day in found.groups())
     except ValueError:
         return [text]
     count = (last - first).days + 1
-    if not 0 < count <= _MOST_DAYS:
+    if not 0 < count <= _MAX_RANGE_DAYS:
         return [text]
     return [(first + timedelta(days=after)).isoformat() for after in range(count)]
 
 
-def _choice(value: str, kind: inspect.Type) -> Any:
+def _match_choice(value: str, kind: inspect.Type) -> Any:
     """Return the allowed value that matches a string, such as ``hỏa tốc`` for ``Hoả tốc``."""
     words = kind.values if isinstance(kind, inspect.LiteralType) else ()
-    normalized = comparable(value)
-    return next((word for word in words if comparable(str(word)) == normalized), None)
+    normalized = to_comparison_key(value)
+    return next((word for word in words if to_comparison_key(str(word)) == normalized), None)
 
 
-def _is_number(kind: inspect.Type | None) -> bool:
+def _is_number_or_bool(kind: inspect.Type | None) -> bool:
     """Return whether a type is numeric or boolean and therefore cannot be empty."""
     if isinstance(kind, inspect.UnionType):
-        kind = _member("", kind)
+        kind = _select_union_member("", kind)
     return isinstance(kind, inspect.IntType | inspect.FloatType | inspect.BoolType)
 
 
-def _member(value: object, union: inspect.UnionType) -> inspect.Type:
+def _select_union_member(value: object, union: inspect.UnionType) -> inspect.Type:
     """Return the member of a union type that best matches a value."""
     kinds = [kind for kind in union.types if not isinstance(kind, inspect.NoneType)]
     is_table = isinstance(value, dict)
-    if isinstance(value, str) and (named := [kind for kind in kinds if _choice(value, kind)]):
+    if isinstance(value, str) and (named := [kind for kind in kinds if _match_choice(value, kind)]):
         return named[0]
     return next(
         (kind for kind in kinds if isinstance(kind, inspect.StructType) == is_table), kinds[0]
     )
 
 
-def _key(written: str, unused_fields: Set[str]) -> str:
+def _match_field_name(written: str, unused_fields: Set[str]) -> str:
     """Return the field name that matches a key, ignoring case and ``-`` in place of ``_``."""
     key = written.lower().replace("-", "_")
     return key if key in unused_fields else written
 
 
-def value_at(values: object, path: list[str]) -> object:
+def get_nested_value(values: object, path: list[str]) -> object:
     """Return the nested value at a key path, or None if there is none."""
     for name in path:
         if isinstance(values, Mapping):
@@ -345,38 +357,40 @@ def value_at(values: object, path: list[str]) -> object:
     return values if path else None
 
 
-def find_problem(error: str, values: Mapping[str, Any], struct: type, text: str) -> Problem:
+def explain_validation_error(
+    error: str, values: Mapping[str, Any], struct: type, text: str
+) -> FormProblem:
     """Convert a msgspec validation error to a form problem with a line number."""
     message, _, place = error.partition(" - at `$")
     path = re.findall(r"\w[\w\-]*", place)
-    kind: inspect.Type = described(struct)
+    kind: inspect.Type = get_type_info(struct)
     for name in path:
-        kind = _inner(kind, name)
+        kind = _get_inner_type(kind, name)
     if found := re.match(r"Object (contains unknown|missing required) field `(.+?)`", message):
         key = found[2]
         if isinstance(kind, inspect.UnionType):
-            kind = _member({}, kind)
+            kind = _select_union_member({}, kind)
         names = [field.encode_name for field in getattr(kind, "fields", ())]
         path = [*path, key]
         if found[1] == "missing required":
-            return Problem("form.missing-key", {"key": ".".join(path)}, path)
+            return FormProblem("form.missing-key", {"key": ".".join(path)}, path)
         near = get_close_matches(key.lower(), names, n=3) or names
-        facts = {"line": _line_of(text, path), "key": key, "expected": ", ".join(near)}
-        return Problem("form.unknown-key", facts, path)
-    got = value_at(values, path)
+        facts = {"line": _find_key_line(text, path), "key": key, "expected": ", ".join(near)}
+        return FormProblem("form.unknown-key", facts, path)
+    got = get_nested_value(values, path)
     facts = {
-        "line": _line_of(text, path),
+        "line": _find_key_line(text, path),
         "key": ".".join(name for name in path if not name.isdecimal()),
-        "expected": _described(kind),
+        "expected": _describe_type(kind),
         "got": (str(got)[:60] or '""') if isinstance(got, str | int | float) else "[…]",
     }
-    return Problem("form.wrong-value", facts, path)
+    return FormProblem("form.wrong-value", facts, path)
 
 
-def _inner(kind: inspect.Type, name: str) -> inspect.Type:
+def _get_inner_type(kind: inspect.Type, name: str) -> inspect.Type:
     """Return the type of the named field or item of a container type."""
     if isinstance(kind, inspect.UnionType):
-        kind = _member({}, kind)
+        kind = _select_union_member({}, kind)
     if isinstance(kind, inspect.StructType):
         return next((field.type for field in kind.fields if field.encode_name == name), kind)
     if isinstance(kind, inspect.DictType):
@@ -384,12 +398,12 @@ def _inner(kind: inspect.Type, name: str) -> inspect.Type:
     return getattr(kind, "item_type", kind)
 
 
-def _described(kind: inspect.Type) -> str:
+def _describe_type(kind: inspect.Type) -> str:
     """Return a language-neutral example of the values that a type accepts."""
     match kind:
         case inspect.UnionType():
             return " | ".join(
-                _described(member)
+                _describe_type(member)
                 for member in kind.types
                 if not isinstance(member, inspect.NoneType)
             )
@@ -411,14 +425,14 @@ def _described(kind: inspect.Type) -> str:
         case inspect.StrType():
             return f'"{kind.pattern}"' if kind.pattern else '"…"'
         case inspect.ListType() | inspect.VarTupleType():
-            return f"[{_described(kind.item_type)}, …]"
+            return f"[{_describe_type(kind.item_type)}, …]"
         case inspect.StructType():
             return f"{{{', '.join(field.encode_name for field in kind.fields)}}}"
         case _:
             return "…"
 
 
-def _line_of(text: str, path: list[str]) -> int:
+def _find_key_line(text: str, path: list[str]) -> int:
     """Return the approximate line number of the key at a path."""
     at = 0
     for name in path:

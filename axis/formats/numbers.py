@@ -6,4 +6,4 @@ import re
 from typing import Final
 
 #: ``1.000`` means one thousand in Vietnam, but one in TOML.
-THOUSANDS: Final = re.compile(r"\b\d{1,3}\.\d{3}\b(?![.\w])")
+DOTTED_THOUSANDS: Final = re.compile(r"\b\d{1,3}\.\d{3}\b(?![.\w])")

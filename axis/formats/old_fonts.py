@@ -12,10 +12,10 @@ import unicodedata
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from axis.formats.syllables import share_of_syllables
+from axis.formats.syllables import compute_syllable_ratio
 
 #: Characters from 0xA1 upwards. The capitals with tones follow TCVN 5712 (VN2).
-_TCVN3: Final = dict(
+_TCVN3_TO_UNICODE: Final = dict(
     zip(
         range(0xA1, 0x100),
         "ĂÂÊÔƠƯĐăâêôơưđẰ\u0300\u0309\u0303\u0301\u0323àảãáạẲằẳẵắẴẮẦẨẪẤỀặầẩẫấậèỂẻẽ"
@@ -45,33 +45,33 @@ _VNI_MARKS: Final = {
     "ë": "\u0306\u0323",
 }
 _VNI_LETTERS: Final = dict(zip("íìæóòôöîñ", "íìỉĩịơưỵđ", strict=True))
-_VNI_MARKED: Final = re.compile(f"([aeouyôö])([{''.join(_VNI_MARKS)}])", re.IGNORECASE)
+_VNI_MARKED_VOWEL: Final = re.compile(f"([aeouyôö])([{''.join(_VNI_MARKS)}])", re.IGNORECASE)
 _VNI_LETTER: Final = re.compile(f"[{''.join(_VNI_LETTERS)}]", re.IGNORECASE)
 
 #: Characters that are rare in Vietnamese Unicode text but common in the three encodings.
-_FOREIGN: Final = re.compile(
+_FOREIGN_CHARS: Final = re.compile(
     "[\u0080-\u009f¡-¯±-¿ÄÅÆÇËÎÏÑÖ×ØÛÜÞßäåæçëîïñö÷øûüþÿŒœŠšŽžŸƒˆ˜™€‚„†‡‰‹›]"
 )
 #: Vietnamese letters that none of the three encodings produces.
-_UNICODE: Final = re.compile("[ăđơưĂĐƠƯ\u1ea0-\u1ef9]")
+_UNICODE_ONLY_LETTERS: Final = re.compile("[ăđơưĂĐƠƯ\u1ea0-\u1ef9]")
 #: VNI diacritics that are also Vietnamese letters, but never follow these vowels.
 _VNI_PAIR: Final = re.compile("a[ùõâáàãêéèú]|e[ùõâáàã]|o[ùâêú]|u[ùõ]", re.IGNORECASE)
 
 #: The minimum fraction of words that a conversion must turn into valid Vietnamese.
-_ENOUGH: Final = 0.75
+_MIN_VALID_RATIO: Final = 0.75
 #: A symbol after a letter, in a combination that no language uses.
-_BROKEN: Final = re.compile("[^\\W\\d_][\u0080-\u009f¡-©«-¯±-¶¸¹»-¿]")
+_GARBLED_SEQUENCE: Final = re.compile("[^\\W\\d_][\u0080-\u009f¡-©«-¯±-¶¸¹»-¿]")
 
 
 def from_tcvn3(text: str) -> str:
     """Convert text that was written for .VnTime and the other fonts of TCVN3."""
-    return unicodedata.normalize("NFC", text.translate(_TCVN3))
+    return unicodedata.normalize("NFC", text.translate(_TCVN3_TO_UNICODE))
 
 
 def from_vni(text: str) -> str:
     """Convert text that was written for VNI-Times and the other fonts of VNI."""
-    marked = _VNI_MARKED.sub(_vni_marked, text)
-    return unicodedata.normalize("NFC", _VNI_LETTER.sub(_vni_letter, marked))
+    marked = _VNI_MARKED_VOWEL.sub(_convert_vni_diacritic, text)
+    return unicodedata.normalize("NFC", _VNI_LETTER.sub(_convert_vni_letter, marked))
 
 
 def from_misread_utf8(text: str) -> str:
@@ -80,10 +80,10 @@ def from_misread_utf8(text: str) -> str:
     Raises:
         ValueError: characters were lost, or the text was never UTF-8.
     """
-    return _western(text).decode("utf-8")
+    return _encode_windows_1252(text).decode("utf-8")
 
 
-CONVERSIONS: Final[Mapping[str, Callable[[str], str]]] = {
+LEGACY_CONVERSIONS: Final[Mapping[str, Callable[[str], str]]] = {
     "TCVN3": from_tcvn3,
     "VNI": from_vni,
     "UTF-8 read as Windows-1252": from_misread_utf8,
@@ -92,14 +92,14 @@ CONVERSIONS: Final[Mapping[str, Callable[[str], str]]] = {
 
 def has_foreign_letters(text: str) -> bool:
     """Return whether text has characters that suggest a legacy font or misread UTF-8."""
-    if _FOREIGN.search(text):
+    if _FOREIGN_CHARS.search(text):
         return True
-    return not is_unicode(text) and _VNI_PAIR.search(text) is not None
+    return not has_unicode_letters(text) and _VNI_PAIR.search(text) is not None
 
 
-def is_unicode(text: str) -> bool:
+def has_unicode_letters(text: str) -> bool:
     """Return whether text contains Vietnamese letters that indicate correct Unicode."""
-    return _UNICODE.search(text) is not None
+    return _UNICODE_ONLY_LETTERS.search(text) is not None
 
 
 def find_conversion(text: str) -> str | None:
@@ -111,28 +111,28 @@ def find_conversion(text: str) -> str | None:
     parts = [line for line in re.split(r"[\r\n\t]+", text) if has_foreign_letters(line)][:2000]
     if not parts:
         return None
-    original_share = share_of_syllables("\n".join(parts))
-    shares = {name: _share_after(name, parts) for name in CONVERSIONS}
+    original_share = compute_syllable_ratio("\n".join(parts))
+    shares = {name: _score_conversion(name, parts) for name in LEGACY_CONVERSIONS}
     best = max(shares, key=lambda name: shares[name])
-    if shares[best] > original_share and shares[best] >= _ENOUGH:
+    if shares[best] > original_share and shares[best] >= _MIN_VALID_RATIO:
         return best
-    broken = next((part for part in parts if _BROKEN.search(part)), None)
-    if broken is None or is_unicode(text):
+    broken = next((part for part in parts if _GARBLED_SEQUENCE.search(part)), None)
+    if broken is None or has_unicode_letters(text):
         return None  # foreign names
     raise ValueError(broken)
 
 
-def _share_after(name: str, parts: list[str]) -> float:
+def _score_conversion(name: str, parts: list[str]) -> float:
     converted = []
     for part in parts:
         try:
-            converted.append(CONVERSIONS[name](part))
+            converted.append(LEGACY_CONVERSIONS[name](part))
         except ValueError:
             converted.append(part)
-    return share_of_syllables("\n".join(converted))
+    return compute_syllable_ratio("\n".join(converted))
 
 
-def _western(text: str) -> bytes:
+def _encode_windows_1252(text: str) -> bytes:
     """Encode text as Windows-1252, passing its five undefined bytes through unchanged."""
     return b"".join(
         char.encode("latin-1") if "\x80" <= char <= "\x9f" else char.encode("cp1252")
@@ -140,12 +140,12 @@ def _western(text: str) -> bytes:
     )
 
 
-def _vni_marked(match: re.Match[str]) -> str:
+def _convert_vni_diacritic(match: re.Match[str]) -> str:
     letter, mark = match.groups()
     base = _VNI_LETTERS.get(letter.lower(), letter.lower())
     return (base.upper() if letter.isupper() else base) + _VNI_MARKS[mark.lower()]
 
 
-def _vni_letter(match: re.Match[str]) -> str:
+def _convert_vni_letter(match: re.Match[str]) -> str:
     letter = _VNI_LETTERS[match[0].lower()]
     return letter.upper() if match[0].isupper() else letter

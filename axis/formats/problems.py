@@ -6,11 +6,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Self
 
-from axis.errors import AxisError, Place, Refusal
+from axis.errors import AxisError, ErrorLocation, Refusal
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Line:
+class TableLine:
     """A table row with its normalised cells, keyed by column name."""
 
     number: int  #: the line number in the file or row number in the sheet, starting at 1
@@ -23,38 +23,40 @@ class Line:
         """The row number for messages, prefixed with the sheet name if there is one."""
         return f"{self.sheet}:{self.number}" if self.sheet else str(self.number)
 
-    def place(self, column: str) -> Place:
+    def place(self, column: str) -> ErrorLocation:
         """Return the position of a cell; columns count from 1."""
-        return Place(line=self.number, column=self.positions.get(column))
+        return ErrorLocation(line=self.number, column=self.positions.get(column))
 
 
-class Problems:
+class TableErrorCollector:
     """A collector for all validation errors of a table file."""
 
     def __init__(self) -> None:
-        self._found: list[Refusal] = []
+        self._errors: list[Refusal] = []
 
     def add(self, error: AxisError) -> None:
         """Record a validation error."""
-        self._found.append(error.refusal)
+        self._errors.append(error.refusal)
 
-    def at(self, line: Line, column: str, problem: str, /, **facts: str | int) -> None:
+    def add_cell_error(
+        self, line: TableLine, column: str, problem: str, /, **facts: str | int
+    ) -> None:
         """Record a validation error for one cell."""
         if line.sheet:
             facts["file"] = line.sheet
         self.add(AxisError(problem, place=line.place(column), column=column, **facts))
 
-    def adopt(self, others: Problems, *, file: str) -> None:
+    def add_from_file(self, others: TableErrorCollector, *, file: str) -> None:
         """Add the errors of another file, labelled with its name."""
         for problem in others.sorted():
-            self._found.append(replace(problem, facts={**problem.facts, "file": file}))
+            self._errors.append(replace(problem, facts={**problem.facts, "file": file}))
 
     def sorted(self) -> tuple[Refusal, ...]:
         """Return the errors ordered by file, line and column."""
-        return tuple(sorted(self._found, key=_by_place))
+        return tuple(sorted(self._errors, key=_get_location_sort_key))
 
     def __len__(self) -> int:
-        return len(self._found)
+        return len(self._errors)
 
 
 class TableRefusedError(AxisError):
@@ -65,13 +67,13 @@ class TableRefusedError(AxisError):
     problems: tuple[Refusal, ...] = ()
 
     @classmethod
-    def of(cls, problems: tuple[Refusal, ...], *, source: str) -> Self:
+    def from_problems(cls, problems: tuple[Refusal, ...], *, source: str) -> Self:
         """Create the error from the problems found in a table."""
         error = cls(count=len(problems), source=source)
         error.problems = problems
         return error
 
 
-def _by_place(refusal: Refusal) -> tuple[str, int, int]:
-    place = refusal.place or Place()
+def _get_location_sort_key(refusal: Refusal) -> tuple[str, int, int]:
+    place = refusal.place or ErrorLocation()
     return str(refusal.facts.get("file", "")), place.line or 0, place.column or 0

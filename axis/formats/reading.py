@@ -13,32 +13,37 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from axis.errors import AxisError, Place, Refusal
+from axis.errors import AxisError, ErrorLocation, Refusal
 from axis.formats.bounded import read_file
-from axis.formats.days import has_month_first, is_ambiguous, read_day
-from axis.formats.lines import Header, Needed, read_lines, wrong_columns
-from axis.formats.problems import Line, Problems
-from axis.formats.sources import Source, open_list
-from axis.formats.spelling import fold, tidy
-from axis.formats.zipped import MOST_BYTES
+from axis.formats.days import has_month_first, is_ambiguous_date, normalize_date
+from axis.formats.lines import (
+    ColumnRequirements,
+    TableHeader,
+    build_wrong_columns_error,
+    read_table_rows,
+)
+from axis.formats.problems import TableErrorCollector, TableLine
+from axis.formats.sources import RowSource, open_table_file
+from axis.formats.spelling import clean_up_text, fold_diacritics
+from axis.formats.zipped import MAX_EXTRACTED_BYTES
 
 #: The number of leading rows that are searched for the header.
-_TOP: Final = 40
+_MAX_HEADER_SEARCH_ROWS: Final = 40
 #: The prefixes of the lock files that office programs create for an open file.
-_OPEN: Final = ("~$", ".~lock.")
+_LOCK_FILE_PREFIXES: Final = ("~$", ".~lock.")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Table:
+class ParsedTable:
     """A parsed table with its rows, encoding, column names and warnings."""
 
-    lines: Sequence[Line] = ()
+    lines: Sequence[TableLine] = ()
     encoding: str = ""  #: such as UTF-8, or ``xlsx``, ``xls`` or ``ods`` for a workbook
     columns: Mapping[str, str] = field(default_factory=dict)  #: column → its name in the file
     remarks: tuple[Refusal, ...] = ()  #: warnings about converted or skipped content
 
 
-def load_list(path: Path) -> bytes:
+def read_table_file(path: Path) -> bytes:
     """Return the bytes of a table file, refusing an oversized file without loading it.
 
     Raises:
@@ -46,19 +51,19 @@ def load_list(path: Path) -> bytes:
         AxisError: ``table.not-opened``: the operating system cannot open the file.
         AxisError: ``table.lock-file``: the file is the lock file of an office program.
     """
-    if path.name.startswith(_OPEN):
+    if path.name.startswith(_LOCK_FILE_PREFIXES):
         raise AxisError("table.lock-file", file=path.name)
     try:
-        return read_file(path, MOST_BYTES)
+        return read_file(path, MAX_EXTRACTED_BYTES)
     except AxisError as error:
-        raise AxisError("table.too-large", limit=f"{MOST_BYTES >> 20} MB") from error
+        raise AxisError("table.too-large", limit=f"{MAX_EXTRACTED_BYTES >> 20} MB") from error
     except OSError as error:
         raise AxisError("table.not-opened", file=path.name, reason=error.strerror) from error
 
 
 def read_table(
     data: bytes,
-    problems: Problems,
+    problems: TableErrorCollector,
     *,
     required: Sequence[str] = (),
     one_of: Sequence[str] = (),
@@ -66,7 +71,7 @@ def read_table(
     filled: Sequence[str] | None = None,
     names: Mapping[str, str] | None = None,
     days: Sequence[str] = (),
-) -> Table:
+) -> ParsedTable:
     """Parse a table file and add any errors to ``problems``.
 
     Args:
@@ -79,66 +84,72 @@ def read_table(
         names: the Vietnamese names of the columns; several names are separated by ``;``.
         days: the date columns, whose cells are normalised to ``2025-07-01``.
     """
-    known = {fold(column): column for column in (*required, *one_of, *optional)}
+    known = {fold_diacritics(column): column for column in (*required, *one_of, *optional)}
     for column, words in (names or {}).items():
-        known |= {fold(word): column for word in words.split(";")}
-    needed = Needed(required=required, filled=required if filled is None else filled, one_of=one_of)
+        known |= {fold_diacritics(word): column for word in words.split(";")}
+    needed = ColumnRequirements(
+        required=required, filled=required if filled is None else filled, one_of=one_of
+    )
     try:
-        opened = open_list(data)
-        chosen = _choose(opened.sources, known, needed)
+        opened = open_table_file(data)
+        chosen = _select_sources(opened.sources, known, needed)
     except AxisError as error:
         problems.add(error)
-        return Table()
+        return ParsedTable()
     _, first = chosen[0]
     if not first.is_complete:
-        problems.add(_incomplete(first, needed, names or {}))
-        return Table()
-    lines: list[Line] = []
-    remarks = [*opened.remarks, *_other_sheets(opened.sources, chosen)]
+        problems.add(_build_header_error(first, needed, names or {}))
+        return ParsedTable()
+    lines: list[TableLine] = []
+    remarks = [*opened.remarks, *_report_skipped_sheets(opened.sources, chosen)]
     columns: dict[str, str] = {}
     for source, header in chosen:
         sheet = source.sheet if len(chosen) > 1 else ""
-        more, notes = read_lines(source, header, problems, needed=needed, sheet=sheet)
+        more, notes = read_table_rows(source, header, problems, needed=needed, sheet=sheet)
         lines += more
-        remarks += [*source.letters.remarks(), *_other_columns(header), *notes]
+        remarks += [*source.letters.remarks(), *_report_unused_columns(header), *notes]
         columns = {column: header.cells[at] for column, at in header.places.items()} | columns
     if len(chosen) > 1:
         for line in lines:
             line.cells.update(dict.fromkeys(columns.keys() - line.cells.keys(), ""))
     if not lines:
         remarks.append(AxisError("table.no-lines").refusal)
-    _read_days(lines, [column for column in days if column in columns], problems)
-    return Table(lines=lines, encoding=opened.encoding, columns=columns, remarks=tuple(remarks))
+    _normalize_date_columns(lines, [column for column in days if column in columns], problems)
+    return ParsedTable(
+        lines=lines, encoding=opened.encoding, columns=columns, remarks=tuple(remarks)
+    )
 
 
-def _incomplete(header: Header, needed: Needed, names: Mapping[str, str]) -> AxisError:
+def _build_header_error(
+    header: TableHeader, needed: ColumnRequirements, names: Mapping[str, str]
+) -> AxisError:
     """Return the error for a header with missing or duplicate columns."""
-    place = Place(line=header.number)
+    place = ErrorLocation(line=header.number)
     if header.same:
         exact = "table.same-column"
         return AxisError("directory.wrong-columns", place=place, problem=exact, columns=header.same)
     missing = [column for column in needed.required if column not in header.places]
-    expected = [_with_name(column, names) for column in missing]
+    expected = [_format_column_name(column, names) for column in missing]
     if needed.one_of and header.places.keys().isdisjoint(needed.one_of):
         expected.append(" / ".join(needed.one_of))
-    return wrong_columns(place, expected, ", ".join(filter(None, header.cells)) or "–")
+    return build_wrong_columns_error(place, expected, ", ".join(filter(None, header.cells)) or "–")
 
 
-def _with_name(column: str, names: Mapping[str, str]) -> str:
+def _format_column_name(column: str, names: Mapping[str, str]) -> str:
     """Format a column name with its Vietnamese label, as in ``code (mã)``."""
     name = names.get(column, "").split(";")[0]
     return f"{column} ({name})" if name else column
 
 
-def _other_columns(header: Header) -> list[Refusal]:
+def _report_unused_columns(header: TableHeader) -> list[Refusal]:
     """Return a warning that lists the unused columns, if there are any."""
     used = set(header.places.values())
     others = [name for at, name in enumerate(header.cells) if name and at not in used]
     return [AxisError("table.other-columns", columns=", ".join(others)).refusal] if others else []
 
 
-def _other_sheets(
-    sources: Iterable[Source], chosen: Sequence[tuple[Source, Header]]
+def _report_skipped_sheets(
+    sources: Iterable[RowSource], chosen: Sequence[tuple[RowSource, TableHeader]]
 ) -> list[Refusal]:
     """Return a warning that lists the sheets that were read and skipped."""
     read = [source.sheet for source, _ in chosen]
@@ -152,9 +163,9 @@ def _other_sheets(
 # --- header detection ---
 
 
-def _choose(
-    sources: Sequence[Source], known: Mapping[str, str], needed: Needed
-) -> list[tuple[Source, Header]]:
+def _select_sources(
+    sources: Sequence[RowSource], known: Mapping[str, str], needed: ColumnRequirements
+) -> list[tuple[RowSource, TableHeader]]:
     """Return all sheets, or the first text source, whose header has the required columns.
 
     If there is none, return the source whose header matches the most columns.
@@ -162,16 +173,20 @@ def _choose(
     Raises:
         AxisError: ``table.open-quote``: no source can be read.
     """
-    found: list[tuple[Source, Header]] = []
-    chosen: list[tuple[Source, Header]] = []
+    found: list[tuple[RowSource, TableHeader]] = []
+    chosen: list[tuple[RowSource, TableHeader]] = []
     failure: AxisError | None = None
     for source in sources:
         try:
-            rows = [row for row in islice(source.rows(), _TOP) if any(map(str.strip, row[1]))]
+            rows = [
+                row
+                for row in islice(source.rows(), _MAX_HEADER_SEARCH_ROWS)
+                if any(map(str.strip, row[1]))
+            ]
         except AxisError as error:
             failure = error
             continue
-        headers = [_header_of(source, *row, known, needed) for row in rows]
+        headers = [_parse_header(source, *row, known, needed) for row in rows]
         complete = next((header for header in headers if header.is_complete), None)
         if complete:
             chosen.append((source, complete))
@@ -186,17 +201,21 @@ def _choose(
     if best[1].places:
         return [best]
     source, first = found[0]
-    return [(source, Header(1, first.cells, {}, is_complete=False))]
+    return [(source, TableHeader(1, first.cells, {}, is_complete=False))]
 
 
-def _header_of(
-    source: Source, number: int, cells: Sequence[str], known: Mapping[str, str], needed: Needed
-) -> Header:
-    names = [tidy(source.letters.convert(cell)) for cell in cells]
+def _parse_header(
+    source: RowSource,
+    number: int,
+    cells: Sequence[str],
+    known: Mapping[str, str],
+    needed: ColumnRequirements,
+) -> TableHeader:
+    names = [clean_up_text(source.letters.convert(cell)) for cell in cells]
     places: dict[str, int] = {}
     same = ""
     for place, name in enumerate(names):
-        column = known.get(fold(re.sub(r"\(.*?\)", "", name)))
+        column = known.get(fold_diacritics(re.sub(r"\(.*?\)", "", name)))
         if column is None:
             continue
         if column not in places or (name == column != names[places[column]]):
@@ -205,13 +224,15 @@ def _header_of(
             same = same or f"{names[places[column]]}, {name}"  # duplicate column
     has_all = all(column in places for column in needed.required)
     has_one = not needed.one_of or not places.keys().isdisjoint(needed.one_of)
-    return Header(number, names, places, not same and has_all and has_one, same)
+    return TableHeader(number, names, places, not same and has_all and has_one, same)
 
 
 # --- dates ---
 
 
-def _read_days(lines: Sequence[Line], columns: Sequence[str], problems: Problems) -> None:
+def _normalize_date_columns(
+    lines: Sequence[TableLine], columns: Sequence[str], problems: TableErrorCollector
+) -> None:
     """Normalise the cells of the date columns to the form ``2025-07-01``.
 
     Two numbers before the year are read as day and month. If any date in a column has the month
@@ -220,16 +241,16 @@ def _read_days(lines: Sequence[Line], columns: Sequence[str], problems: Problems
     for column in columns:
         texts = {line.cells[column] for line in lines}
         month_first = any(map(has_month_first, texts))
-        days = {text: _day(text, month_first=month_first) for text in texts}
+        days = {text: _normalize_date_cell(text, month_first=month_first) for text in texts}
         for line in lines:
             text = line.cells[column]
-            if month_first and is_ambiguous(text):
-                problems.at(line, column, "table.ambiguous-day", got=text)
+            if month_first and is_ambiguous_date(text):
+                problems.add_cell_error(line, column, "table.ambiguous-day", got=text)
             line.cells[column] = days[text]
 
 
-def _day(text: str, *, month_first: bool) -> str:
+def _normalize_date_cell(text: str, *, month_first: bool) -> str:
     try:
-        return read_day(text, month_first=month_first and has_month_first(text))
+        return normalize_date(text, month_first=month_first and has_month_first(text))
     except ValueError:
         return text  # the caller refuses it if it requires a date

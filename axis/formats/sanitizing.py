@@ -8,10 +8,10 @@ import unicodedata
 from typing import Final
 
 #: The Unicode categories of control, format, surrogate and private-use characters.
-_UNSEEN: Final = frozenset({"Cc", "Cf", "Cs", "Co"})
+_INVISIBLE_CATEGORIES: Final = frozenset({"Cc", "Cf", "Cs", "Co"})
 
 
-def visible(text: str) -> str:
+def strip_control_chars(text: str) -> str:
     """Remove terminal control characters, direction marks and other invisible characters.
 
     Line breaks and tabs are kept.
@@ -19,26 +19,28 @@ def visible(text: str) -> str:
     if text.isprintable():
         return text
     return "".join(
-        char for char in text if char in "\t\n" or unicodedata.category(char) not in _UNSEEN
+        char
+        for char in text
+        if char in "\t\n" or unicodedata.category(char) not in _INVISIBLE_CATEGORIES
     )
 
 
-def one_line(text: str) -> str:
+def to_single_line(text: str) -> str:
     """Sanitise text and join it into a single line, so that it cannot forge output lines."""
     if text.isprintable():
         return text
     first, *others = text.replace("\t", " ").splitlines() or [""]
-    return visible(" ".join([first, *filter(None, map(str.strip, others))]))
+    return strip_control_chars(" ".join([first, *filter(None, map(str.strip, others))]))
 
 
-def host_of(url: str) -> str:
+def redact_url_to_host(url: str) -> str:
     """Reduce a URL to ``https://host/…``, removing the parts that may be secret."""
     scheme, _, rest = url.partition("://")
     host = re.split(r"[/?#\\]", rest, maxsplit=1)[0].rpartition("@")[2]
     return f"{scheme}://{host}/…" if host else "…"
 
 
-def escape_unseen(encoded: str) -> str:
+def escape_nonprintable(encoded: str) -> str:
     r"""Escape the non-printable characters in a JSON text as ``\uXXXX``."""
     if encoded.isprintable():
         return encoded

@@ -23,13 +23,13 @@ from python_calamine import (
 )
 
 #: The resource limits of the subprocess.
-MOST_MEMORY: Final = 288 * 1024 * 1024
-_MOST_SECONDS: Final = 20
+MAX_MEMORY_BYTES: Final = 288 * 1024 * 1024
+_MAX_CPU_SECONDS: Final = 20
 #: The exit codes for a file that is not a workbook and for a password-protected workbook.
-NO_WORKBOOK, LOCKED = 3, 4
+EXIT_NOT_A_WORKBOOK, EXIT_PASSWORD_PROTECTED = 3, 4
 
 
-def read_visible(data: bytes) -> Iterator[tuple[str, Iterator[tuple[int, list[str]]]]]:
+def read_visible_sheets(data: bytes) -> Iterator[tuple[str, Iterator[tuple[int, list[str]]]]]:
     """Yield the name of each visible sheet with its numbered rows of text cells.
 
     Raises:
@@ -38,10 +38,10 @@ def read_visible(data: bytes) -> Iterator[tuple[str, Iterator[tuple[int, list[st
     with CalamineWorkbook.from_filelike(io.BytesIO(data)) as book:
         for sheet in book.sheets_metadata:
             if sheet.visible == SheetVisibleEnum.Visible and sheet.typ == SheetTypeEnum.WorkSheet:
-                yield sheet.name, _rows(book, sheet.name)
+                yield sheet.name, _iter_sheet_rows(book, sheet.name)
 
 
-def _rows(book: CalamineWorkbook, name: str) -> Iterator[tuple[int, list[str]]]:
+def _iter_sheet_rows(book: CalamineWorkbook, name: str) -> Iterator[tuple[int, list[str]]]:
     sheet = book.get_sheet_by_name(name)
     if sheet.start is None:
         return
@@ -53,7 +53,7 @@ def _rows(book: CalamineWorkbook, name: str) -> Iterator[tuple[int, list[str]]]:
     merged: dict[int, tuple[int, str]] = {}  # by column: the last row, and the value
     for number, cells in enumerate(sheet.iter_rows(), start=1):
         if any(cell != "" for cell in cells):
-            row = before + [_text(cell) for cell in cells]
+            row = before + [_format_cell(cell) for cell in cells]
             for column, (last, value) in merged.items():
                 if number <= last:
                     row[column] = value
@@ -63,7 +63,7 @@ def _rows(book: CalamineWorkbook, name: str) -> Iterator[tuple[int, list[str]]]:
             yield number, row
 
 
-def _text(cell: object) -> str:
+def _format_cell(cell: object) -> str:
     """Format a cell as text, with integers without decimals and dates as ``2025-07-01``."""
     match cell:
         case str():
@@ -83,18 +83,18 @@ def _text(cell: object) -> str:
 def _main() -> int:
     import resource
 
-    resource.setrlimit(resource.RLIMIT_AS, (MOST_MEMORY, MOST_MEMORY))
-    resource.setrlimit(resource.RLIMIT_CPU, (_MOST_SECONDS, _MOST_SECONDS))
+    resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
+    resource.setrlimit(resource.RLIMIT_CPU, (_MAX_CPU_SECONDS, _MAX_CPU_SECONDS))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     try:
-        for name, rows in read_visible(sys.stdin.buffer.read()):
+        for name, rows in read_visible_sheets(sys.stdin.buffer.read()):
             print(json.dumps(name))
             for row in rows:
                 print(json.dumps(row))
     except PasswordError:
-        return LOCKED
+        return EXIT_PASSWORD_PROTECTED
     except CalamineError as error:
-        return 1 if "limit exceeded" in str(error) else NO_WORKBOOK
+        return 1 if "limit exceeded" in str(error) else EXIT_NOT_A_WORKBOOK
     return 0
 
 

@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from axis.errors import AxisError, Place, Refusal
-from axis.formats.decoding import UndecodableError, decode, line_of
-from axis.formats.letters import Letters
-from axis.formats.workbooks import Rows, is_workbook, read_sheets
-from axis.formats.zipped import unpack
+from axis.errors import AxisError, ErrorLocation, Refusal
+from axis.formats.decoding import UndecodableError, decode_text, find_line_number
+from axis.formats.letters import LegacyTextConverter
+from axis.formats.workbooks import SheetRows, is_workbook, read_workbook
+from axis.formats.zipped import extract_single_file
 
 _SEPARATORS: Final = (",", ";", "\t", "|")
 #: Excel's ``sep=`` line, which declares the separator.
@@ -22,44 +22,44 @@ _SEPARATOR_LINE: Final = re.compile(r'"?sep=(.)"?', re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
-class Source:
+class RowSource:
     """A source of table rows: a workbook sheet, or text split by one separator."""
 
-    letters: Letters
+    letters: LegacyTextConverter
     rows: Callable[[], Iterator[tuple[int, list[str]]]]
     sheet: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Opened:
+class OpenedTableFile:
     """An opened table file, with one row source per separator or visible sheet."""
 
     encoding: str
-    sources: list[Source]
+    sources: list[RowSource]
     remarks: tuple[Refusal, ...] = ()
 
 
-def open_list(data: bytes) -> Opened:
+def open_table_file(data: bytes) -> OpenedTableFile:
     """Open a table file, first extracting it if it is the only file in a ZIP archive.
 
     Raises:
         AxisError: the file is empty, is not a table, or has an unrecognised encoding.
     """
-    data = unpack(data)
+    data = extract_single_file(data)
     if is_workbook(data):
-        book = read_sheets(data)
-        sources = [_source_of(sheet, rows) for sheet, rows in book.sheets if rows]
+        book = read_workbook(data)
+        sources = [_create_sheet_source(sheet, rows) for sheet, rows in book.sheets if rows]
         if not sources:
             raise AxisError("table.empty")
         hidden = AxisError("table.hidden-rows", count=book.hidden_rows).refusal
         remarks = (hidden,) if book.hidden_rows else ()
-        return Opened(encoding=book.kind, sources=sources, remarks=remarks)
+        return OpenedTableFile(encoding=book.kind, sources=sources, remarks=remarks)
     try:
-        decoded = decode(data)
+        decoded = decode_text(data)
     except UndecodableError as error:
         raise AxisError(
             "directory.wrong-encoding",
-            place=Place(line=line_of(data, error.offset)),
+            place=ErrorLocation(line=find_line_number(data, error.offset)),
             byte=f"0x{data[error.offset]:02x}" if error.offset < len(data) else "–",
             offset=error.offset,
         ) from error
@@ -68,27 +68,27 @@ def open_list(data: bytes) -> Opened:
         raise AxisError("table.other-file", kind="binary")
     if not text.strip("\ufeff \t\r\n,;|"):
         raise AxisError("table.empty")
-    letters = Letters(text)
+    letters = LegacyTextConverter(text)
     first, end, _ = text.partition("\n")
     separators: tuple[str, ...] = _SEPARATORS
     start = 0
     if match := _SEPARATOR_LINE.fullmatch(first.strip()):
         separators, start = (match[1],), len(first) + len(end)
-    return Opened(
+    return OpenedTableFile(
         encoding=decoded.encoding,
         sources=[
-            Source(letters, partial(_divide, text, separator, start=start))
+            RowSource(letters, partial(_iter_csv_rows, text, separator, start=start))
             for separator in separators
         ],
     )
 
 
-def _source_of(sheet: str, rows: Rows) -> Source:
-    letters = Letters("\n".join(cell for _, cells in rows for cell in cells if cell))
-    return Source(letters, lambda: iter(rows), sheet)
+def _create_sheet_source(sheet: str, rows: SheetRows) -> RowSource:
+    letters = LegacyTextConverter("\n".join(cell for _, cells in rows for cell in cells if cell))
+    return RowSource(letters, lambda: iter(rows), sheet)
 
 
-def _divide(text: str, separator: str, *, start: int = 0) -> Iterator[tuple[int, list[str]]]:
+def _iter_csv_rows(text: str, separator: str, *, start: int = 0) -> Iterator[tuple[int, list[str]]]:
     """Yield the CSV rows of a text, each with the number of its first line.
 
     Raises:
@@ -104,11 +104,11 @@ def _divide(text: str, separator: str, *, start: int = 0) -> Iterator[tuple[int,
         try:
             cells = next(reader, None)
         except csv.Error as error:
-            raise AxisError("table.open-quote", place=Place(line=number)) from error
+            raise AxisError("table.open-quote", place=ErrorLocation(line=number)) from error
         if cells is None:
             return
         after = before + reader.line_num + 1
         if is_odd and after - number > 1 and file.tell() >= len(text):
-            raise AxisError("table.open-quote", place=Place(line=number))
+            raise AxisError("table.open-quote", place=ErrorLocation(line=number))
         yield number, cells
         number = after

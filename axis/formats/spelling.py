@@ -7,54 +7,58 @@ import unicodedata
 from itertools import product
 from typing import Final
 
-from axis.formats.syllables import TONES
+from axis.formats.syllables import TONE_MARKS
 
 #: Old fonts and converters write the Icelandic eth for đ; the capitals look the same.
-_ETH: Final = str.maketrans("\u00d0\u00f0", "\u0110\u0111")
+_ETH_TO_D_WITH_STROKE: Final = str.maketrans("\u00d0\u00f0", "\u0110\u0111")
 #: Letters that may be written for đ in a document number.
 _D_WITH_STROKE: Final = "\u0110\u00d0\u0111\u00f0"
 #: Cyrillic and Greek homoglyphs. Text with other letters of these alphabets is left unchanged.
-_ALIKE: Final = str.maketrans(
+_HOMOGLYPHS: Final = str.maketrans(
     "АВЕКМНОРСТУХІЈЅаеорсухіјѕԛԝΑΒΕΖΗΙΚΜΝΟΡΤΥΧ", "ABEKMHOPCTYXIJSaeopcyxijsqwABEZHIKMNOPTYX"
 )
 _OTHER_ALPHABET: Final = re.compile("[\u0370-\u052f]")
 #: Soft hyphens, zero-width characters, direction marks, and joiners outside emoji sequences.
-_UNSEEN: Final = re.compile(
+_INVISIBLE_CHARS: Final = re.compile(
     "[\u00ad\u180e\u200b\u200c\u200e\u200f\u202a-\u202e\u2060-\u2069\ufeff]"
     "|\u200d(?![\u2600-\u27bf\U0001f000-\U0001faff])"
 )
-_WIDE: Final = re.compile("[\uff01-\uff5e]")
+_FULLWIDTH_CHARS: Final = re.compile("[\uff01-\uff5e]")
 #: Any of the special characters above. Most text has none.
-_ODD: Final = re.compile(
+_SPECIAL_CHARS: Final = re.compile(
     "[\u00ad\u0370-\u052f\u180e\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufeff-\uff5e]"
 )
 #: The separators within a document number, and the label before it.
-_SIGN: Final = re.compile(r"\s*([-–/])\s*")
-_BEFORE_NUMBER: Final = re.compile(r"^số\s*:?\s*(?=\d)", re.IGNORECASE)
+_NUMBER_SEPARATOR: Final = re.compile(r"\s*([-–/])\s*")
+_NUMBER_LABEL: Final = re.compile(r"^số\s*:?\s*(?=\d)", re.IGNORECASE)
 #: The maximum number of letters varied independently. 4 letters of 4 kinds give 256 spellings.
-_VARIED: Final = 4
+_MAX_VARIED_LETTERS: Final = 4
 
 
-def tidy(text: str) -> str:
+def clean_up_text(text: str) -> str:
     """Normalise Unicode composition, whitespace, invisible characters and homoglyphs."""
     if not text.isascii():
-        is_odd = _ODD.search(text) is not None
-        text = unicodedata.normalize("NFC", _UNSEEN.sub("", text) if is_odd else text)
+        is_odd = _SPECIAL_CHARS.search(text) is not None
+        text = unicodedata.normalize("NFC", _INVISIBLE_CHARS.sub("", text) if is_odd else text)
         if is_odd:
-            text = _WIDE.sub(lambda match: chr(ord(match[0]) - 0xFEE0), text)
-            latin = text.translate(_ALIKE)
+            text = _FULLWIDTH_CHARS.sub(lambda match: chr(ord(match[0]) - 0xFEE0), text)
+            latin = text.translate(_HOMOGLYPHS)
             text = text if _OTHER_ALPHABET.search(latin) else latin
     return " ".join(text.split())
 
 
-def fold(text: str) -> str:
+def fold_diacritics(text: str) -> str:
     """Return a name in lower case without diacritics: ``Xã Hòa Tiến`` gives ``xa hoa tien``."""
-    decomposed = unicodedata.normalize("NFD", text.translate(_ETH).casefold().replace("đ", "d"))
-    bare = "".join(char if char.isalnum() else " " for char in decomposed if _is_base(char))
+    decomposed = unicodedata.normalize(
+        "NFD", text.translate(_ETH_TO_D_WITH_STROKE).casefold().replace("đ", "d")
+    )
+    bare = "".join(
+        char if char.isalnum() else " " for char in decomposed if _is_base_character(char)
+    )
     return " ".join(bare.split())
 
 
-def spellings(text: str, letters: str = _D_WITH_STROKE) -> tuple[str, ...]:
+def list_spelling_variants(text: str, letters: str = _D_WITH_STROKE) -> tuple[str, ...]:
     """Return every variant of a text in which these letters are exchanged for one another.
 
     The default letters give the possible spellings of a document number: ``TTĐT`` with đ or with
@@ -62,47 +66,49 @@ def spellings(text: str, letters: str = _D_WITH_STROKE) -> tuple[str, ...]:
     use one letter throughout.
     """
     places = [letters if char in letters else char for char in text]
-    if sum(char in letters for char in text) > _VARIED:
+    if sum(char in letters for char in text) > _MAX_VARIED_LETTERS:
         same = ("".join(letter if char in letters else char for char in text) for letter in letters)
         return tuple(dict.fromkeys([text, *same]))
     return tuple("".join(chars) for chars in product(*places))
 
 
-def number_spellings(text: str) -> tuple[str, ...]:
+def list_number_spellings(text: str) -> tuple[str, ...]:
     """Return the possible spellings of a document number or id entered by a user.
 
     ``số 12 / qđ–ubnd`` and ``12/QD-UBND`` give, among others, ``12/QĐ-UBND``.
     """
-    plain = _BEFORE_NUMBER.sub("", _SIGN.sub(lambda sign: sign[1].replace("–", "-"), tidy(text)))
+    plain = _NUMBER_LABEL.sub(
+        "", _NUMBER_SEPARATOR.sub(lambda sign: sign[1].replace("–", "-"), clean_up_text(text))
+    )
     names = dict.fromkeys([text.strip(), plain, plain.upper()])
-    found = dict.fromkeys(spelling for name in names for spelling in spellings(name))
+    found = dict.fromkeys(spelling for name in names for spelling in list_spelling_variants(name))
     if plain.isascii():
-        found |= dict.fromkeys(spellings(plain.upper(), "D\u0110\u00d0"))
+        found |= dict.fromkeys(list_spelling_variants(plain.upper(), "D\u0110\u00d0"))
     return tuple(found | dict.fromkeys(name.replace("-", "–") for name in names))
 
 
 def is_same_name(first: str, second: str) -> bool:
     """Return whether two names differ only in case or tone placement, like ``Hoà`` and ``Hòa``."""
-    return first == second or comparable(first) == comparable(second)
+    return first == second or to_comparison_key(first) == to_comparison_key(second)
 
 
-def comparable(text: str) -> str:
+def to_comparison_key(text: str) -> str:
     """Return a comparison key that ignores case, spacing and the placement of tone marks."""
     if text.isascii():
         return " ".join(text.lower().split())
-    return " ".join(f"{letters}{tones}" for letters, tones in _syllables(tidy(text)))
+    return " ".join(f"{letters}{tones}" for letters, tones in _split_syllables(clean_up_text(text)))
 
 
-def _syllables(text: str) -> list[tuple[str, str]]:
+def _split_syllables(text: str) -> list[tuple[str, str]]:
     """Return each syllable as (letters, tones), independent of where the tone marks are placed."""
     syllables = []
-    for word in text.translate(_ETH).casefold().split():
+    for word in text.translate(_ETH_TO_D_WITH_STROKE).casefold().split():
         decomposed = unicodedata.normalize("NFD", word)
-        letters = "".join(char for char in decomposed if char not in TONES)
-        tones = "".join(sorted(char for char in decomposed if char in TONES))
+        letters = "".join(char for char in decomposed if char not in TONE_MARKS)
+        tones = "".join(sorted(char for char in decomposed if char in TONE_MARKS))
         syllables.append((unicodedata.normalize("NFC", letters), tones))
     return syllables
 
 
-def _is_base(char: str) -> bool:
+def _is_base_character(char: str) -> bool:
     return not unicodedata.combining(char)

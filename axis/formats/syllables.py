@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Final
 
 #: The tone marks: grave, acute, tilde, hook above, dot below. Other marks change the letter.
-TONES: Final = frozenset("\u0300\u0301\u0303\u0309\u0323")
+TONE_MARKS: Final = frozenset("\u0300\u0301\u0303\u0309\u0323")
 
 #: The rhymes that may follow the initial consonant, without tones.
 _RHYMES: Final = """
@@ -21,19 +21,19 @@ u ua uâc uân uâng uât uây uc uê uêch uênh uêu ui um un ung uôc uôi u�
 uya uych uyên uyêt uynh uyt uyu ư ưa ưc ưi ưm ưn ưng ươc ươi ươm ươn ương ươp ươt ươu ưt ưu
 y ych yêm yên yêng yêt yêu ynh yt
 """
-_KNOWN: Final = frozenset(_RHYMES.split())
-_INITIAL: Final = re.compile(
+_VALID_RHYMES: Final = frozenset(_RHYMES.split())
+_INITIAL_CONSONANT: Final = re.compile(
     r"ch|kh|nh|ph|qu|th|tr|gi(?=[^\W\d_])|(?:ngh|gh)(?=[eêi])|(?:c|ng|g)(?![eêi])|[bdđhklmnprstvx]"
 )
 #: A tone mark belongs on the main vowel, never on a glide after it.
-_GLIDE: Final = re.compile(r"(?:[aăâeêoôơư][iuy]|[aăâeê]o)$")
-_STOPPED: Final = re.compile(r"(?:c|ch|p|t)$")
-_SOFT: Final = frozenset("\u0301\u0323")  #: the tones allowed before a final stop
+_FINAL_GLIDE: Final = re.compile(r"(?:[aăâeêoôơư][iuy]|[aăâeê]o)$")
+_FINAL_STOP: Final = re.compile(r"(?:c|ch|p|t)$")
+_FINAL_STOP_TONES: Final = frozenset("\u0301\u0323")  #: the tones allowed before a final stop
 #: A word ends at a space or punctuation. Non-ASCII symbols may be letters of a legacy font.
 _WORD: Final = re.compile(r"[^\s\x21-\x40\x5b-\x60\x7b-\x7e–—“”‘’…]+")
 
 
-def share_of_syllables(text: str) -> float:
+def compute_syllable_ratio(text: str) -> float:
     """Return the fraction of non-ASCII words that are valid Vietnamese syllables.
 
     Abbreviations such as ``HĐND`` do not count. If there are no such words, the result is 1.
@@ -52,18 +52,22 @@ def is_syllable(word: str) -> bool:
     plain, tone, toned = "", "", 0
     for char in unicodedata.normalize("NFC", word.lower()):
         parts = unicodedata.normalize("NFD", char)
-        plain += unicodedata.normalize("NFC", "".join(part for part in parts if part not in TONES))
-        if marks := [part for part in parts if part in TONES]:
+        plain += unicodedata.normalize(
+            "NFC", "".join(part for part in parts if part not in TONE_MARKS)
+        )
+        if marks := [part for part in parts if part in TONE_MARKS]:
             tone, toned = tone + marks[0], len(plain)
-    if len(tone) > 1 or _GLIDE.search(plain[:toned]):
+    if len(tone) > 1 or _FINAL_GLIDE.search(plain[:toned]):
         return False
     if plain.endswith("k"):  # Đắk Lắk, Pék
         plain, tone = f"{plain[:-1]}c", tone or "\u0301"
-    initial = _INITIAL.match(plain)
+    initial = _INITIAL_CONSONANT.match(plain)
     rhymes = {plain, plain[initial.end() :] if initial else plain}
     if plain.startswith("gi"):
         rhymes.add(plain[1:])  # gì, giếng
-    return bool(rhymes & _KNOWN) and (not _STOPPED.search(plain) or tone in _SOFT)
+    return bool(rhymes & _VALID_RHYMES) and (
+        not _FINAL_STOP.search(plain) or tone in _FINAL_STOP_TONES
+    )
 
 
 def _is_abbreviation(word: str) -> bool:

@@ -14,44 +14,44 @@ from dataclasses import dataclass
 from typing import Final
 
 from axis.errors import AxisError
-from axis.formats.file_types import kind_of
+from axis.formats.file_types import detect_file_type
 
 #: The maximum uncompressed size of all sheets, and of each other member, which is held in memory.
-MOST_SHEETS: Final = 384 * 1024 * 1024
-MOST_PART: Final = 48 * 1024 * 1024
+MAX_SHEETS_BYTES: Final = 384 * 1024 * 1024
+MAX_MEMBER_BYTES: Final = 48 * 1024 * 1024
 #: The maximum number of cells in a sheet or its used range. 123,000 offices need 1.6 million.
-MOST_CELLS: Final = 2_500_000
+MAX_CELLS: Final = 2_500_000
 #: One merged range needs as much memory as this many cells.
-_COST_OF_MERGED: Final = 10
-_CHUNK: Final = 4 * 1024 * 1024
+_MERGED_RANGE_COST: Final = 10
+_CHUNK_BYTES: Final = 4 * 1024 * 1024
 #: The maximum number of bytes between two tags. A cell has at most 32,767 characters.
-_MOST_TEXT: Final = 1024 * 1024
+_MAX_TEXT_BYTES: Final = 1024 * 1024
 
-_OLE: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"
+_OLE_MAGIC: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"
 #: The archive member that identifies each ZIP-based file type.
-_PACKED: Final = {
+_ZIP_TYPE_BY_MEMBER: Final = {
     "xl/workbook.xml": "xlsx",
     "xl/workbook.bin": "xlsb",
     "content.xml": "ods",
     "word/document.xml": "Word",
     "ppt/presentation.xml": "PowerPoint",
 }
-_SHEETS: Final = "xl/worksheets/"
+_SHEETS_FOLDER: Final = "xl/worksheets/"
 #: These patterns match the column of any cell, and the column and row of a non-empty cell.
-_BEGIN: Final = b'c r="'
+_CELL_START: Final = b'c r="'
 _CELL: Final = re.compile(rb'c r="([A-Z]+)\d')
-_FILLED: Final = re.compile(rb'c r="([A-Z]+)(\d+)"[^>]*(?<!/)>')
+_FILLED_CELL: Final = re.compile(rb'c r="([A-Z]+)(\d+)"[^>]*(?<!/)>')
 _HIDDEN_ROW: Final = re.compile(rb'<row\b[^>]* hidden="(?:1|true)"')
 
-Rows = list[tuple[int, list[str]]]
+SheetRows = list[tuple[int, list[str]]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Workbook:
+class WorkbookContent:
     """The visible content of a workbook, as numbered rows of text cells."""
 
     kind: str  #: ``xlsx``, ``xls``, ``ods`` or ``xlsb``
-    sheets: list[tuple[str, Rows]]  #: name and rows of the visible sheets
+    sheets: list[tuple[str, SheetRows]]  #: name and rows of the visible sheets
     hidden_rows: int = 0  #: rows hidden by a filter or a user; known only for ``xlsx``
 
 
@@ -61,58 +61,64 @@ def is_workbook(data: bytes) -> bool:
     Raises:
         AxisError: ``table.other-file``: the file has another format, which the error names.
     """
-    if kind := kind_of(data):
+    if kind := detect_file_type(data):
         raise AxisError("table.other-file", kind=kind)
-    return data.startswith((b"PK", _OLE))
+    return data.startswith((b"PK", _OLE_MAGIC))
 
 
-def read_sheets(data: bytes) -> Workbook:
+def read_workbook(data: bytes) -> WorkbookContent:
     """Read the visible sheets of a workbook.
 
     Raises:
         AxisError: ``table.other-file``: the file is not a workbook or is password-protected.
         AxisError: ``table.too-large`` or ``table.empty-rows``: the workbook exceeds a limit.
     """
-    if data.startswith(_OLE):
+    if data.startswith(_OLE_MAGIC):
         if "EncryptedPackage".encode("utf-16-le") in data:
             raise AxisError("table.other-file", kind="Excel + password")
-        return Workbook(kind="xls", sheets=_read_apart(data, "Word / Excel 97-2003"))
+        return WorkbookContent(kind="xls", sheets=_read_in_subprocess(data, "Word / Excel 97-2003"))
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             names = set(archive.namelist())
-            kind = next((kind for name, kind in _PACKED.items() if name in names), "ZIP")
+            kind = next(
+                (kind for name, kind in _ZIP_TYPE_BY_MEMBER.items() if name in names), "ZIP"
+            )
             if kind in ("ods", "xlsb"):
                 other = "OpenDocument" if kind == "ods" else kind
-                return Workbook(kind=kind, sheets=_read_apart(data, other))
+                return WorkbookContent(kind=kind, sheets=_read_in_subprocess(data, other))
             if kind != "xlsx":
                 raise AxisError("table.other-file", kind=kind)
             hidden = _check_sizes(archive)
         from python_calamine import CalamineError
 
-        from axis.formats.sheets import read_visible
+        from axis.formats.sheets import read_visible_sheets
 
         try:
-            sheets = [(name, list(rows)) for name, rows in read_visible(data)]
-            return Workbook(kind=kind, sheets=sheets, hidden_rows=hidden)
+            sheets = [(name, list(rows)) for name, rows in read_visible_sheets(data)]
+            return WorkbookContent(kind=kind, sheets=sheets, hidden_rows=hidden)
         except CalamineError as error:
             raise AxisError("table.other-file", kind="ZIP") from error
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError) as error:
         raise AxisError("table.other-file", kind="ZIP") from error
 
 
-def _read_apart(data: bytes, fallback_kind: str) -> list[tuple[str, Rows]]:
+def _read_in_subprocess(data: bytes, fallback_kind: str) -> list[tuple[str, SheetRows]]:
     """Read a workbook of unknown uncompressed size in a subprocess with resource limits."""
     from axis.formats import sheets
 
     process = subprocess.run(
         [sys.executable, "-I", sheets.__file__], input=data, capture_output=True, check=False
     )
-    if process.returncode in (sheets.NO_WORKBOOK, sheets.LOCKED):
-        kind = fallback_kind if process.returncode == sheets.NO_WORKBOOK else "Excel + password"
+    if process.returncode in (sheets.EXIT_NOT_A_WORKBOOK, sheets.EXIT_PASSWORD_PROTECTED):
+        kind = (
+            fallback_kind
+            if process.returncode == sheets.EXIT_NOT_A_WORKBOOK
+            else "Excel + password"
+        )
         raise AxisError("table.other-file", kind=kind)
     if process.returncode:
-        raise AxisError("table.too-large", limit=f"{sheets.MOST_MEMORY >> 20} MB")
-    found: list[tuple[str, Rows]] = []
+        raise AxisError("table.too-large", limit=f"{sheets.MAX_MEMORY_BYTES >> 20} MB")
+    found: list[tuple[str, SheetRows]] = []
     for line in process.stdout.splitlines():
         match json.loads(line):
             case str(name):
@@ -128,33 +134,33 @@ def _check_sizes(archive: zipfile.ZipFile) -> int:
     The declared sizes are sufficient, because no member is extracted beyond its declared size.
     """
     sizes = {part.filename: part.file_size for part in archive.infolist()}
-    sheets = [name for name in sizes if name.startswith(_SHEETS)]
+    sheets = [name for name in sizes if name.startswith(_SHEETS_FOLDER)]
     largest = max(size for name, size in sizes.items() if name not in sheets)
-    if sum(sizes[name] for name in sheets) > MOST_SHEETS or largest > MOST_PART:
-        limit = MOST_PART if largest > MOST_PART else MOST_SHEETS
+    if sum(sizes[name] for name in sheets) > MAX_SHEETS_BYTES or largest > MAX_MEMBER_BYTES:
+        limit = MAX_MEMBER_BYTES if largest > MAX_MEMBER_BYTES else MAX_SHEETS_BYTES
         raise AxisError("table.too-large", limit=f"{limit >> 20} MB")
     all_hidden = 0
     for name in sheets:
-        is_wide, hidden = _look_over(_pieces(archive, name))
+        is_wide, hidden = _scan_sheet(_iter_xml_chunks(archive, name))
         all_hidden += hidden
         if is_wide:
-            _check_span(_pieces(archive, name))
+            _check_used_range(_iter_xml_chunks(archive, name))
     return all_hidden
 
 
-def _pieces(archive: zipfile.ZipFile, name: str) -> Iterator[bytes]:
+def _iter_xml_chunks(archive: zipfile.ZipFile, name: str) -> Iterator[bytes]:
     """Yield an archive member in chunks that end before an XML tag."""
     rest = b""
     with archive.open(name) as part:
-        while chunk := part.read(_CHUNK):
+        while chunk := part.read(_CHUNK_BYTES):
             text, sign, rest = (rest + chunk).rpartition(b"<")
-            if len(rest) > _MOST_TEXT:
-                raise AxisError("table.too-large", limit=f"{_MOST_TEXT >> 20} MB")
+            if len(rest) > _MAX_TEXT_BYTES:
+                raise AxisError("table.too-large", limit=f"{_MAX_TEXT_BYTES >> 20} MB")
             rest = (sign + rest)[:1000]
             yield text
 
 
-def _look_over(chunks: Iterator[bytes]) -> tuple[bool, int]:
+def _scan_sheet(chunks: Iterator[bytes]) -> tuple[bool, int]:
     """Return whether a sheet's range exceeds the cell limit, and its number of hidden rows.
 
     The range includes empty cells.
@@ -167,31 +173,33 @@ def _look_over(chunks: Iterator[bytes]) -> tuple[bool, int]:
     for text in chunks:
         if b' hidden="' in text:
             hidden += len(_HIDDEN_ROW.findall(text))
-        if found := re.match(rb"[A-Z]+(\d+)", text[text.rfind(_BEGIN) + len(_BEGIN) :][:20]):
+        if found := re.match(
+            rb"[A-Z]+(\d+)", text[text.rfind(_CELL_START) + len(_CELL_START) :][:20]
+        ):
             last = max(last, int(found[1]))
-        count += text.count(_BEGIN) + _COST_OF_MERGED * text.count(b"mergeCell ")
-        if count > MOST_CELLS:
-            raise _empty_rows(last)
+        count += text.count(_CELL_START) + _MERGED_RANGE_COST * text.count(b"mergeCell ")
+        if count > MAX_CELLS:
+            raise _build_empty_rows_error(last)
         columns.update(_CELL.findall(text))
-    return max(map(_column, columns), default=0) * last > MOST_CELLS, hidden
+    return max(map(_parse_column_letters, columns), default=0) * last > MAX_CELLS, hidden
 
 
-def _check_span(chunks: Iterator[bytes]) -> None:
+def _check_used_range(chunks: Iterator[bytes]) -> None:
     """Refuse a sheet whose non-empty cells span a range too large to hold in memory."""
     width, last = 0, 0
     for text in chunks:
-        filled = _FILLED.findall(text)
-        width = max(width, *map(_column, {column for column, _ in filled}), 0)
+        filled = _FILLED_CELL.findall(text)
+        width = max(width, *map(_parse_column_letters, {column for column, _ in filled}), 0)
         last = max(last, *map(int, {row for _, row in filled}), 0)
-        if width * last > MOST_CELLS:
-            raise _empty_rows(last)
+        if width * last > MAX_CELLS:
+            raise _build_empty_rows_error(last)
 
 
-def _empty_rows(last: int) -> AxisError:
-    return AxisError("table.empty-rows", cells=f"{MOST_CELLS:,}", row=last)
+def _build_empty_rows_error(last: int) -> AxisError:
+    return AxisError("table.empty-rows", cells=f"{MAX_CELLS:,}", row=last)
 
 
-def _column(letters: bytes) -> int:
+def _parse_column_letters(letters: bytes) -> int:
     number = 0
     for letter in letters:
         number = number * 26 + letter - 64

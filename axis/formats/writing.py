@@ -24,36 +24,38 @@ if TYPE_CHECKING:
 #: Excel reads a CSV file as UTF-8 only if it starts with this mark.
 BYTE_ORDER_MARK: Final = "\ufeff"
 #: The width of a column follows the longest text in this many rows, within the limits below.
-_MEASURED: Final = 200
-_NARROWEST, _WIDEST = 9, 60
+_WIDTH_SAMPLE_ROWS: Final = 200
+_MIN_COLUMN_WIDTH, _MAX_COLUMN_WIDTH = 9, 60
 #: The height of a line, and how many characters fit on a printed page.
-_LINE_PT: Final = 15
+_LINE_HEIGHT_PT: Final = 15
 _PAGE_WIDTH: Final = 190
 
 #: Leading apostrophes match too, so that reading returns exactly the written text.
 _FORMULA: Final = re.compile(r"'*[=+\-@\t\r\n＝＋－＠]")
-_INNER: Final = r"(?=['\"]*[=+\-@\t＝＋－＠])"
-_UNMARKED: Final = re.compile(f"([;\r\n]){_INNER}")
-_MARKED: Final = re.compile(f"([;\r\n])'{_INNER}")
+_FORMULA_LOOKAHEAD: Final = r"(?=['\"]*[=+\-@\t＝＋－＠])"
+_UNESCAPED_FORMULA: Final = re.compile(f"([;\r\n]){_FORMULA_LOOKAHEAD}")
+_ESCAPED_FORMULA: Final = re.compile(f"([;\r\n])'{_FORMULA_LOOKAHEAD}")
 
 
-class _Takes(Protocol):
+class _TextWriter(Protocol):
     def write(self, text: str, /) -> object: ...
 
 
-def write_csv(file: _Takes, rows: Iterable[Iterable[object]], *, line_end: str = "\r\n") -> None:
+def write_csv(
+    file: _TextWriter, rows: Iterable[Iterable[object]], *, line_end: str = "\r\n"
+) -> None:
     """Write rows as CSV, with None as an empty cell."""
     line = io.StringIO(newline="")
     writer = csv.writer(line)  # quotes a CR only if it is in its own line terminator
     for row in rows:
-        writer.writerow([_cell(value) for value in row])
+        writer.writerow([_escape_csv_cell(value) for value in row])
         file.write(line.getvalue().removesuffix("\r\n") + line_end)
         line.seek(0)
         line.truncate()
 
 
 @contextmanager
-def new_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> Iterator[Workbook]:
+def create_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> Iterator[Workbook]:
     """Yield a new workbook and write it to ``file`` on exit.
 
     Rows must be written in order.
@@ -85,7 +87,7 @@ def write_sheet(
     """Add a sheet with a frozen header row, filters and fitted column widths.
 
     Args:
-        book: a workbook from :func:`new_workbook`.
+        book: a workbook from :func:`create_workbook`.
         name: the name of the sheet.
         headings: the column headings.
         rows: text, numbers or None for an empty cell; read only once.
@@ -101,16 +103,17 @@ def write_sheet(
         sheet.write_string(place, 0, text, title)
     top = len(above) + 1 if above else 0
     ahead = iter(rows)
-    first = list(islice(ahead, _MEASURED))
+    first = list(islice(ahead, _WIDTH_SAMPLE_ROWS))
     widths = [
-        _width(heading, [row[place] for row in first]) for place, heading in enumerate(headings)
+        _compute_column_width(heading, [row[place] for row in first])
+        for place, heading in enumerate(headings)
     ]
     lines = 1
     for place, (heading, width) in enumerate(zip(headings, widths, strict=True)):
         sheet.set_column(place, place, width)
         sheet.write_string(top, place, heading, bold)
         lines = max(lines, len(textwrap.wrap(heading, int(width) - 2)))
-    sheet.set_row(top, _LINE_PT * lines)
+    sheet.set_row(top, _LINE_HEIGHT_PT * lines)
     last = top
     for last, row in enumerate(chain(first, ahead), start=top + 1):
         for place, value in enumerate(row):
@@ -126,18 +129,20 @@ def write_sheet(
         for place in range(len(headings)):
             value = row[place] if place < len(row) else None
             sheet.write(last, place, value, sums)
-    _print_on_a4(sheet, widths, fixed)
+    _set_up_a4_printing(sheet, widths, fixed)
     return sheet
 
 
-def _width(heading: str, values: Iterable[object]) -> int:
+def _compute_column_width(heading: str, values: Iterable[object]) -> int:
     """Return a column width in characters that does not break any word of the heading."""
     longest = max((len(str(value or "")) for value in values), default=0)
     word = max((len(word) for word in heading.split()), default=0)
-    return min(max(longest + 2, len(heading) // 2 + 4, word + 4, _NARROWEST), _WIDEST)
+    return min(
+        max(longest + 2, len(heading) // 2 + 4, word + 4, _MIN_COLUMN_WIDTH), _MAX_COLUMN_WIDTH
+    )
 
 
-def _print_on_a4(sheet: Any, widths: Sequence[int], fixed: int) -> None:
+def _set_up_a4_printing(sheet: Any, widths: Sequence[int], fixed: int) -> None:
     """Set up a sheet for printing on A4 landscape, repeating the frozen columns."""
     sheet.set_landscape()
     sheet.set_paper(9)
@@ -149,7 +154,7 @@ def _print_on_a4(sheet: Any, widths: Sequence[int], fixed: int) -> None:
     sheet.set_footer("&L&F&R&P/&N")
 
 
-def add_bars(
+def add_bar_chart(
     book: Workbook,
     sheet: Any,
     name: str,
@@ -160,7 +165,7 @@ def add_bars(
 ) -> None:
     """Add labelled numbers and their bar chart to a sheet, two rows after row ``below``."""
     first, last = below + 3, below + 2 + len(bars)
-    sheet.set_column(0, 0, min(_WIDEST, 2 + max(len(label) for label, _ in bars)))
+    sheet.set_column(0, 0, min(_MAX_COLUMN_WIDTH, 2 + max(len(label) for label, _ in bars)))
     sheet.write_string(first - 1, 0, title, book.add_format({"bold": True}))
     for place, (label, number) in enumerate(bars, start=first):
         sheet.write_string(place, 0, label)
@@ -203,15 +208,15 @@ def add_columns_chart(
     sheet.insert_chart(1, len(colours) + 2, chart)
 
 
-def read_cell(text: str) -> str:
+def unescape_csv_cell(text: str) -> str:
     """Remove the formula escaping from a CSV cell."""
-    text = _MARKED.sub(r"\1", text)
+    text = _ESCAPED_FORMULA.sub(r"\1", text)
     return text[1:] if text.startswith("'") and _FORMULA.match(text) else text
 
 
-def _cell(value: object) -> object:
+def _escape_csv_cell(value: object) -> object:
     if not isinstance(value, str):
         return value
     if ";" in value or "\n" in value or "\r" in value:
-        value = _UNMARKED.sub(r"\1'", value)
+        value = _UNESCAPED_FORMULA.sub(r"\1'", value)
     return f"'{value}" if _FORMULA.match(value) else value

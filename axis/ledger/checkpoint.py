@@ -10,10 +10,10 @@ from typing import Final
 
 from axis.errors import AxisError
 from axis.ledger.merkle import HASH_BYTES
-from axis.ledger.note import Note, Verified, VerifierKey, parse_note, verify_note
+from axis.ledger.note import SignedNote, VerifiedNoteSignature, VerifierKey, parse_note, verify_note
 
-_LINES: Final = 3
-MAX_SIZE: Final = 2**63 - 1
+_REQUIRED_LINES: Final = 3
+MAX_TREE_SIZE: Final = 2**63 - 1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,8 +35,8 @@ class VerifiedCheckpoint:
 
     checkpoint: Checkpoint
     log_key: VerifierKey
-    cosigners: tuple[Verified, ...]
-    note: Note
+    cosigners: tuple[VerifiedNoteSignature, ...]
+    note: SignedNote
 
 
 def parse_checkpoint(text: str) -> Checkpoint:
@@ -47,9 +47,9 @@ def parse_checkpoint(text: str) -> Checkpoint:
             invalid.
     """
     lines = text.split("\n")
-    if len(lines) <= _LINES or lines[-1]:
+    if len(lines) <= _REQUIRED_LINES or lines[-1]:
         raise AxisError("ledger.checkpoint-malformed", reason="three lines are needed")
-    origin, size, root = lines[:_LINES]
+    origin, size, root = lines[:_REQUIRED_LINES]
     if not origin or any(not line for line in lines[:-1]):
         raise AxisError("ledger.checkpoint-malformed", reason="an empty line")
     if not (size.isascii() and size.isdecimal()) or (size[0] == "0" and size != "0"):
@@ -57,7 +57,7 @@ def parse_checkpoint(text: str) -> Checkpoint:
             "ledger.checkpoint-malformed",
             reason="the size is a decimal number without leading zero",
         )
-    if len(size) > len(str(MAX_SIZE)) or int(size) > MAX_SIZE:
+    if len(size) > len(str(MAX_TREE_SIZE)) or int(size) > MAX_TREE_SIZE:
         raise AxisError("ledger.checkpoint-malformed", reason="the size is too large")
     try:
         root_bytes = base64.b64decode(root, validate=True)

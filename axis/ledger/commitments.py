@@ -13,7 +13,7 @@ from typing import Final
 from axis.ledger.canonical import encode_canonical
 
 #: The names of the commitments, in the order of their salts; add new ones only at the end.
-COMMITMENTS: Final = (
+COMMITMENT_NAMES: Final = (
     "body",
     "delivery",
     "doc",
@@ -27,25 +27,26 @@ COMMITMENTS: Final = (
     "why",
 )
 
-_DIGITS: Final = 32  #: hex digits of a salt, 128 bits
-_ALL_BYTES: Final = len(COMMITMENTS) * _DIGITS // 2
+_SALT_HEX_DIGITS: Final = 32  #: hex digits of a salt, 128 bits
+_TOTAL_SALT_BYTES: Final = len(COMMITMENT_NAMES) * _SALT_HEX_DIGITS // 2
 
-#: The position of each name's salt in :func:`field_salts`.
+#: The position of each name's salt in :func:`derive_field_salts`.
 SALT_SLICES: Final = {
-    name: slice(place * _DIGITS, (place + 1) * _DIGITS) for place, name in enumerate(COMMITMENTS)
+    name: slice(place * _SALT_HEX_DIGITS, (place + 1) * _SALT_HEX_DIGITS)
+    for place, name in enumerate(COMMITMENT_NAMES)
 }
 
 
-def field_salts(salt: bytes) -> str:
+def derive_field_salts(salt: bytes) -> str:
     """Return the concatenated salts of all commitments, from the entry's salt (32 bytes)."""
-    return hashlib.shake_256(salt).hexdigest(_ALL_BYTES)
+    return hashlib.shake_256(salt).hexdigest(_TOTAL_SALT_BYTES)
 
 
-def field_salt(salt: bytes, name: str) -> str:
+def derive_field_salt(salt: bytes, name: str) -> str:
     """Return the salt of one commitment (32 hex digits) from the entry's salt (32 bytes)."""
-    return field_salts(salt)[SALT_SLICES[name]]
+    return derive_field_salts(salt)[SALT_SLICES[name]]
 
 
-def commitment(salt: str, name: str, value: str) -> str:
+def compute_commitment(salt: str, name: str, value: str) -> str:
     """Return the SHA-256 commitment to the canonical JSON array of salt, name and value."""
     return "sha256:" + hashlib.sha256(encode_canonical((salt, name, value))).hexdigest()

@@ -7,20 +7,20 @@ from datetime import datetime
 from uuid import NAMESPACE_URL, uuid5
 
 from axis.ledger.checkpoint import Checkpoint
-from axis.ledger.entry import Entry, SealedEntry, Sealer
-from axis.ledger.events import Event
+from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
+from axis.ledger.events import LedgerEvent
 
 
-def continuation(ended: Checkpoint, origin: str, now: datetime) -> SealedEntry:
+def build_continuation_entry(ended: Checkpoint, origin: str, now: datetime) -> SealedLedgerEntry:
     """Return the entry that links the log ``origin`` to the last checkpoint of the previous one.
 
     The entry contains nothing confidential, so its salt is derived from the log's name and anyone
     can open its commitments.
     """
     key = hashlib.sha256(origin.encode()).digest()
-    return Sealer(key).seal(
-        Entry(
-            event=Event.LEDGER_CONTINUATION,
+    return EntrySealer(key).seal(
+        LedgerEntry(
+            event=LedgerEvent.LEDGER_CONTINUATION,
             at=now,
             package_id=uuid5(NAMESPACE_URL, origin),
             facts={"origin": ended.origin, "root": ended.root.hex(), "size": ended.size},

@@ -18,32 +18,32 @@ import msgspec
 
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.commitments import COMMITMENTS, SALT_SLICES, field_salts
-from axis.ledger.events import Event
-from axis.ledger.merkle import leaf_hash
-from axis.structs import describe_json_error, ready
+from axis.ledger.commitments import COMMITMENT_NAMES, SALT_SLICES, derive_field_salts
+from axis.ledger.events import LedgerEvent
+from axis.ledger.merkle import hash_leaf
+from axis.structs import describe_json_error, prepare_struct_type
 
-VERSION: Final = 1
+ENTRY_VERSION: Final = 1
 MAX_ENTRY_BYTES: Final = 65_535  #: limit of C2SP tlog-tiles: lengths in a bundle have 16 bits
 _SALT_KEY_BYTES: Final = 32
 _MAC_KEY_BYTES: Final = 64
 _ID_BYTES: Final = 16
 _NO_DELIVERY: Final = bytes(16)
-_CONFIDENTIAL: Final = frozenset({Event.LEGAL_HOLD, Event.LEGAL_HOLD_LIFTED})
+_CONFIDENTIAL_EVENTS: Final = frozenset({LedgerEvent.LEGAL_HOLD, LedgerEvent.LEGAL_HOLD_LIFTED})
 
 
-class Entry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class LedgerEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """An event to record in the ledger.
 
     The second group of fields is published only as commitments.
     """
 
-    event: Event
+    event: LedgerEvent
     at: datetime  #: timezone-aware; written in UTC with milliseconds
     package_id: UUID
     delivery_id: UUID | None = None
     occurrence: str = ""  #: distinguishes repeated events of one delivery; else empty
-    prev: UUID | None = None  #: id of the preceding entry (:meth:`Sealer.entry_id`)
+    prev: UUID | None = None  #: id of the preceding entry (:meth:`EntrySealer.entry_id`)
     reason: str | None = None  #: error code; required for every negative event
     status: str | None = None  #: business status of QCVN 102, two digits
     weak: str | None = None  #: why the signature is weak under the current profile, if it is
@@ -61,7 +61,7 @@ class Entry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     why: str | None = None  #: the reason given by that user
 
 
-class SealedEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class SealedLedgerEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """An encoded ledger entry, ready to append, with the salt and values of its commitments."""
 
     entry_id: UUID
@@ -73,7 +73,7 @@ class SealedEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     opening: bytes  #: RFC 8785 JSON object, name of each commitment to its value
 
 
-class LoggedEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class StoredLedgerEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """A ledger entry stored in the database.
 
     ``leaf_index`` is None until the notary has assigned the entry its position in the log.
@@ -95,10 +95,10 @@ class LoggedEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
         A legal hold may be part of an investigation.
         """
-        return self.delivery_id is None and parse_leaf(self.leaf).event in _CONFIDENTIAL
+        return self.delivery_id is None and parse_leaf(self.leaf).event in _CONFIDENTIAL_EVENTS
 
 
-class Leaf(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, gc=False):
+class LedgerLeaf(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, gc=False):
     """The public fields of a ledger entry.
 
     Unset fields are omitted from the JSON encoding.
@@ -127,15 +127,15 @@ class Leaf(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     why: str | msgspec.UnsetType = msgspec.UNSET
 
 
-#: The field of each commitment in :class:`Leaf`.
+#: The field of each commitment in :class:`LedgerLeaf`.
 LEAF_FIELDS: Final = {
-    name: {"from": "sender", "to": "recipient"}.get(name, name) for name in COMMITMENTS
+    name: {"from": "sender", "to": "recipient"}.get(name, name) for name in COMMITMENT_NAMES
 }
 _ENCODER: Final = msgspec.json.Encoder()
-_LEAF: Final = msgspec.json.Decoder(ready(Leaf))
+_LEAF_DECODER: Final = msgspec.json.Decoder(prepare_struct_type(LedgerLeaf))
 
 
-class Sealer:
+class EntrySealer:
     """An encoder of ledger entries that derives their ids and salts from a secret key."""
 
     def __init__(self, salt_key: bytes) -> None:
@@ -150,13 +150,17 @@ class Sealer:
         self._key = salt_key if len(salt_key) <= _MAC_KEY_BYTES else sha512(salt_key).digest()
 
     def entry_id(
-        self, event: Event, package_id: UUID, delivery_id: UUID | None = None, occurrence: str = ""
+        self,
+        event: LedgerEvent,
+        package_id: UUID,
+        delivery_id: UUID | None = None,
+        occurrence: str = "",
     ) -> UUID:
         """Return the deterministic id (UUID version 8) of the ledger entry for an event."""
-        return _id(self._secret(event, package_id, delivery_id, occurrence))
+        return _derive_entry_id(self._derive_secret(event, package_id, delivery_id, occurrence))
 
-    def _secret(
-        self, event: Event, package_id: UUID, delivery_id: UUID | None, occurrence: str
+    def _derive_secret(
+        self, event: LedgerEvent, package_id: UUID, delivery_id: UUID | None, occurrence: str
     ) -> bytes:
         """Derive 48 bytes for an event: its public id followed by its secret salt."""
         delivery = delivery_id.bytes if delivery_id else _NO_DELIVERY
@@ -167,20 +171,22 @@ class Sealer:
         """Return a keyed digest of a secret, which cannot be brute-forced without the key."""
         return blake2b(value, digest_size=size, key=self._key, person=b"axis secret v1").digest()
 
-    def seal(self, entry: Entry) -> SealedEntry:
+    def seal(self, entry: LedgerEntry) -> SealedLedgerEntry:
         """Encode a ledger entry, replacing its confidential values with salted commitments.
 
         Raises:
             AxisError: ``ledger.entry-too-large``: the entry does not fit into an entry bundle.
         """
-        secret = self._secret(entry.event, entry.package_id, entry.delivery_id, entry.occurrence)
-        entry_id, salt = _id(secret), secret[_ID_BYTES:]
-        values = _values(entry)
+        secret = self._derive_secret(
+            entry.event, entry.package_id, entry.delivery_id, entry.occurrence
+        )
+        entry_id, salt = _derive_entry_id(secret), secret[_ID_BYTES:]
+        values = _collect_committed_values(entry)
         fields: dict[str, object] = {
-            "v": VERSION,
+            "v": ENTRY_VERSION,
             "event": entry.event.value,
             "id": entry_id,
-            "time": _time(entry.at),
+            "time": _format_timestamp(entry.at),
         }
         if entry.prev is not None:
             fields["prev"] = entry.prev
@@ -192,7 +198,7 @@ class Sealer:
             fields["weak"] = entry.weak
         if entry.facts is not None:
             fields["facts"] = entry.facts
-        salts, encode = field_salts(salt), _ENCODER.encode
+        salts, encode = derive_field_salts(salt), _ENCODER.encode
         for name, value in values.items():
             # inlined for speed: commitment(field_salt(salt, name), name, value); see opening.py
             fields[name] = (
@@ -201,18 +207,18 @@ class Sealer:
         leaf = encode_canonical(fields)
         if len(leaf) > MAX_ENTRY_BYTES:
             raise AxisError("ledger.entry-too-large", limit=MAX_ENTRY_BYTES, got=len(leaf))
-        return SealedEntry(
+        return SealedLedgerEntry(
             entry_id=entry_id,
             package_id=entry.package_id,
             delivery_id=entry.delivery_id,
             leaf=leaf,
-            leaf_hash=leaf_hash(leaf),
+            leaf_hash=hash_leaf(leaf),
             salt=salt,
             opening=encode_canonical(values),
         )
 
 
-def parse_leaf(leaf: bytes) -> Leaf:
+def parse_leaf(leaf: bytes) -> LedgerLeaf:
     """Parse the canonical JSON bytes of a ledger entry.
 
     Raises:
@@ -220,22 +226,22 @@ def parse_leaf(leaf: bytes) -> Leaf:
             version.
     """
     try:
-        value = _LEAF.decode(leaf)
+        value = _LEAF_DECODER.decode(leaf)
     except (msgspec.DecodeError, UnicodeError) as error:
         raise AxisError("ledger.entry-malformed", reason=describe_json_error(error)) from error
-    if value.v != VERSION:
+    if value.v != ENTRY_VERSION:
         raise AxisError("ledger.entry-malformed", reason=f"version {value.v}")
     if encode_canonical(value) != leaf:
         raise AxisError("ledger.entry-malformed", reason="not in canonical form")
     return value
 
 
-def _id(secret: bytes) -> UUID:
+def _derive_entry_id(secret: bytes) -> UUID:
     number = int.from_bytes(secret[:_ID_BYTES])
     return UUID(int=number & ~(0xF << 76 | 0x3 << 62) | 0x8 << 76 | 0x2 << 62)
 
 
-def _values(entry: Entry) -> dict[str, str | UUID]:
+def _collect_committed_values(entry: LedgerEntry) -> dict[str, str | UUID]:
     """Return the confidential values of an entry, keyed by commitment name.
 
     Ids are not converted: the encoder writes them as text in a fifth of the time of ``str``.
@@ -264,7 +270,7 @@ def _values(entry: Entry) -> dict[str, str | UUID]:
     return values
 
 
-def _time(at: datetime) -> str:
+def _format_timestamp(at: datetime) -> str:
     if at.tzinfo is None:
         raise ValueError("an instant must be aware")
     text = at.astimezone(UTC).isoformat(timespec="milliseconds")

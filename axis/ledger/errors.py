@@ -17,7 +17,7 @@ class VerifierKeyError(AxisError):
     code = "ledger.verifier-key"
 
 
-class RollbackSeenError(AxisError):
+class LedgerRollbackError(AxisError):
     """The log presented a smaller tree than before, which indicates a rollback."""
 
     code = "ledger.rolled-back"

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from axis.ledger.merkle import leaf_hash, levels_of, root_hash
-from axis.ledger.tiles import WIDTH, Tile, TileNodes, encode_bundle
+from axis.ledger.merkle import build_tree_levels, compute_root_hash, hash_leaf
+from axis.ledger.tiles import TILE_WIDTH, LedgerTile, TileNodes, encode_bundle
 
 
-class GrowingTree:
+class IncrementalMerkleTree:
     """An append-only Merkle tree that holds only the hashes and entries of partial tiles.
 
     Call ``append`` for each entry, then ``cut`` to get the tiles added since the previous call.
@@ -27,52 +27,52 @@ class GrowingTree:
         self.size = size
         self._rows = [list(row) for row in rows]
         self._entries = list(entries)
-        widths = [size >> 8 * level & WIDTH - 1 for level in range(len(self._rows))]
+        widths = [size >> 8 * level & TILE_WIDTH - 1 for level in range(len(self._rows))]
         if [len(row) for row in self._rows] != widths or size >> 8 * len(self._rows):
             raise ValueError("the rows are not the right edge of a log of this size")
-        if len(self._entries) != size % WIDTH:
+        if len(self._entries) != size % TILE_WIDTH:
             raise ValueError("the entries are not the partial bundle of a log of this size")
-        self._full: list[tuple[Tile, bytes]] = []
+        self._full: list[tuple[LedgerTile, bytes]] = []
 
     def append(self, entry: bytes) -> bytes:
         """Append an entry and return its leaf hash."""
-        digest = leaf_hash(entry)
+        digest = hash_leaf(entry)
         self._entries.append(entry)
         self.size += 1
-        self._add(0, digest)
-        if len(self._entries) == WIDTH:
-            number = self.size // WIDTH - 1
-            self._full.append((Tile(None, number), encode_bundle(self._entries)))
+        self._add_hash(0, digest)
+        if len(self._entries) == TILE_WIDTH:
+            number = self.size // TILE_WIDTH - 1
+            self._full.append((LedgerTile(None, number), encode_bundle(self._entries)))
             self._entries.clear()
         return digest
 
-    def cut(self) -> list[tuple[Tile, bytes]]:
+    def cut(self) -> list[tuple[LedgerTile, bytes]]:
         """Return the tiles completed since the previous call, and the current partial tiles."""
         tiles, self._full = self._full, []
         if self._entries:
-            partial = Tile(None, self.size // WIDTH, len(self._entries))
+            partial = LedgerTile(None, self.size // TILE_WIDTH, len(self._entries))
             tiles.append((partial, encode_bundle(self._entries)))
         for level, row in enumerate(self._rows):
             if row:
-                number = (self.size >> 8 * level) // WIDTH
-                tiles.append((Tile(level, number, len(row)), b"".join(row)))
+                number = (self.size >> 8 * level) // TILE_WIDTH
+                tiles.append((LedgerTile(level, number, len(row)), b"".join(row)))
         return tiles
 
     @property
     def root(self) -> bytes:
         """The Merkle root hash of all entries."""
         nodes = TileNodes(lambda tile: b"".join(self._rows[tile.level or 0]), self.size)
-        return root_hash(nodes, self.size)
+        return compute_root_hash(nodes, self.size)
 
-    def _add(self, level: int, digest: bytes) -> None:
+    def _add_hash(self, level: int, digest: bytes) -> None:
         if level == len(self._rows):
             self._rows.append([])
         row = self._rows[level]
         row.append(digest)
-        if len(row) < WIDTH:
+        if len(row) < TILE_WIDTH:
             return
-        number = (self.size >> 8 * level) // WIDTH - 1
-        self._full.append((Tile(level, number), b"".join(row)))
-        above = levels_of(row)[-1][0]
+        number = (self.size >> 8 * level) // TILE_WIDTH - 1
+        self._full.append((LedgerTile(level, number), b"".join(row)))
+        above = build_tree_levels(row)[-1][0]
         row.clear()
-        self._add(level + 1, above)
+        self._add_hash(level + 1, above)

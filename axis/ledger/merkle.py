@@ -17,10 +17,10 @@ HASH_BYTES: Final = 32
 EMPTY_ROOT: Final = hashlib.sha256(b"").digest()
 
 #: Returns the hash of node ``(level, index)``.
-Nodes = Callable[[int, int], bytes]
+NodeHashReader = Callable[[int, int], bytes]
 
 
-def leaf_hash(entry: bytes) -> bytes:
+def hash_leaf(entry: bytes) -> bytes:
     """Return the Merkle leaf hash of an entry (RFC 9162 §2.1.1).
 
     The prefix 0x00 distinguishes leaves from inner nodes.
@@ -28,7 +28,7 @@ def leaf_hash(entry: bytes) -> bytes:
     return hashlib.sha256(b"\x00" + entry).digest()
 
 
-def node_hash(left: bytes, right: bytes) -> bytes:
+def hash_children(left: bytes, right: bytes) -> bytes:
     """Return the hash of an inner node from its two 32-byte children (RFC 9162 §2.1.1).
 
     The prefix 0x01 marks an inner node.
@@ -36,7 +36,7 @@ def node_hash(left: bytes, right: bytes) -> bytes:
     return hashlib.sha256(b"\x01" + left + right).digest()
 
 
-def whole_nodes(start: int, stop: int) -> list[tuple[int, int]]:
+def list_covering_nodes(start: int, stop: int) -> list[tuple[int, int]]:
     """Return the smallest set of nodes that covers exactly the leaves in ``[start, stop)``.
 
     ``start`` must be a multiple of the largest power of two that is below ``stop - start`` or
@@ -50,27 +50,29 @@ def whole_nodes(start: int, stop: int) -> list[tuple[int, int]]:
     return nodes
 
 
-def fold(hashes: Sequence[bytes]) -> bytes:
+def combine_hashes(hashes: Sequence[bytes]) -> bytes:
     """Combine the hashes of a subtree's covering nodes into the hash of the subtree."""
     if not hashes:
         return EMPTY_ROOT
     *rest, joined = hashes
     for left in reversed(rest):
-        joined = node_hash(left, joined)
+        joined = hash_children(left, joined)
     return joined
 
 
-def subtree_hash(nodes: Nodes, start: int, stop: int) -> bytes:
+def compute_subtree_hash(nodes: NodeHashReader, start: int, stop: int) -> bytes:
     """Return the RFC 9162 hash of the subtree over the leaves in ``[start, stop)``."""
-    return fold([nodes(level, index) for level, index in whole_nodes(start, stop)])
+    return combine_hashes(
+        [nodes(level, index) for level, index in list_covering_nodes(start, stop)]
+    )
 
 
-def root_hash(nodes: Nodes, size: int) -> bytes:
+def compute_root_hash(nodes: NodeHashReader, size: int) -> bytes:
     """Return the root of the tree over the first ``size`` leaves (RFC 9162 §2.1.1)."""
-    return subtree_hash(nodes, 0, size)
+    return compute_subtree_hash(nodes, 0, size)
 
 
-def inclusion_proof(nodes: Nodes, index: int, size: int) -> list[bytes]:
+def build_inclusion_proof(nodes: NodeHashReader, index: int, size: int) -> list[bytes]:
     """Return the inclusion proof of a leaf, starting with its sibling (RFC 9162 §2.1.3.1).
 
     Raises:
@@ -80,17 +82,17 @@ def inclusion_proof(nodes: Nodes, index: int, size: int) -> list[bytes]:
         raise AxisError("ledger.not-included", index=index, size=size)
     path, start, stop = [], 0, size
     while stop - start > 1:
-        middle = start + _split(stop - start)
+        middle = start + _find_split_point(stop - start)
         if index < middle:
-            path.append(subtree_hash(nodes, middle, stop))
+            path.append(compute_subtree_hash(nodes, middle, stop))
             stop = middle
         else:
-            path.append(subtree_hash(nodes, start, middle))
+            path.append(compute_subtree_hash(nodes, start, middle))
             start = middle
     return path[::-1]
 
 
-def consistency_proof(nodes: Nodes, old: int, new: int) -> list[bytes]:
+def build_consistency_proof(nodes: NodeHashReader, old: int, new: int) -> list[bytes]:
     """Return the consistency proof between two tree sizes (RFC 9162 §2.1.4.1).
 
     From the empty tree, and from a tree to itself, the proof is empty.
@@ -106,15 +108,15 @@ def consistency_proof(nodes: Nodes, old: int, new: int) -> list[bytes]:
     start, stop = 0, new
     known = True  # whether the remaining part is the old tree, whose root is known
     while old < stop:
-        middle = start + _split(stop - start)
+        middle = start + _find_split_point(stop - start)
         if old <= middle:
-            path.append(subtree_hash(nodes, middle, stop))
+            path.append(compute_subtree_hash(nodes, middle, stop))
             stop = middle
         else:
-            path.append(subtree_hash(nodes, start, middle))
+            path.append(compute_subtree_hash(nodes, start, middle))
             start, known = middle, False
     if not known:
-        path.append(subtree_hash(nodes, start, stop))
+        path.append(compute_subtree_hash(nodes, start, stop))
     return path[::-1]
 
 
@@ -127,12 +129,12 @@ def verify_inclusion(
         AxisError: ``ledger.hash-length``: a hash is not 32 bytes long.
         AxisError: ``ledger.not-included``: the proof is invalid or has the wrong length.
     """
-    _check_lengths((leaf, root, *proof))
-    if root_from_inclusion(leaf, index, size, proof) != root:
+    _check_hash_lengths((leaf, root, *proof))
+    if compute_root_from_proof(leaf, index, size, proof) != root:
         raise AxisError("ledger.not-included", index=index, size=size)
 
 
-def root_from_inclusion(leaf: bytes, index: int, size: int, proof: Sequence[bytes]) -> bytes:
+def compute_root_from_proof(leaf: bytes, index: int, size: int, proof: Sequence[bytes]) -> bytes:
     """Calculate the root from a leaf hash and its inclusion proof.
 
     Raises:
@@ -140,7 +142,7 @@ def root_from_inclusion(leaf: bytes, index: int, size: int, proof: Sequence[byte
         AxisError: ``ledger.not-included``: the index is outside the tree, or the proof has the
             wrong length.
     """
-    _check_lengths((leaf, *proof))
+    _check_hash_lengths((leaf, *proof))
     if not 0 <= index < size:
         raise AxisError("ledger.not-included", index=index, size=size)
     node, last, current = index, size - 1, leaf
@@ -148,11 +150,11 @@ def root_from_inclusion(leaf: bytes, index: int, size: int, proof: Sequence[byte
         if last == 0:
             raise AxisError("ledger.not-included", index=index, size=size)
         if node & 1 or node == last:
-            current = node_hash(sibling, current)
+            current = hash_children(sibling, current)
             while node and not node & 1:
                 node, last = node >> 1, last >> 1
         else:
-            current = node_hash(current, sibling)
+            current = hash_children(current, sibling)
         node, last = node >> 1, last >> 1
     if last != 0:
         raise AxisError("ledger.not-included", index=index, size=size)
@@ -168,7 +170,7 @@ def verify_consistency(
         AxisError: ``ledger.hash-length``: a hash is not 32 bytes long.
         AxisError: ``ledger.not-consistent``: the proof is invalid or has the wrong length.
     """
-    _check_lengths((old_root, new_root, *proof))
+    _check_hash_lengths((old_root, new_root, *proof))
     refusal = AxisError("ledger.not-consistent", old=old, new=new)
     if not 0 <= old <= new:
         raise refusal
@@ -189,17 +191,17 @@ def verify_consistency(
         if last == 0:
             raise refusal
         if node & 1 or node == last:
-            old_hash, new_hash = node_hash(sibling, old_hash), node_hash(sibling, new_hash)
+            old_hash, new_hash = hash_children(sibling, old_hash), hash_children(sibling, new_hash)
             while node and not node & 1:
                 node, last = node >> 1, last >> 1
         else:
-            new_hash = node_hash(new_hash, sibling)
+            new_hash = hash_children(new_hash, sibling)
         node, last = node >> 1, last >> 1
     if last != 0 or old_hash != old_root or new_hash != new_root:
         raise refusal
 
 
-def levels_of(hashes: Sequence[bytes]) -> list[list[bytes]]:
+def build_tree_levels(hashes: Sequence[bytes]) -> list[list[bytes]]:
     """Return the given hashes and each level of complete parent nodes above them."""
     sha256, levels = hashlib.sha256, [list(hashes)]
     while len(levels[-1]) > 1:
@@ -210,12 +212,12 @@ def levels_of(hashes: Sequence[bytes]) -> list[list[bytes]]:
     return levels
 
 
-def _split(size: int) -> int:
+def _find_split_point(size: int) -> int:
     """Return the largest power of two that is smaller than ``size`` (§2.1.1)."""
     return 1 << ((size - 1).bit_length() - 1)
 
 
-def _check_lengths(hashes: Iterable[bytes]) -> None:
+def _check_hash_lengths(hashes: Iterable[bytes]) -> None:
     for value in hashes:
         if len(value) != HASH_BYTES:
             raise AxisError("ledger.hash-length", expected=HASH_BYTES, got=len(value))

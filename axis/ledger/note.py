@@ -27,7 +27,7 @@ COSIGNATURE: Final = 0x04
 
 MAX_NOTE_BYTES: Final = 1_000_000
 MAX_SIGNATURES: Final = 100  #: a verifier must accept at least 16
-_DASH: Final = "— "
+_SIGNATURE_PREFIX: Final = "— "
 _KEY_BYTES: Final = 32
 _SIGNATURE_BYTES: Final = 64
 _TIME_BYTES: Final = 8
@@ -65,11 +65,13 @@ class SignatureLine:
     blob: bytes  #: the bytes after the key id
 
     def __str__(self) -> str:
-        return f"{_DASH}{self.name} {base64.b64encode(self.key_id + self.blob).decode()}"
+        return (
+            f"{_SIGNATURE_PREFIX}{self.name} {base64.b64encode(self.key_id + self.blob).decode()}"
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Verified:
+class VerifiedNoteSignature:
     """A verified note signature, with its timestamp if it is a cosignature."""
 
     key: VerifierKey
@@ -77,7 +79,7 @@ class Verified:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Note:
+class SignedNote:
     """A parsed signed note whose signatures have not been verified."""
 
     text: str  #: ends in a newline
@@ -88,7 +90,7 @@ class Note:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class HeldKey:
+class ExternalSigningKey:
     """An Ed25519 key stored outside this process, such as in a hardware token."""
 
     public: bytes  #: 32 bytes
@@ -98,27 +100,36 @@ class HeldKey:
 class NoteSigner:
     """A signer of notes that uses a named Ed25519 key."""
 
-    def __init__(self, name: str, key: Ed25519PrivateKey | HeldKey, kind: int = ED25519) -> None:
+    def __init__(
+        self, name: str, key: Ed25519PrivateKey | ExternalSigningKey, kind: int = ED25519
+    ) -> None:
         """Store the signing key and derive its verifier key.
 
         Raises:
             VerifierKeyError: the name is empty or contains a space or a plus sign.
         """
-        _check_name(name)
+        _check_key_name(name)
         self._key = key
-        public = key.public if isinstance(key, HeldKey) else key.public_key().public_bytes_raw()
+        public = (
+            key.public
+            if isinstance(key, ExternalSigningKey)
+            else key.public_key().public_bytes_raw()
+        )
         self.verifier = VerifierKey(name=name, kind=kind, public=public)
 
     def sign(self, text: str) -> SignatureLine:
         """Return the signature over a text that ends in a newline (type 0x01)."""
-        return self._line(self._key.sign(text.encode()))
+        return self._build_line(self._key.sign(text.encode()))
 
     def cosign(self, text: str, at: datetime) -> SignatureLine:
         """Return the signature over a checkpoint and the time (whole seconds; type 0x04)."""
         seconds = int(at.timestamp())
-        return self._line(seconds.to_bytes(_TIME_BYTES) + self._key.sign(_cosigned(text, seconds)))
+        return self._build_line(
+            seconds.to_bytes(_TIME_BYTES)
+            + self._key.sign(_build_cosignature_message(text, seconds))
+        )
 
-    def _line(self, blob: bytes) -> SignatureLine:
+    def _build_line(self, blob: bytes) -> SignatureLine:
         return SignatureLine(name=self.verifier.name, key_id=self.verifier.key_id, blob=blob)
 
 
@@ -131,7 +142,7 @@ def parse_verifier_key(text: str) -> VerifierKey:
     """
     name, _, rest = text.strip().partition("+")
     key_id, _, encoded = rest.partition("+")
-    _check_name(name)
+    _check_key_name(name)
     try:
         key = base64.b64decode(encoded, validate=True)
     except (binascii.Error, ValueError) as error:
@@ -144,7 +155,7 @@ def parse_verifier_key(text: str) -> VerifierKey:
     return verifier
 
 
-def parse_note(note: str | bytes) -> Note:
+def parse_note(note: str | bytes) -> SignedNote:
     """Parse a signed note without verifying its signatures.
 
     Raises:
@@ -162,13 +173,13 @@ def parse_note(note: str | bytes) -> Note:
     text, gap, lines = whole.rpartition("\n\n")
     if not gap or not text or not lines.endswith("\n"):
         raise AxisError("ledger.note-malformed", reason="no signatures after an empty line")
-    signatures = tuple(_parse_line(line) for line in lines[:-1].split("\n"))
+    signatures = tuple(_parse_signature_line(line) for line in lines[:-1].split("\n"))
     if len(signatures) > MAX_SIGNATURES:
         raise AxisError("ledger.note-malformed", reason="too many signatures")
-    return Note(text=text + "\n", signatures=signatures)
+    return SignedNote(text=text + "\n", signatures=signatures)
 
 
-def verify_note(note: Note, keys: Iterable[VerifierKey]) -> list[Verified]:
+def verify_note(note: SignedNote, keys: Iterable[VerifierKey]) -> list[VerifiedNoteSignature]:
     """Verify a note's signatures by known keys and return one signature per key.
 
     The caller must check that the signatures it requires are among them.
@@ -178,22 +189,24 @@ def verify_note(note: Note, keys: Iterable[VerifierKey]) -> list[Verified]:
             none by a known key.
     """
     known = {(key.name, key.key_id): key for key in keys}
-    verified: dict[tuple[str, bytes], Verified] = {}
+    verified: dict[tuple[str, bytes], VerifiedNoteSignature] = {}
     for line in note.signatures:
         key = known.get((line.name, line.key_id))
         if key is not None and (line.name, line.key_id) not in verified:
-            verified[line.name, line.key_id] = _verify_line(note.text, line, key)
+            verified[line.name, line.key_id] = _verify_signature_line(note.text, line, key)
     if not verified:
         raise AxisError("ledger.note-signature", name="–", reason="no signature by a known key")
     return list(verified.values())
 
 
-def _verify_line(text: str, line: SignatureLine, key: VerifierKey) -> Verified:
+def _verify_signature_line(
+    text: str, line: SignatureLine, key: VerifierKey
+) -> VerifiedNoteSignature:
     at = None
     message, signature = text.encode(), line.blob
     if key.kind == COSIGNATURE:
         seconds = int.from_bytes(line.blob[:_TIME_BYTES])
-        message, signature = _cosigned(text, seconds), line.blob[_TIME_BYTES:]
+        message, signature = _build_cosignature_message(text, seconds), line.blob[_TIME_BYTES:]
         try:
             at = datetime.fromtimestamp(seconds, UTC)
         except (OverflowError, ValueError, OSError) as error:
@@ -208,16 +221,16 @@ def _verify_line(text: str, line: SignatureLine, key: VerifierKey) -> Verified:
         raise AxisError(
             "ledger.note-signature", name=line.name, reason="it is not over this text"
         ) from error
-    return Verified(key=key, at=at)
+    return VerifiedNoteSignature(key=key, at=at)
 
 
-def _parse_line(line: str) -> SignatureLine:
-    if not line.startswith(_DASH):
+def _parse_signature_line(line: str) -> SignatureLine:
+    if not line.startswith(_SIGNATURE_PREFIX):
         raise AxisError("ledger.note-malformed", reason="a signature line begins with an em dash")
-    name, _, encoded = line.removeprefix(_DASH).partition(" ")
+    name, _, encoded = line.removeprefix(_SIGNATURE_PREFIX).partition(" ")
     try:
         blob = base64.b64decode(encoded, validate=True)
-        _check_name(name)
+        _check_key_name(name)
     except (binascii.Error, ValueError, VerifierKeyError) as error:
         raise AxisError(
             "ledger.note-malformed", reason="a signature line is name and base64"
@@ -227,11 +240,11 @@ def _parse_line(line: str) -> SignatureLine:
     return SignatureLine(name=name, key_id=blob[:4], blob=blob[4:])
 
 
-def _cosigned(text: str, seconds: int) -> bytes:
+def _build_cosignature_message(text: str, seconds: int) -> bytes:
     """Return the signed message of a cosignature (C2SP tlog-cosignature, Ed25519)."""
     return f"cosignature/v1\ntime {seconds}\n{text}".encode()
 
 
-def _check_name(name: str) -> None:
+def _check_key_name(name: str) -> None:
     if not name or "+" in name or any(sign.isspace() for sign in name):
         raise VerifierKeyError(got=name)

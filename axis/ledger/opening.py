@@ -16,15 +16,21 @@ import msgspec
 
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.commitments import COMMITMENTS, SALT_SLICES, commitment, field_salt, field_salts
-from axis.ledger.entry import LEAF_FIELDS, VERSION, Leaf, parse_leaf
+from axis.ledger.commitments import (
+    COMMITMENT_NAMES,
+    SALT_SLICES,
+    compute_commitment,
+    derive_field_salt,
+    derive_field_salts,
+)
+from axis.ledger.entry import ENTRY_VERSION, LEAF_FIELDS, LedgerLeaf, parse_leaf
 from axis.structs import describe_json_error
 
 _ENCODER: Final = msgspec.json.Encoder()
-_OPENING: Final = msgspec.json.Decoder(dict[str, str])
+_OPENING_DECODER: Final = msgspec.json.Decoder(dict[str, str])
 
 
-def open_entry(leaf: bytes, salt: bytes, opening: bytes) -> Mapping[str, str]:
+def verify_entry_opening(leaf: bytes, salt: bytes, opening: bytes) -> Mapping[str, str]:
     """Return the committed values of an entry, after checking them against its commitments.
 
     Raises:
@@ -32,26 +38,26 @@ def open_entry(leaf: bytes, salt: bytes, opening: bytes) -> Mapping[str, str]:
         AxisError: ``ledger.opening-mismatch``: a value does not match its commitment, is missing,
             or has no commitment.
     """
-    return open_leaf(parse_leaf(leaf), salt, opening)
+    return verify_leaf_opening(parse_leaf(leaf), salt, opening)
 
 
-def open_leaf(leaf: Leaf, salt: bytes, opening: bytes) -> Mapping[str, str]:
+def verify_leaf_opening(leaf: LedgerLeaf, salt: bytes, opening: bytes) -> Mapping[str, str]:
     """Verify and return the committed values of an already parsed ledger entry.
 
-    This behaves like :func:`open_entry`.
+    This behaves like :func:`verify_entry_opening`.
     """
     try:
-        values = _OPENING.decode(opening)
+        values = _OPENING_DECODER.decode(opening)
     except (msgspec.DecodeError, UnicodeError) as error:
         raise AxisError(
             "ledger.entry-malformed", reason=f"opening: {describe_json_error(error)}"
         ) from error
     # The fast encoder does not sort keys, so its output is canonical only if the names are in
     # order. ``_shape`` checks the order.
-    shape = _shape(tuple(values))
+    shape = _get_opening_layout(tuple(values))
     if shape is None or _ENCODER.encode(values) != opening or shape.absent(leaf) != shape.unset:
-        return _open_by_field(leaf, salt, opening, values)
-    sha256, encode, salts = hashlib.sha256, _ENCODER.encode, field_salts(salt)
+        return _verify_field_by_field(leaf, salt, opening, values)
+    sha256, encode, salts = hashlib.sha256, _ENCODER.encode, derive_field_salts(salt)
     present = shape.present(leaf)
     for (name, cut), opened, sealed in zip(shape.names, values.values(), present, strict=True):
         # inlined: commitment(field_salt(salt, name), name, value); the inner loop of verification
@@ -60,46 +66,46 @@ def open_leaf(leaf: Leaf, salt: bytes, opening: bytes) -> Mapping[str, str]:
     return values
 
 
-def _open_by_field(
-    leaf: Leaf, salt: bytes, opening: bytes, values: Mapping[str, str]
+def _verify_field_by_field(
+    leaf: LedgerLeaf, salt: bytes, opening: bytes, values: Mapping[str, str]
 ) -> Mapping[str, str]:
     if encode_canonical(values) != opening:
         raise AxisError("ledger.entry-malformed", reason="the opening is not in canonical form")
-    for name in COMMITMENTS:
+    for name in COMMITMENT_NAMES:
         expected = getattr(leaf, LEAF_FIELDS[name])
         value = values.get(name)
         if value is None:
             if expected is not msgspec.UNSET:
                 raise AxisError("ledger.opening-mismatch", name=name)
-        elif commitment(field_salt(salt, name), name, value) != expected:
+        elif compute_commitment(derive_field_salt(salt, name), name, value) != expected:
             raise AxisError("ledger.opening-mismatch", name=name)
-    unknown = values.keys() - set(COMMITMENTS)
+    unknown = values.keys() - set(COMMITMENT_NAMES)
     if unknown:
         raise AxisError("ledger.opening-mismatch", name=min(unknown))
     return values
 
 
-class _Shape(NamedTuple):
+class _OpeningLayout(NamedTuple):
     """Accessors for the commitments that are present in and absent from an opening."""
 
     names: tuple[tuple[str, slice], ...]
-    present: Callable[[Leaf], tuple[object, ...]]
-    absent: Callable[[Leaf], tuple[object, ...]]
+    present: Callable[[LedgerLeaf], tuple[object, ...]]
+    absent: Callable[[LedgerLeaf], tuple[object, ...]]
     unset: tuple[object, ...]  #: the expected result of ``absent``
 
 
 @lru_cache(maxsize=256)
-def _shape(names: tuple[str, ...]) -> _Shape | None:
+def _get_opening_layout(names: tuple[str, ...]) -> _OpeningLayout | None:
     """Return the accessors for these commitment names, or None if the fast path cannot be used.
 
     The names must be known and in sorted order.
     """
-    if len(names) < 2 or not set(names) <= set(COMMITMENTS) or list(names) != sorted(names):
+    if len(names) < 2 or not set(names) <= set(COMMITMENT_NAMES) or list(names) != sorted(names):
         return None
     others = [attribute for name, attribute in LEAF_FIELDS.items() if name not in names]
-    return _Shape(
+    return _OpeningLayout(
         tuple((name, SALT_SLICES[name]) for name in names),
         attrgetter(*(LEAF_FIELDS[name] for name in names)),
         attrgetter("v", "v", *others),  # two extra names ensure that the result is always a tuple
-        (VERSION, VERSION, *[msgspec.UNSET] * len(others)),
+        (ENTRY_VERSION, ENTRY_VERSION, *[msgspec.UNSET] * len(others)),
     )

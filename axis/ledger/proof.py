@@ -16,13 +16,13 @@ from axis.ledger.checkpoint import VerifiedCheckpoint, verify_checkpoint
 from axis.ledger.merkle import HASH_BYTES, verify_inclusion
 from axis.ledger.note import VerifierKey
 
-HEADER: Final = "c2sp.org/tlog-proof@v1"
+PROOF_HEADER: Final = "c2sp.org/tlog-proof@v1"
 MAX_PROOF_BYTES: Final = 4_000_000
-_MAX_PATH: Final = 63
+_MAX_PATH_LENGTH: Final = 63
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Proof:
+class InclusionProof:
     """A parsed inclusion proof file that has not been verified."""
 
     index: int
@@ -34,10 +34,10 @@ class Proof:
     def __str__(self) -> str:
         extra = "" if self.extra is None else f"extra {base64.b64encode(self.extra).decode()}\n"
         path = "".join(f"{base64.b64encode(value).decode()}\n" for value in self.path)
-        return f"{HEADER}\n{extra}index {self.index}\n{path}\n{self.checkpoint}"
+        return f"{PROOF_HEADER}\n{extra}index {self.index}\n{path}\n{self.checkpoint}"
 
 
-def parse_proof(content: bytes) -> Proof:
+def parse_proof(content: bytes) -> InclusionProof:
     """Parse a proof file.
 
     Raises:
@@ -50,26 +50,26 @@ def parse_proof(content: bytes) -> Proof:
     except UnicodeDecodeError as error:
         raise AxisError("ledger.proof-malformed", reason="not UTF-8") from error
     lines = head.split("\n")
-    if not gap or lines.pop(0) != HEADER or not lines:
-        raise AxisError("ledger.proof-malformed", reason=f"the first line is {HEADER}")
+    if not gap or lines.pop(0) != PROOF_HEADER or not lines:
+        raise AxisError("ledger.proof-malformed", reason=f"the first line is {PROOF_HEADER}")
     extra = None
     if lines[0].startswith("extra "):
-        extra = _decode(lines.pop(0).removeprefix("extra "))
+        extra = _decode_base64(lines.pop(0).removeprefix("extra "))
     if not lines or not lines[0].startswith("index "):
         raise AxisError("ledger.proof-malformed", reason="a line says the index")
     index = lines.pop(0).removeprefix("index ")
     if not (index.isascii() and index.isdecimal()) or (index[0] == "0" and index != "0"):
         raise AxisError("ledger.proof-malformed", reason="the index is a decimal number")
-    if len(lines) > _MAX_PATH or len(index) > len(str(2**63)):
+    if len(lines) > _MAX_PATH_LENGTH or len(index) > len(str(2**63)):
         raise AxisError("ledger.proof-malformed", reason="the path is too long")
-    path = tuple(_decode(line) for line in lines)
+    path = tuple(_decode_base64(line) for line in lines)
     if any(len(value) != HASH_BYTES for value in path):
         raise AxisError("ledger.proof-malformed", reason="a hash has 32 bytes")
-    return Proof(index=int(index), path=path, checkpoint=checkpoint, extra=extra)
+    return InclusionProof(index=int(index), path=path, checkpoint=checkpoint, extra=extra)
 
 
 def verify_proof(
-    proof: Proof, leaf: bytes, log_key: VerifierKey, others: Iterable[VerifierKey] = ()
+    proof: InclusionProof, leaf: bytes, log_key: VerifierKey, others: Iterable[VerifierKey] = ()
 ) -> VerifiedCheckpoint:
     """Check that the entry with this leaf hash is in the log, under the signed checkpoint.
 
@@ -88,7 +88,7 @@ def verify_proof(
     return signed
 
 
-def _decode(text: str) -> bytes:
+def _decode_base64(text: str) -> bytes:
     try:
         value = base64.b64decode(text, validate=True)
     except (binascii.Error, ValueError) as error:

@@ -16,16 +16,16 @@ import msgspec
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.checkpoint import VerifiedCheckpoint
-from axis.ledger.commitments import COMMITMENTS, commitment, field_salt
-from axis.ledger.entry import Leaf, LoggedEntry, parse_leaf
-from axis.ledger.merkle import leaf_hash
+from axis.ledger.commitments import COMMITMENT_NAMES, compute_commitment, derive_field_salt
+from axis.ledger.entry import LedgerLeaf, StoredLedgerEntry, parse_leaf
+from axis.ledger.merkle import hash_leaf
 from axis.ledger.note import VerifierKey
-from axis.ledger.opening import open_entry
-from axis.ledger.proof import Proof, parse_proof, verify_proof
-from axis.structs import ready
+from axis.ledger.opening import verify_entry_opening
+from axis.ledger.proof import InclusionProof, parse_proof, verify_proof
+from axis.structs import prepare_struct_type
 
 
-class _Extra(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class _ReceiptExtraData(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     entry: str
     open: dict[str, tuple[str, str]]
 
@@ -34,13 +34,15 @@ class _Extra(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class VerifiedReceipt:
     """A completely verified receipt."""
 
-    leaf: Leaf
+    leaf: LedgerLeaf
     values: Mapping[str, str]  #: the committed values that the receipt discloses
     index: int
     signed: VerifiedCheckpoint
 
 
-def make_receipt(entry: LoggedEntry, path: Sequence[bytes], checkpoint: str) -> Proof:
+def make_receipt(
+    entry: StoredLedgerEntry, path: Sequence[bytes], checkpoint: str
+) -> InclusionProof:
     """Return the receipt for an entry that has a log index.
 
     Args:
@@ -54,10 +56,12 @@ def make_receipt(entry: LoggedEntry, path: Sequence[bytes], checkpoint: str) -> 
     """
     if entry.leaf_index is None:
         raise ValueError("the entry has no log index yet")
-    values = open_entry(entry.leaf, entry.salt, entry.opening)
-    opened = {name: (field_salt(entry.salt, name), value) for name, value in values.items()}
+    values = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
+    opened = {name: (derive_field_salt(entry.salt, name), value) for name, value in values.items()}
     extra = encode_canonical({"entry": entry.leaf.decode(), "open": opened})
-    return Proof(index=entry.leaf_index, path=tuple(path), checkpoint=checkpoint, extra=extra)
+    return InclusionProof(
+        index=entry.leaf_index, path=tuple(path), checkpoint=checkpoint, extra=extra
+    )
 
 
 def verify_receipt(
@@ -80,19 +84,21 @@ def verify_receipt(
     if proof.extra is None:
         raise AxisError("ledger.proof-malformed", reason="it has no entry in it")
     try:
-        extra = msgspec.json.decode(proof.extra, type=ready(_Extra))
+        extra = msgspec.json.decode(proof.extra, type=prepare_struct_type(_ReceiptExtraData))
     except (msgspec.DecodeError, UnicodeError) as error:
         raise AxisError(
             "ledger.proof-malformed", reason="its extra data are not those of a receipt"
         ) from error
     # 2. The entry is in the log.
     entry = extra.entry.encode()
-    signed = verify_proof(proof, leaf_hash(entry), log_key, others)
+    signed = verify_proof(proof, hash_leaf(entry), log_key, others)
     # 3. The values match the entry's commitments.
     leaf = parse_leaf(entry)
     fields = msgspec.to_builtins(leaf)
     for name, (salt, value) in extra.open.items():
-        if name not in COMMITMENTS or commitment(salt, name, value) != fields.get(name):
+        if name not in COMMITMENT_NAMES or compute_commitment(salt, name, value) != fields.get(
+            name
+        ):
             raise AxisError("ledger.opening-mismatch", name=name)
     return VerifiedReceipt(
         leaf=leaf,
@@ -102,7 +108,7 @@ def verify_receipt(
     )
 
 
-def verify_about(
+def verify_receipt_body(
     receipt: VerifiedReceipt, body: bytes, together: Iterable[VerifiedReceipt] = ()
 ) -> None:
     """Verify that a receipt refers to the given package bytes.
@@ -120,12 +126,12 @@ def verify_about(
     if own_digest == digest:
         return
     expected = own_digest
-    if own_digest is None or _is_status(receipt):
+    if own_digest is None or _is_status_receipt(receipt):
         package = receipt.values.get("package")
         for other in together:
             if (
                 "body" in other.values
-                and not _is_status(other)
+                and not _is_status_receipt(other)
                 and other.values.get("package") == package
             ):
                 expected = other.values["body"]
@@ -134,5 +140,5 @@ def verify_about(
         raise AxisError("ledger.body-mismatch", expected=expected, got=digest)
 
 
-def _is_status(receipt: VerifiedReceipt) -> bool:
+def _is_status_receipt(receipt: VerifiedReceipt) -> bool:
     return receipt.leaf.status is not msgspec.UNSET

@@ -13,11 +13,11 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from axis.errors import AxisError
-from axis.ledger.entry import LoggedEntry, parse_leaf
-from axis.ledger.opening import open_leaf
+from axis.ledger.entry import StoredLedgerEntry, parse_leaf
+from axis.ledger.opening import verify_leaf_opening
 
 
-class Wrong(StrEnum):
+class LedgerFindingKind(StrEnum):
     """The kinds of integrity failure in ledger rows, tiles and checkpoints."""
 
     MISSING = "missing"  #: the row is missing
@@ -36,20 +36,20 @@ class Wrong(StrEnum):
     UNSIGNED = "unsigned"  #: some rows up to ``until`` do not match the signed root
 
 
-class Finding(NamedTuple):
+class LedgerFinding(NamedTuple):
     """An integrity failure in the ledger and the index at which it was found."""
 
     at: int  #: row index, or the size of a checkpoint
-    wrong: Wrong
+    wrong: LedgerFindingKind
     until: int | None = None  #: if only a range is known: the index after its end
 
 
 #: A ledger row as a tuple: index, entry id, package id, delivery id (ids as text), leaf, leaf hash,
 #: salt and opening. Creating an object for each row would cost as much as the hashing.
-PlainRow = tuple[int, str, str, str | None, bytes, bytes, bytes, bytes]
+LedgerRowTuple = tuple[int, str, str, str | None, bytes, bytes, bytes, bytes]
 
 
-def plain(row: LoggedEntry) -> PlainRow:
+def to_row_tuple(row: StoredLedgerEntry) -> LedgerRowTuple:
     """Convert a stored entry to the tuple used for row checks, with -1 for a missing index."""
     return (
         -1 if row.leaf_index is None else row.leaf_index,
@@ -63,45 +63,45 @@ def plain(row: LoggedEntry) -> PlainRow:
     )
 
 
-def examine_rows(
-    rows: Iterable[PlainRow], start: int, stop: int
-) -> tuple[list[Finding], list[bytes | None]]:
+def check_ledger_rows(
+    rows: Iterable[LedgerRowTuple], start: int, stop: int
+) -> tuple[list[LedgerFinding], list[bytes | None]]:
     """Verify each ledger row with an index in ``[start, stop)``.
 
     Returns:
         The findings by index, and the leaf hash for each index; None if there is no row.
     """
-    findings: list[Finding] = []
+    findings: list[LedgerFinding] = []
     hashes: list[bytes | None] = [None] * (stop - start)
     sha256 = hashlib.sha256
     for index, entry_id, package_id, delivery_id, leaf, leaf_hash, salt, opening in rows:
         if not start <= index < stop:
             continue
         if hashes[index - start] is not None:
-            findings.append(Finding(index, Wrong.DOUBLED))
+            findings.append(LedgerFinding(index, LedgerFindingKind.DOUBLED))
             continue
         digest = sha256(b"\x00" + leaf).digest()  # inlined for speed: merkle.leaf_hash
         hashes[index - start] = digest
         if digest != leaf_hash:
-            findings.append(Finding(index, Wrong.LEAF_HASH))
+            findings.append(LedgerFinding(index, LedgerFindingKind.LEAF_HASH))
         try:
             parsed = parse_leaf(leaf)
         except AxisError:
-            findings.append(Finding(index, Wrong.MALFORMED))
+            findings.append(LedgerFinding(index, LedgerFindingKind.MALFORMED))
             continue
         if parsed.id != entry_id:
-            findings.append(Finding(index, Wrong.ENTRY_ID))
+            findings.append(LedgerFinding(index, LedgerFindingKind.ENTRY_ID))
         try:
-            values = open_leaf(parsed, salt, opening)
+            values = verify_leaf_opening(parsed, salt, opening)
         except AxisError:
-            findings.append(Finding(index, Wrong.OPENING))
+            findings.append(LedgerFinding(index, LedgerFindingKind.OPENING))
             continue
         if values.get("package") != package_id:
-            findings.append(Finding(index, Wrong.PACKAGE_ID))
+            findings.append(LedgerFinding(index, LedgerFindingKind.PACKAGE_ID))
         if values.get("delivery") != delivery_id:
-            findings.append(Finding(index, Wrong.DELIVERY_ID))
+            findings.append(LedgerFinding(index, LedgerFindingKind.DELIVERY_ID))
     findings.extend(
-        Finding(start + place, Wrong.MISSING)
+        LedgerFinding(start + place, LedgerFindingKind.MISSING)
         for place, digest in enumerate(hashes)
         if digest is None
     )

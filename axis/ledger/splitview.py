@@ -15,14 +15,19 @@ import msgspec
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
-from axis.ledger.merkle import Nodes, consistency_proof, root_hash, verify_consistency
+from axis.ledger.merkle import (
+    NodeHashReader,
+    build_consistency_proof,
+    compute_root_hash,
+    verify_consistency,
+)
 from axis.ledger.note import VerifierKey
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 
-KIND = "axis-split-view/v1"
+SPLIT_VIEW_FORMAT = "axis-split-view/v1"
 
 
-class _File(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class _SplitViewFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     kind: str
     a: str
     b: str
@@ -31,7 +36,7 @@ class _File(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SplitView:
+class SplitViewProof:
     """An unverified proof that a log signed two contradictory checkpoints."""
 
     a: str  #: the smaller signed checkpoint
@@ -43,7 +48,7 @@ class SplitView:
         """Encode the proof as the content of a JSON file."""
         return encode_canonical(
             {
-                "kind": KIND,
+                "kind": SPLIT_VIEW_FORMAT,
                 "a": self.a,
                 "b": self.b,
                 "root": base64.b64encode(self.root).decode(),
@@ -52,17 +57,17 @@ class SplitView:
         )
 
 
-def parse_split_view(content: bytes) -> SplitView:
+def parse_split_view(content: bytes) -> SplitViewProof:
     """Parse a split-view proof file.
 
     Raises:
         AxisError: ``ledger.proof-malformed``: the file is not a split-view proof.
     """
     try:
-        file = msgspec.json.decode(content, type=ready(_File))
-        if file.kind != KIND:
-            raise AxisError("ledger.proof-malformed", reason=f"the kind is not {KIND}")
-        return SplitView(
+        file = msgspec.json.decode(content, type=prepare_struct_type(_SplitViewFile))
+        if file.kind != SPLIT_VIEW_FORMAT:
+            raise AxisError("ledger.proof-malformed", reason=f"the kind is not {SPLIT_VIEW_FORMAT}")
+        return SplitViewProof(
             a=file.a,
             b=file.b,
             root=base64.b64decode(file.root, validate=True),
@@ -72,7 +77,9 @@ def parse_split_view(content: bytes) -> SplitView:
         raise AxisError("ledger.proof-malformed", reason="not a proof of a split view") from error
 
 
-def prove_split_view(a: str, b: str, nodes: Nodes, log_key: VerifierKey) -> SplitView | None:
+def prove_split_view(
+    a: str, b: str, nodes: NodeHashReader, log_key: VerifierKey
+) -> SplitViewProof | None:
     """Return the proof that two checkpoints contradict each other, or None if they agree.
 
     Args:
@@ -86,23 +93,23 @@ def prove_split_view(a: str, b: str, nodes: Nodes, log_key: VerifierKey) -> Spli
         AxisError: ``ledger.not-consistent``: ``nodes`` do not belong to the larger tree.
     """
     signed = [(verify_checkpoint(note, log_key).checkpoint, note) for note in (a, b)]
-    (smaller, a), (larger, b) = sorted(signed, key=_size)
+    (smaller, a), (larger, b) = sorted(signed, key=_get_checkpoint_size)
     if smaller.size == larger.size:
         if smaller.root == larger.root:
             return None
-        proof = SplitView(a=a, b=b, root=larger.root, path=())
+        proof = SplitViewProof(a=a, b=b, root=larger.root, path=())
         verify_split_view(proof, log_key)
         return proof
-    root = root_hash(nodes, smaller.size)
+    root = compute_root_hash(nodes, smaller.size)
     if root == smaller.root:
         return None
-    path = consistency_proof(nodes, smaller.size, larger.size)
-    proof = SplitView(a=a, b=b, root=root, path=tuple(path))
+    path = build_consistency_proof(nodes, smaller.size, larger.size)
+    proof = SplitViewProof(a=a, b=b, root=root, path=tuple(path))
     verify_split_view(proof, log_key)
     return proof
 
 
-def verify_split_view(proof: SplitView, log_key: VerifierKey) -> tuple[Checkpoint, Checkpoint]:
+def verify_split_view(proof: SplitViewProof, log_key: VerifierKey) -> tuple[Checkpoint, Checkpoint]:
     """Verify a split-view proof, and return the two contradictory checkpoints.
 
     Raises:
@@ -118,5 +125,5 @@ def verify_split_view(proof: SplitView, log_key: VerifierKey) -> tuple[Checkpoin
     return a, b
 
 
-def _size(signed: tuple[Checkpoint, str]) -> int:
+def _get_checkpoint_size(signed: tuple[Checkpoint, str]) -> int:
     return signed[0].size

@@ -12,20 +12,28 @@ from typing import NamedTuple
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
 from axis.ledger.locate import TrustedTiles
-from axis.ledger.merkle import leaf_hash, levels_of, root_hash
-from axis.ledger.tiles import HEIGHT, WIDTH, Tile, TileNodes, Tiles, is_published, parse_bundle
+from axis.ledger.merkle import build_tree_levels, compute_root_hash, hash_leaf
+from axis.ledger.tiles import (
+    TILE_HEIGHT,
+    TILE_WIDTH,
+    LedgerTile,
+    TileNodes,
+    TileReader,
+    is_tile_published,
+    parse_bundle,
+)
 
 
-class WrongFile(NamedTuple):
+class InvalidExportFile(NamedTuple):
     """A file of an export that does not match the signed root."""
 
     path: str
     entry: int | None = None  #: index of the wrong entry in it, if known
 
 
-def examine_tiles(
-    tiles: Tiles, checkpoint: Checkpoint, progress: Callable[[int], None] = lambda done: None
-) -> Iterator[WrongFile]:
+def check_exported_tiles(
+    tiles: TileReader, checkpoint: Checkpoint, progress: Callable[[int], None] = lambda done: None
+) -> Iterator[InvalidExportFile]:
     """Yield each file of a ledger export that is missing or does not match the checkpoint."""
     size = checkpoint.size
     if size == 0:
@@ -33,59 +41,65 @@ def examine_tiles(
     trusted = TrustedTiles(tiles, size, checkpoint.root)
     rows: list[list[bytes]] = [[]]
     # 1. The entries, and the tiles of their hashes.
-    for number in range(-(-size // WIDTH)):
-        width = min(size - number * WIDTH, WIDTH)
-        hashes = _hashes_of_bundle(tiles, Tile(None, number, width))
-        trusted_hashes = trusted.hashes(0, number)
+    for number in range(-(-size // TILE_WIDTH)):
+        width = min(size - number * TILE_WIDTH, TILE_WIDTH)
+        hashes = _hash_bundle_entries(tiles, LedgerTile(None, number, width))
+        trusted_hashes = trusted.get_hashes(0, number)
         if hashes is None:
-            yield WrongFile(Tile(None, number, width).path)
+            yield InvalidExportFile(LedgerTile(None, number, width).path)
         elif trusted_hashes is not None:
             for place, (actual, expected) in enumerate(zip(hashes, trusted_hashes, strict=True)):
                 if actual != expected:
-                    yield WrongFile(Tile(None, number, width).path, number * WIDTH + place)
-        elif width == WIDTH:
-            expected_root = trusted.root_of_tile(number)
-            if expected_root is not None and levels_of(hashes)[-1][0] != expected_root:
-                yield WrongFile(Tile(None, number, width).path)
+                    yield InvalidExportFile(
+                        LedgerTile(None, number, width).path, number * TILE_WIDTH + place
+                    )
+        elif width == TILE_WIDTH:
+            expected_root = trusted.get_tile_root(number)
+            if expected_root is not None and build_tree_levels(hashes)[-1][0] != expected_root:
+                yield InvalidExportFile(LedgerTile(None, number, width).path)
         # Continue upwards with the correct hashes: from the tile if trusted, else from the entries.
-        rows[0].append(_root_or_empty(trusted_hashes or hashes, width))
-        progress(number * WIDTH + width)
-        if not is_published(tiles, Tile(0, number, width), trusted_hashes or hashes):
-            yield WrongFile(Tile(0, number, width).path)
+        rows[0].append(_compute_root_or_empty(trusted_hashes or hashes, width))
+        progress(number * TILE_WIDTH + width)
+        if not is_tile_published(tiles, LedgerTile(0, number, width), trusted_hashes or hashes):
+            yield InvalidExportFile(LedgerTile(0, number, width).path)
     # 2. The upper tiles, each from the hashes below it.
-    yield from _examine_upper(tiles, size, rows[0])
+    yield from _check_upper_tiles(tiles, size, rows[0])
     # 3. The root.
-    if not _gives_root(tiles, checkpoint):
-        yield WrongFile("checkpoint")
+    if not _has_matching_root(tiles, checkpoint):
+        yield InvalidExportFile("checkpoint")
 
 
-def _examine_upper(tiles: Tiles, size: int, below: list[bytes]) -> Iterator[WrongFile]:
+def _check_upper_tiles(
+    tiles: TileReader, size: int, below: list[bytes]
+) -> Iterator[InvalidExportFile]:
     level = 1
-    while size >> HEIGHT * level:
-        count = size >> HEIGHT * level
+    while size >> TILE_HEIGHT * level:
+        count = size >> TILE_HEIGHT * level
         above = []
-        for number in range(-(-count // WIDTH)):
-            width = min(count - number * WIDTH, WIDTH)
-            expected = below[number * WIDTH : number * WIDTH + width]
-            if not is_published(tiles, Tile(level, number, width), expected):
-                yield WrongFile(Tile(level, number, width).path)
-            above.append(_root_or_empty(expected, width))
+        for number in range(-(-count // TILE_WIDTH)):
+            width = min(count - number * TILE_WIDTH, TILE_WIDTH)
+            expected = below[number * TILE_WIDTH : number * TILE_WIDTH + width]
+            if not is_tile_published(tiles, LedgerTile(level, number, width), expected):
+                yield InvalidExportFile(LedgerTile(level, number, width).path)
+            above.append(_compute_root_or_empty(expected, width))
         below, level = above, level + 1
 
 
-def _gives_root(tiles: Tiles, checkpoint: Checkpoint) -> bool:
+def _has_matching_root(tiles: TileReader, checkpoint: Checkpoint) -> bool:
     try:
-        return root_hash(TileNodes(tiles, checkpoint.size), checkpoint.size) == checkpoint.root
+        return (
+            compute_root_hash(TileNodes(tiles, checkpoint.size), checkpoint.size) == checkpoint.root
+        )
     except AxisError:
         return False
 
 
-def _hashes_of_bundle(tiles: Tiles, bundle: Tile) -> list[bytes] | None:
+def _hash_bundle_entries(tiles: TileReader, bundle: LedgerTile) -> list[bytes] | None:
     try:
-        return [leaf_hash(entry) for entry in parse_bundle(tiles(bundle), bundle.width)]
+        return [hash_leaf(entry) for entry in parse_bundle(tiles(bundle), bundle.width)]
     except AxisError:
         return None
 
 
-def _root_or_empty(hashes: list[bytes] | None, width: int) -> bytes:
-    return levels_of(hashes)[-1][0] if hashes is not None and width == WIDTH else b""
+def _compute_root_or_empty(hashes: list[bytes] | None, width: int) -> bytes:
+    return build_tree_levels(hashes)[-1][0] if hashes is not None and width == TILE_WIDTH else b""

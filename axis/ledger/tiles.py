@@ -14,42 +14,42 @@ from functools import lru_cache, partial
 from typing import Final, NamedTuple
 
 from axis.errors import AxisError
-from axis.ledger.merkle import HASH_BYTES, levels_of
+from axis.ledger.merkle import HASH_BYTES, build_tree_levels
 
-WIDTH: Final = 256
-HEIGHT: Final = 8  #: tree levels per tile
+TILE_WIDTH: Final = 256
+TILE_HEIGHT: Final = 8  #: tree levels per tile
 _LENGTH_BYTES: Final = 2
 
 
-class Tile(NamedTuple):
+class LedgerTile(NamedTuple):
     """The coordinates of a tile, or of an entry bundle if ``level`` is None."""
 
     level: int | None
     number: int  #: its index within the level
-    width: int = WIDTH  #: number of hashes or entries, 1 to 256
+    width: int = TILE_WIDTH  #: number of hashes or entries, 1 to 256
 
     @property
     def path(self) -> str:
         """The path of the tile, such as ``tile/0/x001/x234/067.p/5``."""
         level = "entries" if self.level is None else str(self.level)
-        partial = "" if self.width == WIDTH else f".p/{self.width}"
-        return f"tile/{level}/{_number(self.number)}{partial}"
+        partial = "" if self.width == TILE_WIDTH else f".p/{self.width}"
+        return f"tile/{level}/{_format_tile_index(self.number)}{partial}"
 
 
 #: Returns the bytes of a tile; raises its own error if the tile does not exist.
-Tiles = Callable[[Tile], bytes]
+TileReader = Callable[[LedgerTile], bytes]
 
 
-def tiles_of(size: int, old: int = 0) -> Iterator[Tile]:
+def iter_new_tiles(size: int, old: int = 0) -> Iterator[LedgerTile]:
     """Yield the tiles and bundles that are new when a log grows from ``old`` to ``size`` entries.
 
     Bundles come first, then level by level, so that everything below an existing tile exists too.
     """
-    yield from _row(None, old, size)
+    yield from _iter_level_tiles(None, old, size)
     level = 0
     while size:
-        yield from _row(level, old, size)
-        level, old, size = level + 1, old // WIDTH, size // WIDTH
+        yield from _iter_level_tiles(level, old, size)
+        level, old, size = level + 1, old // TILE_WIDTH, size // TILE_WIDTH
 
 
 def encode_bundle(entries: Sequence[bytes]) -> bytes:
@@ -81,7 +81,7 @@ def parse_bundle(bundle: bytes, width: int) -> list[bytes]:
     return entries
 
 
-def split_tile(tile: Tile, content: bytes) -> list[bytes]:
+def split_tile(tile: LedgerTile, content: bytes) -> list[bytes]:
     """Return the hashes of a tile.
 
     Raises:
@@ -98,7 +98,9 @@ def split_tile(tile: Tile, content: bytes) -> list[bytes]:
     return [content[at : at + HASH_BYTES] for at in range(0, len(content), HASH_BYTES)]
 
 
-def is_published(tiles: Tiles, tile: Tile, hashes: Sequence[bytes | None] | None) -> bool:
+def is_tile_published(
+    tiles: TileReader, tile: LedgerTile, hashes: Sequence[bytes | None] | None
+) -> bool:
     """Return whether a tile exists and contains exactly these hashes."""
     try:
         return split_tile(tile, tiles(tile)) == hashes
@@ -113,11 +115,11 @@ class TileNodes:
     tiles per level.
     """
 
-    def __init__(self, tiles: Tiles, size: int, *, kept: int = 512) -> None:
+    def __init__(self, tiles: TileReader, size: int, *, kept: int = 512) -> None:
         self.size = size
-        self._levels = lru_cache(maxsize=kept)(partial(_levels_of_tile, tiles))
+        self._levels = lru_cache(maxsize=kept)(partial(_load_tile_levels, tiles))
 
-    def at(self, size: int) -> TileNodes:
+    def with_size(self, size: int) -> TileNodes:
         """Return a reader for the same log at another size, sharing the tile cache."""
         other = copy(self)
         other.size = size
@@ -130,25 +132,25 @@ class TileNodes:
             AxisError: ``ledger.tile-malformed``: the length of a tile differs from the width in its
                 name.
         """
-        tile_level, inner = divmod(level, HEIGHT)
-        per_tile = WIDTH >> inner
+        tile_level, inner = divmod(level, TILE_HEIGHT)
+        per_tile = TILE_WIDTH >> inner
         number, place = divmod(index, per_tile)
-        wide = (self.size >> (HEIGHT * tile_level)) - number * WIDTH
-        return self._levels(Tile(tile_level, number, min(wide, WIDTH)))[inner][place]
+        wide = (self.size >> (TILE_HEIGHT * tile_level)) - number * TILE_WIDTH
+        return self._levels(LedgerTile(tile_level, number, min(wide, TILE_WIDTH)))[inner][place]
 
 
-def _levels_of_tile(tiles: Tiles, tile: Tile) -> list[list[bytes]]:
-    return levels_of(split_tile(tile, tiles(tile)))
+def _load_tile_levels(tiles: TileReader, tile: LedgerTile) -> list[list[bytes]]:
+    return build_tree_levels(split_tile(tile, tiles(tile)))
 
 
-def _row(level: int | None, old: int, size: int) -> Iterator[Tile]:
-    for index in range(old // WIDTH, -(-size // WIDTH)):
-        width = min(size - index * WIDTH, WIDTH)
-        if index * WIDTH + width > old:
-            yield Tile(level, index, width)
+def _iter_level_tiles(level: int | None, old: int, size: int) -> Iterator[LedgerTile]:
+    for index in range(old // TILE_WIDTH, -(-size // TILE_WIDTH)):
+        width = min(size - index * TILE_WIDTH, TILE_WIDTH)
+        if index * TILE_WIDTH + width > old:
+            yield LedgerTile(level, index, width)
 
 
-def _number(index: int) -> str:
+def _format_tile_index(index: int) -> str:
     groups = [f"{index % 1000:03}"]
     while index >= 1000:
         index //= 1000

@@ -24,7 +24,7 @@ from rfc3161_client import (
 from axis.errors import AxisError
 
 
-class StampRequest(NamedTuple):
+class TimestampRequest(NamedTuple):
     """An RFC 3161 timestamp request and the nonce that the response must repeat."""
 
     body: bytes  #: TimeStampReq, DER
@@ -42,7 +42,7 @@ class _AttributeOverlay:
         return getattr(self._original, name)
 
 
-def make_request(content: bytes) -> StampRequest:
+def build_timestamp_request(content: bytes) -> TimestampRequest:
     """Build a timestamp request over the SHA-256 of some bytes, asking for the certificate."""
     request = (
         TimestampRequestBuilder()
@@ -52,10 +52,10 @@ def make_request(content: bytes) -> StampRequest:
         .cert_request(cert_request=True)
         .build()
     )
-    return StampRequest(request.as_bytes(), request.nonce)
+    return TimestampRequest(request.as_bytes(), request.nonce)
 
 
-def verify_token(
+def verify_timestamp_response(
     token: bytes,
     content: bytes,
     roots: Sequence[x509.Certificate],
@@ -91,7 +91,7 @@ def verify_token(
     return at if at.tzinfo else at.replace(tzinfo=UTC)
 
 
-def token_of(answer: bytes) -> bytes:
+def extract_timestamp_token(answer: bytes) -> bytes:
     """Return the TimeStampToken (DER) in a verified response."""
     token: bytes = decode_timestamp_response(answer).time_stamp_token()
     return token

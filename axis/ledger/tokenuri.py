@@ -13,9 +13,9 @@ from urllib.parse import unquote
 
 from axis.errors import AxisError
 
-SCHEME: Final = "pkcs11:"
-_NEEDED: Final = ("token", "object", "module-path", "pin-source")
-_KNOWN: Final = frozenset((*_NEEDED, "type"))
+PKCS11_SCHEME: Final = "pkcs11:"
+_REQUIRED_ATTRIBUTES: Final = ("token", "object", "module-path", "pin-source")
+_KNOWN_ATTRIBUTES: Final = frozenset((*_REQUIRED_ATTRIBUTES, "type"))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,7 +30,7 @@ class TokenUri:
 
 def is_token_uri(key: str) -> bool:
     """Return whether a setting refers to a key in a token, not to a file."""
-    return key.startswith(SCHEME)
+    return key.startswith(PKCS11_SCHEME)
 
 
 def parse_token_uri(uri: str) -> TokenUri:
@@ -40,7 +40,7 @@ def parse_token_uri(uri: str) -> TokenUri:
         AxisError: ``notary.key-uri``: an attribute is missing, repeated, unknown or contains the
             PIN; the message never quotes a value.
     """
-    path, _, query = uri.removeprefix(SCHEME).partition("?")
+    path, _, query = uri.removeprefix(PKCS11_SCHEME).partition("?")
     attributes: dict[str, str] = {}
     pieces = [*path.split(";"), *query.split("&")]
     for name, _, value in (piece.partition("=") for piece in pieces if piece):
@@ -48,14 +48,15 @@ def parse_token_uri(uri: str) -> TokenUri:
             raise AxisError(
                 "notary.key-uri", reason="pin-value would write the PIN into the settings"
             )
-        if name not in _KNOWN:
+        if name not in _KNOWN_ATTRIBUTES:
             raise AxisError(
-                "notary.key-uri", reason="an attribute is none of " + ", ".join(sorted(_KNOWN))
+                "notary.key-uri",
+                reason="an attribute is none of " + ", ".join(sorted(_KNOWN_ATTRIBUTES)),
             )
         if name in attributes:
             raise AxisError("notary.key-uri", reason=f"{name} stands twice")
         attributes[name] = unquote(value)
-    for name in _NEEDED:
+    for name in _REQUIRED_ATTRIBUTES:
         if not attributes.get(name):
             raise AxisError("notary.key-uri", reason=f"{name} is missing")
     if attributes.get("type", "private") != "private":

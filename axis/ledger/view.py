@@ -10,12 +10,12 @@ from collections.abc import Sequence
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import VerifiedCheckpoint, verify_checkpoint
-from axis.ledger.errors import RollbackSeenError
+from axis.ledger.errors import LedgerRollbackError
 from axis.ledger.merkle import verify_consistency
 from axis.ledger.note import VerifierKey
 
 
-def accept(
+def accept_checkpoint(
     last: str | None, new: str, proof: Sequence[bytes], log_key: VerifierKey
 ) -> VerifiedCheckpoint:
     """Verify that a new checkpoint extends the previous one, and return it for storing.
@@ -31,7 +31,7 @@ def accept(
         AxisError: a checkpoint is not signed by the log.
         AxisError: ``ledger.split-view``: the size is the same but the root differs. Keep both
             notes, because together they prove the fault.
-        RollbackSeenError: the new tree is smaller.
+        LedgerRollbackError: the new tree is smaller.
         AxisError: ``ledger.not-consistent``: the proof does not show that the log was only
             extended.
     """
@@ -41,8 +41,10 @@ def accept(
         return offered
     previous = verify_checkpoint(last, log_key).checkpoint
     if current.size == previous.size and current.root != previous.root:
-        raise AxisError("ledger.split-view", size=previous.size, a=previous.root.hex(), b=current.root.hex())
+        raise AxisError(
+            "ledger.split-view", size=previous.size, a=previous.root.hex(), b=current.root.hex()
+        )
     if current.size < previous.size:
-        raise RollbackSeenError(expected=previous.size, got=current.size)
+        raise LedgerRollbackError(expected=previous.size, got=current.size)
     verify_consistency(previous.size, current.size, proof, previous.root, current.root)
     return offered

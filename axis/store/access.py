@@ -18,76 +18,85 @@ from axis.store.tables.access import (
     IDEMPOTENCY_KEY,
 )
 from axis.store.tables.trust import CERTIFICATE
-from axis.trust.access.credentials import Credentials
-from axis.trust.access.values import ClientCertificate, Scope, SharedSecret, Term, Token
+from axis.trust.access.credentials import CredentialSnapshot
+from axis.trust.access.values import (
+    AccessScope,
+    ClientCertificate,
+    CredentialValidity,
+    SharedSecret,
+    StoredToken,
+)
 
 #: How long an idempotency key is kept.
-KEYS_KEPT: Final = timedelta(hours=48)
+IDEMPOTENCY_KEY_RETENTION: Final = timedelta(hours=48)
 
 
-def access_version(connection: sa.Connection) -> int:
+def select_access_version(connection: sa.Connection) -> int:
     """Return the version number of the credentials, which every change increments."""
     return connection.scalar(sa.select(ACCESS_VERSION.c.version)) or 0
 
 
-def load_credentials(connection: sa.Connection) -> Credentials:
+def select_all_credentials(connection: sa.Connection) -> CredentialSnapshot:
     """Return all credentials; the version is read first, so it is never newer than the data."""
-    version = access_version(connection)
-    return Credentials(
+    version = select_access_version(connection)
+    return CredentialSnapshot(
         version,
-        tokens=list_tokens(connection),
-        certificates=list_client_certificates(connection),
-        secrets=list_secrets(connection),
+        tokens=select_tokens(connection),
+        certificates=select_client_certificates(connection),
+        secrets=select_secrets(connection),
     )
 
 
-def add_token(connection: sa.Connection, token: Token) -> None:
+def insert_token(connection: sa.Connection, token: StoredToken) -> None:
     """Record a new token."""
-    _raise_version(connection)
+    _increment_version(connection)
     connection.execute(
         sa.insert(ACCESS_TOKEN).values(
             id=token.id,
             system_id=token.system_id,
             digest=token.digest,
-            scopes=_words(token.scopes),
+            scopes=_format_scopes(token.scopes),
             note=token.note,
             created_by=token.created_by,
-            **_term(token.term),
+            **_validity_to_columns(token.term),
         )
     )
 
 
-def list_tokens(connection: sa.Connection, *, system_id: str | None = None) -> list[Token]:
+def select_tokens(connection: sa.Connection, *, system_id: str | None = None) -> list[StoredToken]:
     """Return the access tokens, including expired and revoked tokens, oldest first."""
-    return [_token(row) for row in connection.execute(_listed(ACCESS_TOKEN, system_id))]
+    return [
+        _row_to_token(row)
+        for row in connection.execute(_build_credentials_query(ACCESS_TOKEN, system_id))
+    ]
 
 
-def find_token(connection: sa.Connection, token_id: str) -> Token | None:
+def find_token(connection: sa.Connection, token_id: str) -> StoredToken | None:
     """Return an access token by its ID, even if it has expired or been revoked."""
     query = sa.select(ACCESS_TOKEN).where(ACCESS_TOKEN.c.id == token_id)
     row = connection.execute(query).first()
-    return None if row is None else _token(row)
+    return None if row is None else _row_to_token(row)
 
 
-def revoke_token(connection: sa.Connection, token_id: str, *, at: datetime) -> bool:
+def mark_token_revoked(connection: sa.Connection, token_id: str, *, at: datetime) -> bool:
     """Revoke a token as of ``at``; return False if it is already invalid by then.
 
     Raises:
         AxisError: ``access.unknown``: there is no such token.
     """
-    return _end(connection, ACCESS_TOKEN, token_id, kind="token", at=at)
+    return _revoke_credential(connection, ACCESS_TOKEN, token_id, kind="token", at=at)
 
 
-def end_tokens(
+def revoke_system_tokens(
     connection: sa.Connection, system_id: str, *, at: datetime, but: str | None = None
 ) -> int:
     """Revoke all tokens of a system except ``but`` as of ``at``, and return the count."""
-    return _end_all(connection, ACCESS_TOKEN, system_id, at=at, but=but)
+    return _revoke_all_credentials(connection, ACCESS_TOKEN, system_id, at=at, but=but)
 
 
-def add_secret(connection: sa.Connection, secret: SharedSecret) -> None:
+def insert_secret(connection: sa.Connection, secret: SharedSecret) -> None:
     """Record a new shared secret."""
-    _raise_version(connection)
+    _increment_version(connection)
     connection.execute(
         sa.insert(ACCESS_SECRET).values(
             id=secret.id,
@@ -95,65 +104,67 @@ def add_secret(connection: sa.Connection, secret: SharedSecret) -> None:
             sealed=secret.sealed,
             note=secret.note,
             created_by=secret.created_by,
-            **_term(secret.term),
+            **_validity_to_columns(secret.term),
         )
     )
 
 
-def list_secrets(connection: sa.Connection, *, system_id: str | None = None) -> list[SharedSecret]:
+def select_secrets(
+    connection: sa.Connection, *, system_id: str | None = None
+) -> list[SharedSecret]:
     """Return the shared secrets, including expired and revoked secrets, oldest first."""
     return [
         SharedSecret(
             id=row.id,
             system_id=row.system_id,
             sealed=row.sealed,
-            term=_term_of(row),
+            term=_row_to_validity(row),
             note=row.note,
             created_by=row.created_by,
         )
-        for row in connection.execute(_listed(ACCESS_SECRET, system_id))
+        for row in connection.execute(_build_credentials_query(ACCESS_SECRET, system_id))
     ]
 
 
-def revoke_secret(connection: sa.Connection, secret_id: str, *, at: datetime) -> bool:
+def mark_secret_revoked(connection: sa.Connection, secret_id: str, *, at: datetime) -> bool:
     """Revoke a shared secret as of ``at``; return False if it is already invalid by then.
 
     Raises:
         AxisError: ``access.unknown``: there is no such secret.
     """
-    return _end(connection, ACCESS_SECRET, secret_id, kind="secret", at=at)
+    return _revoke_credential(connection, ACCESS_SECRET, secret_id, kind="secret", at=at)
 
 
-def end_secrets(
+def revoke_system_secrets(
     connection: sa.Connection, system_id: str, *, at: datetime, but: str | None = None
 ) -> int:
     """Revoke a system's shared secrets except ``but`` as of ``at``, and return the count."""
-    return _end_all(connection, ACCESS_SECRET, system_id, at=at, but=but)
+    return _revoke_all_credentials(connection, ACCESS_SECRET, system_id, at=at, but=but)
 
 
-def bind_client_certificate(connection: sa.Connection, bound: ClientCertificate) -> bool:
+def insert_client_certificate(connection: sa.Connection, bound: ClientCertificate) -> bool:
     """Allow a system to authenticate with a registered certificate.
 
     Return False if the same binding already exists.
     """
-    for certificate in list_client_certificates(connection, system_id=bound.system_id):
+    for certificate in select_client_certificates(connection, system_id=bound.system_id):
         same = certificate.sha256 == bound.sha256 and certificate.scopes == bound.scopes
         if same and certificate.term.until == bound.term.until:
             return False
-    _raise_version(connection)
+    _increment_version(connection)
     connection.execute(
         sa.insert(ACCESS_CERTIFICATE).values(
             certificate_sha256=bound.sha256,
             system_id=bound.system_id,
-            scopes=_words(bound.scopes),
+            scopes=_format_scopes(bound.scopes),
             created_by=bound.created_by,
-            **_term(bound.term),
+            **_validity_to_columns(bound.term),
         )
     )
     return True
 
 
-def list_client_certificates(
+def select_client_certificates(
     connection: sa.Connection, *, system_id: str | None = None
 ) -> list[ClientCertificate]:
     """Return the client certificates of systems, valid or not, oldest first.
@@ -170,7 +181,7 @@ def list_client_certificates(
     found = []
     for row in connection.execute(query):
         ends = [end for end in (row.revoked_at, row.withdrawn_at) if end is not None]
-        term = Term(
+        term = CredentialValidity(
             created_at=row.created_at,
             expires_at=row.expires_at,
             revoked_at=min(ends, default=None),
@@ -179,7 +190,7 @@ def list_client_certificates(
             ClientCertificate(
                 sha256=row.certificate_sha256,
                 system_id=row.system_id,
-                scopes=_scopes(row.scopes),
+                scopes=_parse_scopes(row.scopes),
                 term=term,
                 created_by=row.created_by,
             )
@@ -187,11 +198,11 @@ def list_client_certificates(
     return found
 
 
-def release_client_certificate(
+def mark_client_certificate_revoked(
     connection: sa.Connection, sha256: bytes, system_id: str, *, at: datetime
 ) -> bool:
     """Revoke a system's client certificate binding; return False if there was none."""
-    _raise_version(connection)
+    _increment_version(connection)
     result = connection.execute(
         sa.update(ACCESS_CERTIFICATE)
         .where(
@@ -204,7 +215,7 @@ def release_client_certificate(
     return result.rowcount > 0
 
 
-def claim_key(
+def claim_idempotency_key(
     connection: sa.Connection, system_id: str, key: str, package_id: UUID, *, at: datetime
 ) -> UUID:
     """Claim an idempotency key for a package and return the package that owns the key."""
@@ -215,7 +226,9 @@ def claim_key(
     )
     if known is not None:
         return known
-    connection.execute(sa.delete(IDEMPOTENCY_KEY).where(IDEMPOTENCY_KEY.c.used_at < at - KEYS_KEPT))
+    connection.execute(
+        sa.delete(IDEMPOTENCY_KEY).where(IDEMPOTENCY_KEY.c.used_at < at - IDEMPOTENCY_KEY_RETENTION)
+    )
     connection.execute(
         sa.insert(IDEMPOTENCY_KEY).values(
             system_id=system_id, key=key, package_id=package_id, used_at=at
@@ -224,24 +237,24 @@ def claim_key(
     return package_id
 
 
-def _token(row: sa.Row[Any]) -> Token:
-    return Token(
+def _row_to_token(row: sa.Row[Any]) -> StoredToken:
+    return StoredToken(
         id=row.id,
         system_id=row.system_id,
         digest=row.digest,
-        scopes=_scopes(row.scopes),
-        term=_term_of(row),
+        scopes=_parse_scopes(row.scopes),
+        term=_row_to_validity(row),
         note=row.note,
         created_by=row.created_by,
     )
 
 
-def _listed(table: sa.Table, system_id: str | None) -> sa.Select[Any]:
+def _build_credentials_query(table: sa.Table, system_id: str | None) -> sa.Select[Any]:
     query = sa.select(table).order_by(table.c.created_at, table.c.id)
     return query if system_id is None else query.where(table.c.system_id == system_id)
 
 
-def _end(
+def _revoke_credential(
     connection: sa.Connection, table: sa.Table, credential: str, *, kind: str, at: datetime
 ) -> bool:
     row = connection.execute(
@@ -251,15 +264,15 @@ def _end(
         raise AxisError("access.unknown", kind=kind, credential=credential)
     if any(end is not None and end <= at for end in row):
         return False
-    _raise_version(connection)
+    _increment_version(connection)
     connection.execute(sa.update(table).where(table.c.id == credential).values(revoked_at=at))
     return True
 
 
-def _end_all(
+def _revoke_all_credentials(
     connection: sa.Connection, table: sa.Table, system_id: str, *, at: datetime, but: str | None
 ) -> int:
-    _raise_version(connection)
+    _increment_version(connection)
     query = sa.update(table).where(
         table.c.system_id == system_id,
         sa.or_(table.c.revoked_at.is_(None), table.c.revoked_at > at),
@@ -270,7 +283,7 @@ def _end_all(
     return connection.execute(query.values(revoked_at=at)).rowcount
 
 
-def _raise_version(connection: sa.Connection) -> None:
+def _increment_version(connection: sa.Connection) -> None:
     """Increment the credentials version; the lock on its row serialises changes."""
     result = connection.execute(
         sa.update(ACCESS_VERSION).values(version=ACCESS_VERSION.c.version + 1)
@@ -279,16 +292,16 @@ def _raise_version(connection: sa.Connection) -> None:
         connection.execute(sa.insert(ACCESS_VERSION).values(id=1, version=1))
 
 
-def _words(scopes: Iterable[Scope]) -> str:
+def _format_scopes(scopes: Iterable[AccessScope]) -> str:
     return " ".join(sorted(scope.value for scope in scopes))
 
 
-def _scopes(words: str) -> frozenset[Scope]:
+def _parse_scopes(words: str) -> frozenset[AccessScope]:
     """Parse space-separated scopes, ignoring unknown scopes from newer releases."""
-    return frozenset(scope for scope in Scope if scope.value in words.split())
+    return frozenset(scope for scope in AccessScope if scope.value in words.split())
 
 
-def _term(term: Term) -> Mapping[str, datetime | None]:
+def _validity_to_columns(term: CredentialValidity) -> Mapping[str, datetime | None]:
     return {
         "created_at": term.created_at,
         "expires_at": term.expires_at,
@@ -296,5 +309,7 @@ def _term(term: Term) -> Mapping[str, datetime | None]:
     }
 
 
-def _term_of(row: sa.Row[Any]) -> Term:
-    return Term(created_at=row.created_at, expires_at=row.expires_at, revoked_at=row.revoked_at)
+def _row_to_validity(row: sa.Row[Any]) -> CredentialValidity:
+    return CredentialValidity(
+        created_at=row.created_at, expires_at=row.expires_at, revoked_at=row.revoked_at
+    )

@@ -14,7 +14,7 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Reading:
+class AccessLogEntry:
     """An access log entry for a view of a document, a document list or search results."""
 
     id: UUID
@@ -28,17 +28,17 @@ class Reading:
 
 
 #: Built once: the console inserts a row for each page that shows documents.
-_INSERT = sa.insert(READING)
+_INSERT_ENTRY = sa.insert(READING)
 
 
-def add_readings(connection: sa.Connection, entries: Sequence[Reading]) -> None:
+def insert_access_log_entries(connection: sa.Connection, entries: Sequence[AccessLogEntry]) -> None:
     """Insert access log entries."""
-    names = Reading.__slots__
+    names = AccessLogEntry.__slots__
     rows = [{name: getattr(entry, name) for name in names} for entry in entries]
-    connection.execute(_INSERT, rows)
+    connection.execute(_INSERT_ENTRY, rows)
 
 
-def list_readings(
+def list_access_log_entries(
     connection: sa.Connection,
     *,
     package: sa.ColumnElement[bool] | None = None,
@@ -47,7 +47,7 @@ def list_readings(
     until: datetime | None = None,
     only_searches: bool = False,
     limit: int | None = None,
-) -> Iterator[Reading]:
+) -> Iterator[AccessLogEntry]:
     """Yield the access log entries in a period (``until`` is exclusive), newest first.
 
     Args:
@@ -72,12 +72,12 @@ def list_readings(
     if only_searches:
         query = query.where(c.words != "")
     for row in connection.execute(query):
-        yield Reading(**row._asdict())
+        yield AccessLogEntry(**row._asdict())
 
 
-def readings_between(
+def list_access_log_for_digest(
     connection: sa.Connection, since: datetime, until: datetime
-) -> Iterator[Reading]:
+) -> Iterator[AccessLogEntry]:
     """Yield the access log entries in a period, in the order used for the ledger digest.
 
     ``since`` is inclusive and ``until`` is exclusive.
@@ -85,17 +85,17 @@ def readings_between(
     c = READING.c
     query = sa.select(READING).where(c.at >= since, c.at < until).order_by(c.at, c.id)
     for row in connection.execute(query):
-        yield Reading(**row._asdict())
+        yield AccessLogEntry(**row._asdict())
 
 
-def is_about(
+def build_package_filter(
     package_ids: Collection[UUID], document_ids: Collection[str]
 ) -> sa.ColumnElement[bool]:
     """Build an SQL condition that matches packages by ID or by DocumentId."""
     return sa.or_(PACKAGE.c.id.in_(package_ids), PACKAGE.c.document_id.in_(document_ids))
 
 
-def first_reading(connection: sa.Connection) -> datetime | None:
+def find_oldest_access_time(connection: sa.Connection) -> datetime | None:
     """Return the time of the oldest access log entry."""
     found: datetime | None = connection.scalar(
         sa.select(READING.c.at).order_by(READING.c.at).limit(1)
@@ -103,18 +103,20 @@ def first_reading(connection: sa.Connection) -> datetime | None:
     return found
 
 
-def count_readings(connection: sa.Connection, *, before: datetime) -> int:
+def count_access_log_entries(connection: sa.Connection, *, before: datetime) -> int:
     """Return the number of access log entries before a given time."""
     query = sa.select(sa.func.count()).select_from(READING).where(READING.c.at < before)
     return connection.scalar(query) or 0
 
 
-def remove_readings(connection: sa.Connection, *, before: datetime) -> int:
+def delete_access_log_entries(connection: sa.Connection, *, before: datetime) -> int:
     """Delete the access log entries before a given time and return their number."""
     return connection.execute(sa.delete(READING).where(READING.c.at < before)).rowcount
 
 
-def packages_of_deliveries(connection: sa.Connection, delivery_ids: Collection[UUID]) -> set[UUID]:
+def find_delivery_package_ids(
+    connection: sa.Connection, delivery_ids: Collection[UUID]
+) -> set[UUID]:
     """Return the IDs of the packages that the given deliveries belong to."""
     query = sa.select(DELIVERY.c.package_id).where(DELIVERY.c.id.in_(delivery_ids))
     return set(connection.scalars(query))

@@ -11,10 +11,10 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.documents import Addressed, is_numbered
-from axis.delivery.states import State
-from axis.delivery.status_rules import Kind
-from axis.formats.spelling import spellings
+from axis.delivery.documents import DocumentDelivery, is_real_document_number
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import ChangeKind
+from axis.formats.spelling import list_spelling_variants
 from axis.ledger.entry import parse_leaf
 from axis.store.bulk import is_postgresql
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -23,10 +23,10 @@ from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_INBOX
 
 #: The maximum number of packages read per DocumentId, newest first. Some systems use the same
 #: DocumentId for every package.
-MOST_PACKAGES: Final = 100
+MAX_PACKAGES_PER_DOCUMENT_ID: Final = 100
 
-#: Field of :class:`Addressed` → column.
-_ADDRESSED_AS: Final = {
+#: Field of :class:`DocumentDelivery` → column.
+_FIELD_COLUMNS: Final = {
     "document_id": PACKAGE.c.document_id,
     "sender_office": PACKAGE.c.sender_office,
     "business_type": PACKAGE.c.business_type,
@@ -44,29 +44,29 @@ _ADDRESSED_AS: Final = {
     "status_code": DELIVERY.c.status_code,
     "redirect_of": DELIVERY.c.redirect_of,
 }
-_ORDER: Final = (PACKAGE.c.decided_at, PACKAGE.c.id, DELIVERY.c.position)
-_OPENING: Final = msgspec.json.Decoder(dict[str, str])
+_SORT_COLUMNS: Final = (PACKAGE.c.decided_at, PACKAGE.c.id, DELIVERY.c.position)
+_OPENING_DECODER: Final = msgspec.json.Decoder(dict[str, str])
 #: Names and senders are passed as two arrays, so that the statement text is always the same.
-_BY_SENDER: Final = f"""
-select wanted.name, {", ".join(str(column) for column in _ADDRESSED_AS.values())}
+_SELECT_BY_SENDER_SQL: Final = f"""
+select wanted.name, {", ".join(str(column) for column in _FIELD_COLUMNS.values())}
 from (select distinct * from unnest(%b::text[], %b::text[]) as pair(name, sender)) wanted
 cross join lateral (
   select * from package p
   where p.document_id = wanted.name and p.sender_office = wanted.sender
   and p.accepted and p.kind = any(%b::text[])
-  order by p.decided_at desc limit {MOST_PACKAGES}
+  order by p.decided_at desc limit {MAX_PACKAGES_PER_DOCUMENT_ID}
 ) package
 join delivery on delivery.package_id = package.id
-order by {", ".join(map(str, _ORDER))}
+order by {", ".join(map(str, _SORT_COLUMNS))}
 """  # noqa: S608  constants only
 
 
-def addressed_under(
+def find_referenced_deliveries(
     connection: sa.Connection,
     wanted: Mapping[str, Collection[str]],
     *,
     papers: Collection[str],
-) -> Mapping[str, list[Addressed]]:
+) -> Mapping[str, list[DocumentDelivery]]:
     """Return the deliveries of accepted packages for each document reference, oldest first.
 
     Args:
@@ -78,56 +78,56 @@ def addressed_under(
         papers: the message types that can have statuses and changes.
     """
     pairs = [(name, sender) for name, senders in wanted.items() for sender in senders]
-    found = _by_sender(connection, pairs, papers) if pairs else {}
+    found = _find_by_sender(connection, pairs, papers) if pairs else {}
     for name in wanted.keys() - found.keys():
-        ids = _packages_like(connection, name, wanted[name], papers) or _packages_named(
-            connection, name, papers
-        )
+        ids = _find_similar_packages(
+            connection, name, wanted[name], papers
+        ) or _find_packages_by_id(connection, name, papers)
         if ids:
-            rows = connection.execute(_rows().where(PACKAGE.c.id.in_(ids)))
-            found[name] = [_addressed(row) for row in rows]
-    return _told_apart(connection, found)
+            rows = connection.execute(_select_deliveries().where(PACKAGE.c.id.in_(ids)))
+            found[name] = [_row_to_delivery(row) for row in rows]
+    return _disambiguate_packages(connection, found)
 
 
-def with_updates(
+def include_update_deliveries(
     connection: sa.Connection,
-    found: Mapping[str, list[Addressed]],
+    found: Mapping[str, list[DocumentDelivery]],
     wanted: Mapping[str, Collection[str]],
-) -> dict[str, list[Addressed]]:
+) -> dict[str, list[DocumentDelivery]]:
     """Extend the found deliveries with those of document updates that have a new DocumentId.
 
     A recall or change of a document also applies to its newest version. ``found`` is a result of
-    :func:`addressed_under`, and ``wanted`` contains the references and senders that need the
-    updates.
+    :func:`find_referenced_deliveries`, and ``wanted`` contains the references and senders that need
+    the updates.
     """
     c = CHANGE_REQUEST.c
     extended = dict(found)
     for name, senders in wanted.items():
-        if instead := _updates_without_original(connection, name, senders):
+        if instead := _find_updates_without_original(connection, name, senders):
             extended[name] = [*instead, *extended.get(name, ())]
         known = {delivery.package_id for delivery in extended.get(name, ())}
         fresh = known
         while fresh:
             query = sa.select(c.package_id, c.target_package_id).distinct()
             rows = connection.execute(
-                query.where(c.target_package_id.in_(fresh), c.kind == Kind.UPDATE.value)
+                query.where(c.target_package_id.in_(fresh), c.kind == ChangeKind.UPDATE.value)
             )
             changed = {row[0]: row[1] for row in rows if row[0] not in known}
             fresh = set(changed)
             known = known | fresh
             if fresh:
-                updates = connection.execute(_rows().where(PACKAGE.c.id.in_(fresh)))
+                updates = connection.execute(_select_deliveries().where(PACKAGE.c.id.in_(fresh)))
                 extended[name] = [
                     *extended[name],
                     *(
                         replace(update, changed=changed[update.package_id])
-                        for update in map(_addressed, updates)
+                        for update in map(_row_to_delivery, updates)
                     ),
                 ]
     return extended
 
 
-def add_update_without_original(
+def insert_update_without_original(
     connection: sa.Connection, package_id: UUID, document_id: str
 ) -> None:
     """Record an update whose original document never passed through this axis."""
@@ -135,44 +135,44 @@ def add_update_without_original(
     connection.execute(sa.insert(UPDATE_WITHOUT_ORIGINAL).values(values))
 
 
-def _updates_without_original(
+def _find_updates_without_original(
     connection: sa.Connection, document_id: str, senders: Collection[str]
-) -> list[Addressed]:
+) -> list[DocumentDelivery]:
     c = UPDATE_WITHOUT_ORIGINAL.c
     newest = (
         sa.select(c.package_id)
         .join(PACKAGE, PACKAGE.c.id == c.package_id)
         .where(c.document_id == document_id, PACKAGE.c.sender_office.in_(list(senders)))
         .order_by(PACKAGE.c.decided_at.desc())
-        .limit(MOST_PACKAGES)
+        .limit(MAX_PACKAGES_PER_DOCUMENT_ID)
     )
     ids = list(connection.scalars(newest))
-    rows = connection.execute(_rows().where(PACKAGE.c.id.in_(ids))) if ids else ()
-    return [_addressed(row) for row in rows]
+    rows = connection.execute(_select_deliveries().where(PACKAGE.c.id.in_(ids))) if ids else ()
+    return [_row_to_delivery(row) for row in rows]
 
 
-def _by_sender(
+def _find_by_sender(
     connection: sa.Connection, pairs: Sequence[tuple[str, str]], document_types: Collection[str]
-) -> dict[str, list[Addressed]]:
-    found: dict[str, list[Addressed]] = {}
+) -> dict[str, list[DocumentDelivery]]:
+    found: dict[str, list[DocumentDelivery]] = {}
     if is_postgresql(connection):
         names, senders = zip(*pairs, strict=True)
         values = (list(names), list(senders), list(document_types))
-        for name, *row in connection.exec_driver_sql(_BY_SENDER, values):
-            found.setdefault(name, []).append(_addressed(row))
+        for name, *row in connection.exec_driver_sql(_SELECT_BY_SENDER_SQL, values):
+            found.setdefault(name, []).append(_row_to_delivery(row))
         return found
     for name in dict(pairs):
         ids: list[UUID] = []
         for sender in {sender for other, sender in pairs if other == name}:
             same = (PACKAGE.c.document_id == name, PACKAGE.c.sender_office == sender)
-            ids += connection.scalars(_newest(document_types).where(*same))
+            ids += connection.scalars(_select_newest_packages(document_types).where(*same))
         if ids:
-            rows = connection.execute(_rows().where(PACKAGE.c.id.in_(ids)))
-            found[name] = [_addressed(row) for row in rows]
+            rows = connection.execute(_select_deliveries().where(PACKAGE.c.id.in_(ids)))
+            found[name] = [_row_to_delivery(row) for row in rows]
     return found
 
 
-def _packages_like(
+def _find_similar_packages(
     connection: sa.Connection, name: str, senders: Collection[str], document_types: Collection[str]
 ) -> list[UUID]:
     """Find the senders' packages by document number or by a variant DocumentId spelling.
@@ -180,57 +180,67 @@ def _packages_like(
     Systems encode the same Vietnamese letters in different ways: composed or decomposed, đ or eth.
     """
     composed = unicodedata.normalize("NFC", name)
-    alike = {*spellings(composed), unicodedata.normalize("NFD", name)}
+    alike = {*list_spelling_variants(composed), unicodedata.normalize("NFD", name)}
     named = [PACKAGE.c.document_id.in_(alike - {name})] if alike != {name} else []
-    if is_numbered(composed) and "," not in composed:
+    if is_real_document_number(composed) and "," not in composed:
         named.append(PACKAGE.c.sign.in_(alike))
     if not named or not senders:
         return []
-    query = _newest(document_types).where(sa.or_(*named), PACKAGE.c.sender_office.in_(list(senders)))
+    query = _select_newest_packages(document_types).where(
+        sa.or_(*named), PACKAGE.c.sender_office.in_(list(senders))
+    )
     return list(connection.scalars(query))
 
 
-def _packages_named(connection: sa.Connection, name: str, document_types: Collection[str]) -> list[UUID]:
+def _find_packages_by_id(
+    connection: sa.Connection, name: str, document_types: Collection[str]
+) -> list[UUID]:
     """Find the packages of any sender by DocumentId, package ID or delivery ID."""
     try:
         axis_id = UUID(name)
     except ValueError:
-        return list(connection.scalars(_newest(document_types).where(PACKAGE.c.document_id == name)))
+        return list(
+            connection.scalars(
+                _select_newest_packages(document_types).where(PACKAGE.c.document_id == name)
+            )
+        )
     delivered = sa.select(DELIVERY.c.package_id).where(DELIVERY.c.id == axis_id)
     ids = sa.or_(PACKAGE.c.id == axis_id, PACKAGE.c.id.in_(delivered))
-    return list(connection.scalars(_newest(document_types).where(ids))) or list(
-        connection.scalars(_newest(document_types).where(PACKAGE.c.document_id == name))
+    return list(connection.scalars(_select_newest_packages(document_types).where(ids))) or list(
+        connection.scalars(
+            _select_newest_packages(document_types).where(PACKAGE.c.document_id == name)
+        )
     )
 
 
-def _newest(document_types: Collection[str]) -> sa.Select[tuple[UUID]]:
+def _select_newest_packages(document_types: Collection[str]) -> sa.Select[tuple[UUID]]:
     return (
         sa.select(PACKAGE.c.id)
         .where(PACKAGE.c.accepted, PACKAGE.c.kind.in_(list(document_types)))
         .order_by(PACKAGE.c.decided_at.desc())
-        .limit(MOST_PACKAGES)
+        .limit(MAX_PACKAGES_PER_DOCUMENT_ID)
     )
 
 
-def _rows() -> sa.Select[Any]:
+def _select_deliveries() -> sa.Select[Any]:
     return (
-        sa.select(*_ADDRESSED_AS.values())
+        sa.select(*_FIELD_COLUMNS.values())
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
-        .order_by(*_ORDER)
+        .order_by(*_SORT_COLUMNS)
     )
 
 
-def _addressed(row: Iterable[Any]) -> Addressed:
-    values = dict(zip(_ADDRESSED_AS, row, strict=True))
+def _row_to_delivery(row: Iterable[Any]) -> DocumentDelivery:
+    values = dict(zip(_FIELD_COLUMNS, row, strict=True))
     values["business_type"] = values["business_type"] or 0
-    values["state"] = State(values["state"])
+    values["state"] = DeliveryState(values["state"])
     values["fetched"] = values["fetched"] is not None
-    return Addressed(**values)
+    return DocumentDelivery(**values)
 
 
-def _told_apart(
-    connection: sa.Connection, by_name: dict[str, list[Addressed]]
-) -> dict[str, list[Addressed]]:
+def _disambiguate_packages(
+    connection: sa.Connection, by_name: dict[str, list[DocumentDelivery]]
+) -> dict[str, list[DocumentDelivery]]:
     """Add the data that distinguishes packages that share a document reference."""
     several = [
         delivery
@@ -242,10 +252,10 @@ def _told_apart(
         return by_name
     changes = {delivery.package_id for delivery in several if delivery.business_type}
     unnumbered = {
-        delivery.package_id for delivery in several if not is_numbered(delivery.sign)
+        delivery.package_id for delivery in several if not is_real_document_number(delivery.sign)
     } - changes
-    changed = _changed_by(connection, changes) if changes else {}
-    contents = _attachments(connection, unnumbered) if unnumbered else {}
+    changed = _find_changed_packages(connection, changes) if changes else {}
+    contents = _find_attachment_digests(connection, unnumbered) if unnumbered else {}
     if not changed and not contents:
         return by_name
     return {
@@ -261,7 +271,9 @@ def _told_apart(
     }
 
 
-def _changed_by(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, UUID]:
+def _find_changed_packages(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> dict[UUID, UUID]:
     """Map each update or replacement package to one package that it changed."""
     c = CHANGE_REQUEST.c
     query = sa.select(c.package_id, c.target_package_id).distinct()
@@ -271,7 +283,9 @@ def _changed_by(connection: sa.Connection, package_ids: Collection[UUID]) -> dic
     return {row.package_id: row.target_package_id for row in rows}
 
 
-def _attachments(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, str]:
+def _find_attachment_digests(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> dict[UUID, str]:
     """Return the attachment digests of each package, joined into one string."""
     found: dict[UUID, str] = {}
     for table in (LEDGER_INBOX, LEDGER_ENTRY):
@@ -279,13 +293,13 @@ def _attachments(connection: sa.Connection, package_ids: Collection[UUID]) -> di
             table.c.package_id.in_(package_ids), table.c.delivery_id.is_(None)
         )
         for row in connection.execute(query):
-            digests = _OPENING.decode(row.opening).get("parts")
+            digests = _OPENING_DECODER.decode(row.opening).get("parts")
             if digests is not None:
                 found[row.package_id] = digests
     return found
 
 
-def addressed_as_members(
+def find_group_deliveries(
     connection: sa.Connection, package_ids: Collection[UUID], groups: Collection[str]
 ) -> dict[str, set[UUID]]:
     """Return, for each group, the deliveries that offices received as its members."""
@@ -303,7 +317,7 @@ def addressed_as_members(
     return found
 
 
-def served_by_successors(connection: sa.Connection, package_id: UUID) -> set[UUID]:
+def find_successor_deliveries(connection: sa.Connection, package_id: UUID) -> set[UUID]:
     """Return the deliveries of a package that went to a successor of the addressed office."""
     return {
         row.delivery_id
@@ -311,5 +325,5 @@ def served_by_successors(connection: sa.Connection, package_id: UUID) -> set[UUI
         for row in connection.execute(
             sa.select(table.c.delivery_id, table.c.opening).where(table.c.package_id == package_id)
         )
-        if "served" in _OPENING.decode(row.opening)
+        if "served" in _OPENING_DECODER.decode(row.opening)
     }

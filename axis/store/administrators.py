@@ -11,17 +11,17 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.store.tables.administrators import ADMIN_ACT, ADMIN_REQUEST, ADMINISTRATOR
-from axis.trust.roles import Role
+from axis.trust.roles import AdminRole
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Act:
+class AdminAction:
     """A record of a command that an administrator ran."""
 
     id: UUID
     at: datetime
     who: str
-    role: Role
+    role: AdminRole
     command: str
     arguments: Mapping[str, Any]  #: JSON values; files and folders are replaced by their digests
     why: str | None
@@ -29,13 +29,13 @@ class Act:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Request:
+class ApprovalRequest:
     """A request for a second administrator to approve a command, with any decision."""
 
     id: UUID
     at: datetime
     who: str
-    role: Role
+    role: AdminRole
     command: str
     arguments: Mapping[str, Any]
     digest: bytes  #: SHA-256 that identifies the command, its arguments and the requester
@@ -46,23 +46,23 @@ class Request:
     used_at: datetime | None = None
 
 
-def roles_of_all(connection: sa.Connection) -> Mapping[str, Collection[Role]]:
+def list_account_roles(connection: sa.Connection) -> Mapping[str, Collection[AdminRole]]:
     """Return the roles of every account that has at least one role."""
     query = sa.select(ADMINISTRATOR.c.account, ADMINISTRATOR.c.role).where(
         ADMINISTRATOR.c.taken_at.is_(None)
     )
-    found: dict[str, set[Role]] = {}
+    found: dict[str, set[AdminRole]] = {}
     for account, role in connection.execute(query):
-        found.setdefault(account, set()).add(Role(role))
+        found.setdefault(account, set()).add(AdminRole(role))
     return found
 
 
-def give_roles(
-    connection: sa.Connection, account: str, roles: Collection[Role], *, by: str, now: datetime
+def save_account_roles(
+    connection: sa.Connection, account: str, roles: Collection[AdminRole], *, by: str, now: datetime
 ) -> None:
     """Replace the roles of an account with the given roles."""
     c = ADMINISTRATOR.c
-    current = roles_of_all(connection).get(account, set())
+    current = list_account_roles(connection).get(account, set())
     for role in sorted(set(current) - set(roles)):
         connection.execute(
             sa.update(ADMINISTRATOR)
@@ -74,19 +74,19 @@ def give_roles(
         connection.execute(sa.insert(ADMINISTRATOR).values(row))
 
 
-def add_act(connection: sa.Connection, act: Act) -> None:
+def insert_admin_action(connection: sa.Connection, act: AdminAction) -> None:
     """Record a command that an administrator runs."""
-    connection.execute(sa.insert(ADMIN_ACT).values(_values(act)))
+    connection.execute(sa.insert(ADMIN_ACT).values(_to_column_values(act)))
 
 
-def acts(
+def select_admin_actions(
     connection: sa.Connection,
     *,
     who: str | None = None,
     command: str | None = None,
     since: datetime | None = None,
     limit: int | None = 100,
-) -> Sequence[Act]:
+) -> Sequence[AdminAction]:
     """Return commands of administrators, newest first."""
     c = ADMIN_ACT.c
     query = sa.select(ADMIN_ACT).order_by(c.at.desc(), c.id).limit(limit)
@@ -96,27 +96,32 @@ def acts(
         query = query.where(sa.or_(c.command == command, c.command.startswith(f"{command} ")))
     if since is not None:
         query = query.where(c.at >= since)
-    return [Act(**row._asdict() | {"role": Role(row.role)}) for row in connection.execute(query)]
+    return [
+        AdminAction(**row._asdict() | {"role": AdminRole(row.role)})
+        for row in connection.execute(query)
+    ]
 
 
-def add_request(connection: sa.Connection, request: Request) -> None:
+def insert_approval_request(connection: sa.Connection, request: ApprovalRequest) -> None:
     """Record a command that waits for approval."""
-    connection.execute(sa.insert(ADMIN_REQUEST).values(_values(request)))
+    connection.execute(sa.insert(ADMIN_REQUEST).values(_to_column_values(request)))
 
 
-def requests_waiting(connection: sa.Connection, *, since: datetime) -> Sequence[Request]:
+def list_pending_approvals(
+    connection: sa.Connection, *, since: datetime
+) -> Sequence[ApprovalRequest]:
     """Return the pending approval requests made since ``since``, oldest first.
 
     Older requests have expired.
     """
     c = ADMIN_REQUEST.c
     query = sa.select(ADMIN_REQUEST).where(c.answered_at.is_(None), c.at >= since).order_by(c.at)
-    return [_request(row) for row in connection.execute(query)]
+    return [_row_to_request(row) for row in connection.execute(query)]
 
 
-def request_of_digest(
+def lock_approval_request(
     connection: sa.Connection, digest: bytes, *, since: datetime
-) -> Request | None:
+) -> ApprovalRequest | None:
     """Lock and return the newest unused, unrejected approval request with a digest."""
     c = ADMIN_REQUEST.c
     row = connection.execute(
@@ -127,10 +132,10 @@ def request_of_digest(
         .limit(1)
         .with_for_update()
     ).first()
-    return _request(row) if row else None
+    return _row_to_request(row) if row else None
 
 
-def answer_request(
+def save_approval_decision(
     connection: sa.Connection, request_id: UUID, *, approved: bool, by: str, now: datetime
 ) -> None:
     """Record the second administrator's decision on an approval request."""
@@ -141,17 +146,17 @@ def answer_request(
     )
 
 
-def use_request(connection: sa.Connection, request_id: UUID, *, now: datetime) -> None:
+def mark_approval_used(connection: sa.Connection, request_id: UUID, *, now: datetime) -> None:
     """Record that an approval was used; it cannot be used again."""
     connection.execute(
         sa.update(ADMIN_REQUEST).where(ADMIN_REQUEST.c.id == request_id).values(used_at=now)
     )
 
 
-def _request(row: sa.Row[Any]) -> Request:
-    return Request(**row._asdict() | {"role": Role(row.role)})
+def _row_to_request(row: sa.Row[Any]) -> ApprovalRequest:
+    return ApprovalRequest(**row._asdict() | {"role": AdminRole(row.role)})
 
 
-def _values(record: Act | Request) -> dict[str, Any]:
+def _to_column_values(record: AdminAction | ApprovalRequest) -> dict[str, Any]:
     values = {name: getattr(record, name) for name in record.__slots__}
     return values | {"role": record.role.value, "arguments": dict(record.arguments)}

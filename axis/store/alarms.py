@@ -11,7 +11,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.errors import Fact, Refusal
-from axis.store.bulk import upsert
+from axis.store.bulk import build_upsert
 from axis.store.tables.alarms import ALARM
 from axis.store.tables.operations import ALARM_CARE, ALERT_MESSAGE, ALERT_SILENCE, CHECK_RESULT
 
@@ -29,9 +29,9 @@ class AlarmRecord:
     ended_at: datetime | None
 
 
-def raise_alarm(connection: sa.Connection, refusal: Refusal, subject: str, *, at: datetime) -> None:
+def save_alarm(connection: sa.Connection, refusal: Refusal, subject: str, *, at: datetime) -> None:
     """Raise an alarm for a subject, or count another occurrence if it is already active."""
-    new = upsert(connection, ALARM).values(
+    new = build_upsert(connection, ALARM).values(
         code=refusal.code,
         subject=subject[:512],
         facts=dict(refusal.facts),
@@ -55,7 +55,7 @@ def raise_alarm(connection: sa.Connection, refusal: Refusal, subject: str, *, at
     )
 
 
-def end_alarms(
+def mark_alarms_ended(
     connection: sa.Connection, code: str, subjects: Collection[str], *, at: datetime
 ) -> None:
     """Mark the active alarms with a code and one of the given subjects as ended."""
@@ -70,15 +70,15 @@ def end_alarms(
         )
 
 
-def alarms(connection: sa.Connection, *, over: bool = False) -> list[AlarmRecord]:
+def select_alarms(connection: sa.Connection, *, over: bool = False) -> list[AlarmRecord]:
     """Return the active alarms, newest first; with ``over``, include ended alarms."""
     query = sa.select(ALARM).order_by(ALARM.c.last_at.desc(), ALARM.c.code, ALARM.c.subject)
     if not over:
         query = query.where(ALARM.c.ended_at.is_(None))
-    return [_record(row) for row in connection.execute(query)]
+    return [_row_to_alarm(row) for row in connection.execute(query)]
 
 
-def _record(row: sa.Row[Any]) -> AlarmRecord:
+def _row_to_alarm(row: sa.Row[Any]) -> AlarmRecord:
     return AlarmRecord(**row._asdict())
 
 
@@ -94,7 +94,7 @@ class CheckResult:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Care:
+class AlertState:
     """The notification and acknowledgement state of an alarm."""
 
     code: str
@@ -109,7 +109,7 @@ class Care:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Silence:
+class SilenceRule:
     """A rule that suppresses alerts for a time."""
 
     id: UUID
@@ -122,7 +122,7 @@ class Silence:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Message:
+class AlertMessage:
     """An alert message to one recipient."""
 
     id: UUID
@@ -139,38 +139,38 @@ class Message:
 
 def save_check_results(connection: sa.Connection, results: Iterable[CheckResult]) -> None:
     """Save health check results, replacing the earlier results of the same checks."""
-    rows = [_values(result) for result in results]
+    rows = [_to_column_values(result) for result in results]
     if rows:
         names = [row["name"] for row in rows]
         connection.execute(sa.delete(CHECK_RESULT).where(CHECK_RESULT.c.name.in_(names)))
         connection.execute(sa.insert(CHECK_RESULT), rows)
 
 
-def check_results(connection: sa.Connection) -> list[CheckResult]:
+def list_check_results(connection: sa.Connection) -> list[CheckResult]:
     """Return the last results of all checks, sorted by name."""
     query = sa.select(CHECK_RESULT).order_by(CHECK_RESULT.c.name)
     return [CheckResult(**row._asdict()) for row in connection.execute(query)]
 
 
-def cares(connection: sa.Connection) -> Mapping[tuple[str, str], Care]:
+def list_alert_states(connection: sa.Connection) -> Mapping[tuple[str, str], AlertState]:
     """Return the notification state of all alarms, keyed by code and subject."""
     return {
-        (row.code, row.subject): Care(**row._asdict())
+        (row.code, row.subject): AlertState(**row._asdict())
         for row in connection.execute(sa.select(ALARM_CARE))
     }
 
 
-def save_care(connection: sa.Connection, state: Care) -> None:
+def save_alert_state(connection: sa.Connection, state: AlertState) -> None:
     """Save the notification and acknowledgement state of an alarm."""
     connection.execute(
         sa.delete(ALARM_CARE).where(
             ALARM_CARE.c.code == state.code, ALARM_CARE.c.subject == state.subject
         )
     )
-    connection.execute(sa.insert(ALARM_CARE).values(**_values(state)))
+    connection.execute(sa.insert(ALARM_CARE).values(**_to_column_values(state)))
 
 
-def forget_cares(connection: sa.Connection, keys: Collection[tuple[str, str]]) -> None:
+def delete_alert_states(connection: sa.Connection, keys: Collection[tuple[str, str]]) -> None:
     """Delete the notification state of ended alarms, after recipients were notified."""
     for code, subject in keys:
         connection.execute(
@@ -178,22 +178,22 @@ def forget_cares(connection: sa.Connection, keys: Collection[tuple[str, str]]) -
         )
 
 
-def add_silence(connection: sa.Connection, silence: Silence) -> None:
+def insert_silence_rule(connection: sa.Connection, silence: SilenceRule) -> None:
     """Insert a rule that silences alerts."""
-    connection.execute(sa.insert(ALERT_SILENCE).values(**_values(silence)))
+    connection.execute(sa.insert(ALERT_SILENCE).values(**_to_column_values(silence)))
 
 
-def silences(connection: sa.Connection, *, at: datetime) -> list[Silence]:
+def list_active_silences(connection: sa.Connection, *, at: datetime) -> list[SilenceRule]:
     """Return the silence rules that are active at a given time, sorted by end time."""
     query = (
         sa.select(ALERT_SILENCE)
         .where(ALERT_SILENCE.c.until > at)
         .order_by(ALERT_SILENCE.c.until, ALERT_SILENCE.c.id)
     )
-    return [Silence(**row._asdict()) for row in connection.execute(query)]
+    return [SilenceRule(**row._asdict()) for row in connection.execute(query)]
 
 
-def end_silence(connection: sa.Connection, silence_id: UUID, *, at: datetime) -> bool:
+def end_silence_rule(connection: sa.Connection, silence_id: UUID, *, at: datetime) -> bool:
     """End an active silence rule and return whether it existed."""
     result = connection.execute(
         sa.update(ALERT_SILENCE)
@@ -203,18 +203,18 @@ def end_silence(connection: sa.Connection, silence_id: UUID, *, at: datetime) ->
     return result.rowcount == 1
 
 
-def add_messages(connection: sa.Connection, messages: Iterable[Message]) -> None:
+def insert_alert_messages(connection: sa.Connection, messages: Iterable[AlertMessage]) -> None:
     """Insert alert messages, skipping messages that already exist."""
-    rows = [_values(message) for message in messages]
+    rows = [_to_column_values(message) for message in messages]
     if not rows:
         return
-    insert = upsert(connection, ALERT_MESSAGE)
+    insert = build_upsert(connection, ALERT_MESSAGE)
     connection.execute(insert.on_conflict_do_nothing(index_elements=["id"]), rows)
 
 
-def claim_messages(
+def claim_alert_messages(
     connection: sa.Connection, *, now: datetime, until: datetime, limit: int
-) -> list[Message]:
+) -> list[AlertMessage]:
     """Claim due alert messages, so that no other process claims them before ``until``."""
     query = (
         sa.select(ALERT_MESSAGE)
@@ -223,7 +223,7 @@ def claim_messages(
         .limit(limit)
         .with_for_update(skip_locked=True)
     )
-    messages = [Message(**row._asdict()) for row in connection.execute(query)]
+    messages = [AlertMessage(**row._asdict()) for row in connection.execute(query)]
     if messages:
         connection.execute(
             sa.update(ALERT_MESSAGE)
@@ -233,7 +233,9 @@ def claim_messages(
     return messages
 
 
-def mark_sent(connection: sa.Connection, message_id: UUID, *, at: datetime, answer: str) -> None:
+def mark_alert_sent(
+    connection: sa.Connection, message_id: UUID, *, at: datetime, answer: str
+) -> None:
     """Record that an alert message was delivered."""
     connection.execute(
         sa.update(ALERT_MESSAGE)
@@ -242,7 +244,9 @@ def mark_sent(connection: sa.Connection, message_id: UUID, *, at: datetime, answ
     )
 
 
-def mark_unsent(connection: sa.Connection, message_id: UUID, *, due: datetime, answer: str) -> None:
+def mark_alert_failed(
+    connection: sa.Connection, message_id: UUID, *, due: datetime, answer: str
+) -> None:
     """Record that an alert message was not delivered, and schedule its retry."""
     connection.execute(
         sa.update(ALERT_MESSAGE)
@@ -251,17 +255,17 @@ def mark_unsent(connection: sa.Connection, message_id: UUID, *, due: datetime, a
     )
 
 
-def messages(connection: sa.Connection, *, limit: int = 100) -> list[Message]:
+def select_alert_messages(connection: sa.Connection, *, limit: int = 100) -> list[AlertMessage]:
     """Return the alert messages, newest first."""
     query = sa.select(ALERT_MESSAGE).order_by(ALERT_MESSAGE.c.made_at.desc(), ALERT_MESSAGE.c.id)
-    return [Message(**row._asdict()) for row in connection.execute(query.limit(limit))]
+    return [AlertMessage(**row._asdict()) for row in connection.execute(query.limit(limit))]
 
 
-def waiting_messages(connection: sa.Connection) -> int:
+def count_pending_alerts(connection: sa.Connection) -> int:
     """Return the number of alert messages that have not been sent yet."""
     query = sa.select(sa.func.count()).where(ALERT_MESSAGE.c.due_at.is_not(None))
     return int(connection.scalar(query) or 0)
 
 
-def _values(record: Any) -> dict[str, Any]:
+def _to_column_values(record: Any) -> dict[str, Any]:
     return {name: getattr(record, name) for name in record.__dataclass_fields__}

@@ -15,20 +15,20 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import State
-from axis.envelope.types.rules import League, Rules
-from axis.store.directory import successors_of
+from axis.delivery.states import DeliveryState
+from axis.envelope.types.rules import MessageTypeRules, RankingRules
+from axis.store.directory import find_successors
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.types import MESSAGE, STORY
-from axis.store.types import roles
+from axis.store.types import select_type_roles
 
-COMPLETED: Final = "06"
+COMPLETED_STATUS: Final = "06"
 #: The maximum number of keys in one statement.
-_CHUNK: Final = 1000
+_BATCH_SIZE: Final = 1000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Assignment:
+class OfficeAssignment:
     """A task assigned to one office, with its due date and answer."""
 
     story: str  #: key of the case that the request belongs to
@@ -37,7 +37,7 @@ class Assignment:
     delivery_id: UUID
     package_id: UUID
     sender_office: str  #: the requesting office
-    state: State
+    state: DeliveryState
     asked_at: datetime
     due_at: datetime | None  #: after extensions
     asked_due_at: datetime | None = None  #: before extensions
@@ -46,9 +46,13 @@ class Assignment:
     documents: int = 0  #: documents from this office that belong to the same case
 
 
-def assignments(
-    connection: sa.Connection, rules: Rules, keys: Collection[str], *, as_of: datetime | None = None
-) -> list[Assignment]:
+def select_assignments(
+    connection: sa.Connection,
+    rules: MessageTypeRules,
+    keys: Collection[str],
+    *,
+    as_of: datetime | None = None,
+) -> list[OfficeAssignment]:
     """Return the assignments of the given cases, sorted by case and office code.
 
     Args:
@@ -58,19 +62,21 @@ def assignments(
         as_of: ignore everything after this time; None: ignore nothing.
     """
     assert rules.league is not None  # noqa: S101  callers look for one
-    wanted, found = sorted(set(keys)), list[Assignment]()
-    for start in range(0, len(wanted), _CHUNK):
-        chunk = _Chunk(connection, rules, rules.league, wanted[start : start + _CHUNK], as_of)
-        found += chunk.assignments()
+    wanted, found = sorted(set(keys)), list[OfficeAssignment]()
+    for start in range(0, len(wanted), _BATCH_SIZE):
+        chunk = _AssignmentReader(
+            connection, rules, rules.league, wanted[start : start + _BATCH_SIZE], as_of
+        )
+        found += chunk.read_assignments()
     return sorted(found, key=lambda request: (request.story, request.address))
 
 
-def stories_due(
-    connection: sa.Connection, rules: Rules, *, since: datetime, until: datetime
+def find_due_cases(
+    connection: sa.Connection, rules: MessageTypeRules, *, since: datetime, until: datetime
 ) -> list[str]:
     """Return the keys of cases with a due date after ``since``, up to ``until``.
 
-    Due dates may have been extended since; :func:`assignments` returns the final ones.
+    Due dates may have been extended since; :func:`select_assignments` returns the final ones.
     """
     assert rules.league is not None  # noqa: S101  callers look for one
     at = MESSAGE.c.due_at
@@ -90,7 +96,9 @@ def stories_due(
     return [row.key for row in connection.execute(query)]
 
 
-def stories_open(connection: sa.Connection, rules: Rules, *, most: int) -> list[str]:
+def find_recent_cases(
+    connection: sa.Connection, rules: MessageTypeRules, *, most: int
+) -> list[str]:
     """Return the keys of the newest ``most`` cases of a type that contain a request."""
     assert rules.league is not None  # noqa: S101  callers look for one
     query = (
@@ -109,19 +117,24 @@ def stories_open(connection: sa.Connection, rules: Rules, *, most: int) -> list[
     return [row.key for row in connection.execute(query)]
 
 
-def due_between(
-    connection: sa.Connection, rules: Rules, *, since: datetime, until: datetime, as_of: datetime
-) -> list[Assignment]:
+def list_due_assignments(
+    connection: sa.Connection,
+    rules: MessageTypeRules,
+    *,
+    since: datetime,
+    until: datetime,
+    as_of: datetime,
+) -> list[OfficeAssignment]:
     """Return the assignments that are due after ``since``, up to ``until``.
 
     If the type has no rules for requests and answers, every message with a due date is a request to
     all of its receivers.
     """
     if rules.league is not None:
-        keys = stories_due(connection, rules, since=since, until=until)
-        found = assignments(connection, rules, keys, as_of=as_of)
+        keys = find_due_cases(connection, rules, since=since, until=until)
+        found = select_assignments(connection, rules, keys, as_of=as_of)
     else:
-        found = list(_received(connection, rules, since, until, as_of))
+        found = list(_list_implicit_assignments(connection, rules, since, until, as_of))
     return [
         request
         for request in found
@@ -129,31 +142,31 @@ def due_between(
     ]
 
 
-class _Chunk:
+class _AssignmentReader:
     """A reader of the assignments for one batch of cases of a message type."""
 
     def __init__(
         self,
         connection: sa.Connection,
-        rules: Rules,
-        ranking: League,
+        rules: MessageTypeRules,
+        ranking: RankingRules,
         keys: Sequence[str],
         as_of: datetime | None,
     ) -> None:
         self._connection = connection
         self._rules = rules
-        self._league = ranking
-        self._here = sa.and_(STORY.c.type == rules.type, STORY.c.key.in_(keys))
+        self._ranking = ranking
+        self._case_filter = sa.and_(STORY.c.type == rules.type, STORY.c.key.in_(keys))
         self._as_of = as_of
 
-    def assignments(self) -> list[Assignment]:
-        extensions = self._given()
-        answers, documents = self._answers(), self._documents()
-        rows = self._asks()
-        completed = _completed(self._connection, rows, self._as_of)
+    def read_assignments(self) -> list[OfficeAssignment]:
+        extensions = self._select_extensions()
+        answers, documents = self._select_answers(), self._count_documents()
+        rows = self._select_requests()
+        completed = _find_completion_times(self._connection, rows, self._as_of)
         offices = {row.office_id for row in rows}
-        successors = successors_of(self._connection, offices, at=self._as_of)
-        found: dict[tuple[str, str], Assignment] = {}
+        successors = find_successors(self._connection, offices, at=self._as_of)
+        found: dict[tuple[str, str], OfficeAssignment] = {}
         for row in rows:  # if an office was asked again, the last request counts
             key = (row.key, row.office_id)
             # The successor of an office that merged answers in its place.
@@ -164,24 +177,26 @@ class _Chunk:
                 for at, by, due in (*extensions.get(key, ()), *extensions.get(successor, ()))
                 if by == row.sender_office and at >= row.routed_at and due
             ]
-            found[key] = Assignment(
+            found[key] = OfficeAssignment(
                 story=row.key,
                 office_id=row.office_id,
                 address=row.address,
                 delivery_id=row.id,
                 package_id=row.package_id,
                 sender_office=row.sender_office,
-                state=State(row.state),
+                state=DeliveryState(row.state),
                 asked_at=row.routed_at,
                 due_at=extended[-1] if extended else row.due_at,
                 asked_due_at=row.due_at,
-                answered_at=_done(self._rules, row, answer, completed.get(row.id), self._as_of),
+                answered_at=_get_completion_time(
+                    self._rules, row, answer, completed.get(row.id), self._as_of
+                ),
                 revision=answer[1] if answer else None,
                 documents=documents.get(key, 0),
             )
         return list(found.values())
 
-    def _asks(self) -> Sequence[Any]:
+    def _select_requests(self) -> Sequence[Any]:
         query = (
             sa.select(
                 STORY.c.key,
@@ -197,18 +212,22 @@ class _Chunk:
             )
             .join(MESSAGE, MESSAGE.c.package_id == DELIVERY.c.package_id)
             .join(STORY, STORY.c.package_id == DELIVERY.c.package_id)
-            .where(self._here, MESSAGE.c.type == self._rules.type)
-            .where(MESSAGE.c.step == self._league.ask, self._until(DELIVERY.c.routed_at))
-            .where(DELIVERY.c.state != State.REDIRECTED.value)
+            .where(self._case_filter, MESSAGE.c.type == self._rules.type)
+            .where(
+                MESSAGE.c.step == self._ranking.ask, self._build_time_filter(DELIVERY.c.routed_at)
+            )
+            .where(DELIVERY.c.state != DeliveryState.REDIRECTED.value)
             .order_by(DELIVERY.c.routed_at)
         )
         return self._connection.execute(query).all()
 
-    def _given(self) -> dict[tuple[str, str], list[tuple[datetime, str, datetime | None]]]:
+    def _select_extensions(
+        self,
+    ) -> dict[tuple[str, str], list[tuple[datetime, str, datetime | None]]]:
         """Return the time, sender and new due date of deadline extensions, by case and office."""
         found: dict[tuple[str, str], list[tuple[datetime, str, datetime | None]]]
         found = defaultdict(list)
-        if self._league.extend is None:
+        if self._ranking.extend is None:
             return found
         query = (
             sa.select(
@@ -220,8 +239,11 @@ class _Chunk:
             )
             .join(MESSAGE, MESSAGE.c.package_id == DELIVERY.c.package_id)
             .join(STORY, STORY.c.package_id == DELIVERY.c.package_id)
-            .where(self._here, MESSAGE.c.type == self._rules.type)
-            .where(MESSAGE.c.step == self._league.extend, self._until(DELIVERY.c.routed_at))
+            .where(self._case_filter, MESSAGE.c.type == self._rules.type)
+            .where(
+                MESSAGE.c.step == self._ranking.extend,
+                self._build_time_filter(DELIVERY.c.routed_at),
+            )
             .order_by(DELIVERY.c.routed_at)
         )
         for row in self._connection.execute(query):
@@ -229,7 +251,7 @@ class _Chunk:
             found[row.key, row.office_id].append(extension)
         return found
 
-    def _answers(self) -> dict[tuple[str, str], tuple[datetime, int | None]]:
+    def _select_answers(self) -> dict[tuple[str, str], tuple[datetime, int | None]]:
         """Return the time of the first answer and the last revision, by case and office."""
         query = (
             sa.select(
@@ -237,8 +259,11 @@ class _Chunk:
             )
             .join(MESSAGE, MESSAGE.c.package_id == PACKAGE.c.id)
             .join(STORY, STORY.c.package_id == PACKAGE.c.id)
-            .where(self._here, MESSAGE.c.type == self._rules.type)
-            .where(MESSAGE.c.step == self._league.answer, self._until(PACKAGE.c.decided_at))
+            .where(self._case_filter, MESSAGE.c.type == self._rules.type)
+            .where(
+                MESSAGE.c.step == self._ranking.answer,
+                self._build_time_filter(PACKAGE.c.decided_at),
+            )
             .order_by(PACKAGE.c.decided_at)
         )
         found: dict[tuple[str, str], tuple[datetime, int | None]] = {}
@@ -247,24 +272,30 @@ class _Chunk:
             found[key] = (found.get(key, (row.decided_at,))[0], row.revision)
         return found
 
-    def _documents(self) -> dict[tuple[str, str], int]:
+    def _count_documents(self) -> dict[tuple[str, str], int]:
         query = (
             sa.select(STORY.c.key, PACKAGE.c.sender_office, sa.func.count().label("number"))
             .join(STORY, STORY.c.package_id == PACKAGE.c.id)
-            .where(self._here, PACKAGE.c.kind.in_(roles(self._connection).letters))
-            .where(self._until(PACKAGE.c.decided_at))
+            .where(
+                self._case_filter, PACKAGE.c.kind.in_(select_type_roles(self._connection).letters)
+            )
+            .where(self._build_time_filter(PACKAGE.c.decided_at))
             .group_by(STORY.c.key, PACKAGE.c.sender_office)
         )
         rows = self._connection.execute(query)
         return {(row.key, row.sender_office): row.number for row in rows}
 
-    def _until(self, at: sa.Column[datetime]) -> sa.ColumnElement[bool]:
+    def _build_time_filter(self, at: sa.Column[datetime]) -> sa.ColumnElement[bool]:
         return sa.true() if self._as_of is None else at <= sa.literal(self._as_of, at.type)
 
 
-def _received(
-    connection: sa.Connection, rules: Rules, since: datetime, until: datetime, as_of: datetime
-) -> Iterator[Assignment]:
+def _list_implicit_assignments(
+    connection: sa.Connection,
+    rules: MessageTypeRules,
+    since: datetime,
+    until: datetime,
+    as_of: datetime,
+) -> Iterator[OfficeAssignment]:
     """Yield assignments for the deliveries of message types that have no answer messages."""
     at = MESSAGE.c.due_at
     query = (
@@ -281,38 +312,38 @@ def _received(
         )
         .join(MESSAGE, MESSAGE.c.package_id == DELIVERY.c.package_id)
         .where(MESSAGE.c.type == rules.type, at > sa.literal(since, at.type))
-        .where(at <= sa.literal(until, at.type), DELIVERY.c.state != State.REDIRECTED.value)
+        .where(at <= sa.literal(until, at.type), DELIVERY.c.state != DeliveryState.REDIRECTED.value)
         .where(DELIVERY.c.routed_at <= sa.literal(as_of, DELIVERY.c.routed_at.type))
     )
     rows = list(connection.execute(query))
-    completed = _completed(connection, rows, as_of)
+    completed = _find_completion_times(connection, rows, as_of)
     for row in rows:
-        yield Assignment(
+        yield OfficeAssignment(
             story="",
             office_id=row.office_id,
             address=row.address,
             delivery_id=row.id,
             package_id=row.package_id,
             sender_office=row.sender_office,
-            state=State(row.state),
+            state=DeliveryState(row.state),
             asked_at=row.routed_at,
             due_at=row.due_at,
             asked_due_at=row.due_at,
-            answered_at=_done(rules, row, None, completed.get(row.id), as_of),
+            answered_at=_get_completion_time(rules, row, None, completed.get(row.id), as_of),
         )
 
 
-def _completed(
+def _find_completion_times(
     connection: sa.Connection, rows: Sequence[Any], as_of: datetime | None
 ) -> dict[UUID, datetime]:
     """Map each delivery ID to the time of its first status 06 (completed)."""
     found: dict[UUID, datetime] = {}
     packages = sorted({row.package_id for row in rows})
     at = PACKAGE.c.decided_at
-    for start in range(0, len(packages), _CHUNK):
+    for start in range(0, len(packages), _BATCH_SIZE):
         query = sa.select(PACKAGE.c.about_delivery_id, sa.func.min(at).label("at")).where(
-            PACKAGE.c.about_package_id.in_(packages[start : start + _CHUNK]),
-            PACKAGE.c.status_code == COMPLETED,
+            PACKAGE.c.about_package_id.in_(packages[start : start + _BATCH_SIZE]),
+            PACKAGE.c.status_code == COMPLETED_STATUS,
             PACKAGE.c.accepted,
         )
         if as_of is not None:
@@ -322,8 +353,8 @@ def _completed(
     return found
 
 
-def _done(
-    rules: Rules,
+def _get_completion_time(
+    rules: MessageTypeRules,
     row: Any,
     answer: tuple[datetime, int | None] | None,
     completed_at: datetime | None,
@@ -336,7 +367,9 @@ def _done(
             at: datetime | None = row.confirmed_at
             return None if at is None or (as_of is not None and at > as_of) else at
         case "completed":
-            known = [timestamp for timestamp in (answered_at, completed_at) if timestamp is not None]
+            known = [
+                timestamp for timestamp in (answered_at, completed_at) if timestamp is not None
+            ]
             return min(known, default=None)
         case _:
             return answered_at

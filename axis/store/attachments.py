@@ -14,8 +14,8 @@ import msgspec
 import sqlalchemy as sa
 
 from axis.envelope.screening import AttachmentFinding, FindingCode, ScreenedAttachment
-from axis.store.bulk import NewRows, driver_types, upsert
-from axis.store.directory import holds
+from axis.store.bulk import InsertBatch, build_upsert, get_postgres_types
+from axis.store.directory import build_valid_at_filter
 from axis.store.tables.attachments import (
     ARCHIVE_MEMBER,
     ATTACHMENT_UPGRADE,
@@ -28,23 +28,23 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.directory import OFFICE_CODE
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_INBOX
 from axis.store.tables.trust import CERTIFICATE_BINDING
-from axis.store.trust import raise_registry_version
-from axis.structs import ready
-from axis.trust.attachments import PENDING, AttachmentReport
+from axis.store.trust import increment_registry_version
+from axis.structs import prepare_struct_type
+from axis.trust.attachments import PENDING_STATUS, AttachmentReport
 from axis.trust.pdf.values import SignatureReport
 
-_COLUMNS: Final = (
+_INSERT_COLUMNS: Final = (
     *("package_id", "position", "content_id", "name", "digest", "size_bytes"),
     *("finding", "finding_detail", "quarantined", "check_due_at"),
 )
 #: During a rolling upgrade, relays of the earlier version still record packages.
 _UPGRADE_PERIOD: Final = timedelta(days=7)
-_CHUNK: Final = 5000
-_ATTACHMENT: Final = PACKAGE_ATTACHMENT.c
+_BATCH_SIZE: Final = 5000
+_ATTACHMENT_COLUMNS: Final = PACKAGE_ATTACHMENT.c
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class DueCheck:
+class DueSignatureCheck:
     """A PDF attachment whose signatures are due to be checked."""
 
     package_id: UUID
@@ -58,7 +58,7 @@ class DueCheck:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StoredReport:
+class StoredSignatureReport:
     """A stored signature report, identified by the SHA-256 of its JSON."""
 
     id: bytes
@@ -77,7 +77,7 @@ class FileBlock:
 
 def build_attachment_rows(
     packages: Iterable[tuple[UUID, datetime, Sequence[ScreenedAttachment]]],
-) -> NewRows:
+) -> InsertBatch:
     """Return the rows for the attachments of packages, given with their time of acceptance."""
     rows = [
         (
@@ -88,35 +88,37 @@ def build_attachment_rows(
         for package_id, at, attachments in packages
         for position, item in enumerate(attachments)
     ]
-    return NewRows(PACKAGE_ATTACHMENT.name, driver_types(PACKAGE_ATTACHMENT, _COLUMNS), rows)
+    return InsertBatch(
+        PACKAGE_ATTACHMENT.name, get_postgres_types(PACKAGE_ATTACHMENT, _INSERT_COLUMNS), rows
+    )
 
 
-def add_attachments(connection: sa.Connection, new: NewRows) -> None:
+def insert_attachments(connection: sa.Connection, new: InsertBatch) -> None:
     """Insert the rows of :func:`build_attachment_rows` one by one."""
     if new.rows:
-        rows = [dict(zip(_COLUMNS, row, strict=True)) for row in new.rows]
+        rows = [dict(zip(_INSERT_COLUMNS, row, strict=True)) for row in new.rows]
         connection.execute(sa.insert(PACKAGE_ATTACHMENT), rows)
 
 
-def add_archive_members(
+def insert_archive_members(
     connection: sa.Connection, attachments: Iterable[ScreenedAttachment]
 ) -> None:
     """Record the digests of the files inside archive attachments."""
     pairs = sorted({(member, item.sha256) for item in attachments for member in item.members})
     if pairs:
         rows = [{"digest": member, "archive_digest": archive} for member, archive in pairs]
-        connection.execute(upsert(connection, ARCHIVE_MEMBER).on_conflict_do_nothing(), rows)
+        connection.execute(build_upsert(connection, ARCHIVE_MEMBER).on_conflict_do_nothing(), rows)
 
 
-def list_attachments(
+def select_attachment_reports(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, list[AttachmentReport]]:
     """Return the attachments of the given packages with their current check results."""
     query = (
         sa.select(PACKAGE_ATTACHMENT, SIGNATURE_REPORT.c.report)
-        .outerjoin(SIGNATURE_REPORT, SIGNATURE_REPORT.c.id == _ATTACHMENT.report_id)
-        .where(_ATTACHMENT.package_id.in_(package_ids))
-        .order_by(_ATTACHMENT.package_id, _ATTACHMENT.position)
+        .outerjoin(SIGNATURE_REPORT, SIGNATURE_REPORT.c.id == _ATTACHMENT_COLUMNS.report_id)
+        .where(_ATTACHMENT_COLUMNS.package_id.in_(package_ids))
+        .order_by(_ATTACHMENT_COLUMNS.package_id, _ATTACHMENT_COLUMNS.position)
     )
     found = defaultdict(list)
     for row in connection.execute(query):
@@ -126,9 +128,9 @@ def list_attachments(
             name=row.name,
             sha256=row.digest.hex(),
             size_bytes=row.size_bytes,
-            status=PENDING if row.check_due_at else None,
+            status=PENDING_STATUS if row.check_due_at else None,
         )
-        found[row.package_id].append(listed.with_results(_decode(row.report), finding))
+        found[row.package_id].append(listed.with_results(_decode_report(row.report), finding))
     return dict(found)
 
 
@@ -136,13 +138,15 @@ def filter_quarantined(connection: sa.Connection, delivery_ids: Collection[UUID]
     """Return the given deliveries whose packages have a quarantined attachment."""
     ids = list(delivery_ids)
     has_one = sa.exists().where(
-        _ATTACHMENT.package_id == DELIVERY.c.package_id, _ATTACHMENT.quarantined
+        _ATTACHMENT_COLUMNS.package_id == DELIVERY.c.package_id, _ATTACHMENT_COLUMNS.quarantined
     )
     return [
         delivery_id
-        for start in range(0, len(ids), _CHUNK)
+        for start in range(0, len(ids), _BATCH_SIZE)
         for delivery_id in connection.scalars(
-            sa.select(DELIVERY.c.id).where(DELIVERY.c.id.in_(ids[start : start + _CHUNK]), has_one)
+            sa.select(DELIVERY.c.id).where(
+                DELIVERY.c.id.in_(ids[start : start + _BATCH_SIZE]), has_one
+            )
         )
     ]
 
@@ -155,38 +159,58 @@ def find_upgrade_time(connection: sa.Connection) -> datetime | None:
 # --- signature reports ---------------------------------------------------------------------------
 
 
-def find_due_check(connection: sa.Connection, *, now: datetime) -> DueCheck | None:
+def find_due_signature_check(
+    connection: sa.Connection, *, now: datetime
+) -> DueSignatureCheck | None:
     """Return the attachment whose signature check is most overdue."""
     query = (
         sa.select(
-            *(_ATTACHMENT.package_id, _ATTACHMENT.position, _ATTACHMENT.content_id),
-            *(_ATTACHMENT.digest.label("sha256"), _ATTACHMENT.size_bytes, _ATTACHMENT.report_id),
+            *(
+                _ATTACHMENT_COLUMNS.package_id,
+                _ATTACHMENT_COLUMNS.position,
+                _ATTACHMENT_COLUMNS.content_id,
+            ),
+            *(
+                _ATTACHMENT_COLUMNS.digest.label("sha256"),
+                _ATTACHMENT_COLUMNS.size_bytes,
+                _ATTACHMENT_COLUMNS.report_id,
+            ),
             PACKAGE.c.digest.label("package_sha256"),
             PACKAGE.c.decided_at.label("accepted_at"),
         )
-        .join(PACKAGE, PACKAGE.c.id == _ATTACHMENT.package_id)
-        .where(_ATTACHMENT.check_due_at.is_not(None), _ATTACHMENT.check_due_at <= now)
-        .order_by(_ATTACHMENT.check_due_at)
+        .join(PACKAGE, PACKAGE.c.id == _ATTACHMENT_COLUMNS.package_id)
+        .where(
+            _ATTACHMENT_COLUMNS.check_due_at.is_not(None), _ATTACHMENT_COLUMNS.check_due_at <= now
+        )
+        .order_by(_ATTACHMENT_COLUMNS.check_due_at)
         .limit(1)
     )
     row = connection.execute(query).first()
-    return None if row is None else DueCheck(**row._asdict())
+    return None if row is None else DueSignatureCheck(**row._asdict())
 
 
-def schedule_check(
-    connection: sa.Connection, check: DueCheck, report_id: bytes | None, due_at: datetime | None
+def schedule_signature_check(
+    connection: sa.Connection,
+    check: DueSignatureCheck,
+    report_id: bytes | None,
+    due_at: datetime | None,
 ) -> bool:
     """Set an attachment's report and next check time; return whether the report changed."""
     result = connection.execute(
         sa.update(PACKAGE_ATTACHMENT)
-        .where(_ATTACHMENT.package_id == check.package_id, _ATTACHMENT.position == check.position)
-        .where(_ATTACHMENT.report_id.is_not_distinct_from(check.report_id))
+        .where(
+            _ATTACHMENT_COLUMNS.package_id == check.package_id,
+            _ATTACHMENT_COLUMNS.position == check.position,
+        )
+        .where(_ATTACHMENT_COLUMNS.report_id.is_not_distinct_from(check.report_id))
         .values(report_id=report_id, check_due_at=due_at)
     )
     return bool(result.rowcount) and report_id != check.report_id
 
 
-def find_latest_report(connection: sa.Connection, sha256: bytes) -> StoredReport | None:
+def find_latest_signature_report(
+    connection: sa.Connection, sha256: bytes
+) -> StoredSignatureReport | None:
     """Return the latest signature report for a file."""
     row = connection.execute(
         sa.select(SIGNATURE_REPORT.c.id, SIGNATURE_REPORT.c.report)
@@ -196,22 +220,22 @@ def find_latest_report(connection: sa.Connection, sha256: bytes) -> StoredReport
     ).first()
     if row is None:
         return None
-    return StoredReport(
-        id=row.id, report=msgspec.json.decode(row.report, type=ready(SignatureReport))
+    return StoredSignatureReport(
+        id=row.id, report=msgspec.json.decode(row.report, type=prepare_struct_type(SignatureReport))
     )
 
 
-def add_report(
+def save_signature_report(
     connection: sa.Connection,
     sha256: bytes,
     report: SignatureReport,
     evidence: Mapping[str, tuple[str, bytes]],
-) -> StoredReport:
+) -> StoredSignatureReport:
     """Save a signature report for a file, with any new certificates and CRLs that it uses."""
     encoded = msgspec.json.encode({"sha256": sha256.hex(), **msgspec.structs.asdict(report)})
     report_id = hashlib.sha256(encoded).digest()
     connection.execute(
-        upsert(connection, SIGNATURE_REPORT)
+        build_upsert(connection, SIGNATURE_REPORT)
         .values(id=report_id, digest=sha256, report=encoded)
         .values(checked_at=report.checked_at, status=report.status.value)
         .on_conflict_do_nothing()
@@ -221,9 +245,9 @@ def add_report(
     stored = set(connection.scalars(sa.select(key).where(key.in_(wanted))))
     for digest in sorted(wanted.keys() - stored):
         kind, der = wanted[digest]
-        new = upsert(connection, SIGNATURE_EVIDENCE).values(digest=digest, kind=kind, der=der)
+        new = build_upsert(connection, SIGNATURE_EVIDENCE).values(digest=digest, kind=kind, der=der)
         connection.execute(new.on_conflict_do_nothing())
-    return StoredReport(id=report_id, report=report)
+    return StoredSignatureReport(id=report_id, report=report)
 
 
 def read_report_files(connection: sa.Connection, report_ids: Collection[bytes]) -> dict[str, bytes]:
@@ -246,7 +270,7 @@ def find_seal_office(connection: sa.Connection, certificate: bytes, *, at: datet
     code: str | None = connection.scalar(
         sa.select(OFFICE_CODE.c.code)
         .join(CERTIFICATE_BINDING, binding.office_id == OFFICE_CODE.c.office_id)
-        .where(binding.certificate_sha256 == certificate, holds(OFFICE_CODE, at))
+        .where(binding.certificate_sha256 == certificate, build_valid_at_filter(OFFICE_CODE, at))
         .where(sa.or_(binding.valid_to.is_(None), binding.valid_to > at))
         .order_by(binding.valid_from.desc(), OFFICE_CODE.c.id)
         .limit(1)
@@ -258,47 +282,58 @@ def count_signature_statuses(
     connection: sa.Connection, *, begin: datetime, end: datetime
 ) -> list[tuple[str, str, int]]:
     """Count the PDF files accepted in a period, by sending office and status."""
-    status = sa.func.coalesce(SIGNATURE_REPORT.c.status, sa.literal_column(f"'{PENDING}'"))
+    status = sa.func.coalesce(SIGNATURE_REPORT.c.status, sa.literal_column(f"'{PENDING_STATUS}'"))
     query = (
         sa.select(PACKAGE.c.sender_office, status, sa.func.count())
-        .join(PACKAGE_ATTACHMENT, _ATTACHMENT.package_id == PACKAGE.c.id)
-        .outerjoin(SIGNATURE_REPORT, SIGNATURE_REPORT.c.id == _ATTACHMENT.report_id)
+        .join(PACKAGE_ATTACHMENT, _ATTACHMENT_COLUMNS.package_id == PACKAGE.c.id)
+        .outerjoin(SIGNATURE_REPORT, SIGNATURE_REPORT.c.id == _ATTACHMENT_COLUMNS.report_id)
         .where(PACKAGE.c.decided_at >= begin, PACKAGE.c.decided_at < end)
-        .where(sa.or_(_ATTACHMENT.report_id.is_not(None), _ATTACHMENT.check_due_at.is_not(None)))
+        .where(
+            sa.or_(
+                _ATTACHMENT_COLUMNS.report_id.is_not(None),
+                _ATTACHMENT_COLUMNS.check_due_at.is_not(None),
+            )
+        )
         .group_by(PACKAGE.c.sender_office, status)
     )
     return [(office, name, count) for office, name, count in connection.execute(query)]
 
 
-def find_oldest_unchecked(connection: sa.Connection) -> datetime | None:
+def find_oldest_check_due_time(connection: sa.Connection) -> datetime | None:
     """Return the earliest due time among the scheduled attachment checks."""
-    due = _ATTACHMENT.check_due_at
+    due = _ATTACHMENT_COLUMNS.check_due_at
     return connection.scalar(sa.select(due).where(due.is_not(None)).order_by(due).limit(1))
 
 
-def _decode(encoded: bytes | None) -> SignatureReport | None:
-    return None if encoded is None else msgspec.json.decode(encoded, type=ready(SignatureReport))
+def _decode_report(encoded: bytes | None) -> SignatureReport | None:
+    return (
+        None
+        if encoded is None
+        else msgspec.json.decode(encoded, type=prepare_struct_type(SignatureReport))
+    )
 
 
 # --- blocked files -------------------------------------------------------------------------------
 
 
-def add_block(connection: sa.Connection, block: FileBlock) -> None:
+def save_file_block(connection: sa.Connection, block: FileBlock) -> None:
     """Add a file to the blocklist and make the relays reload the list."""
-    raise_registry_version(connection)
+    increment_registry_version(connection)
     values = {"at": block.at, "who": block.who, "why": block.why}
-    new = upsert(connection, BLOCKED_FILE).values(digest=block.sha256, **values)
+    new = build_upsert(connection, BLOCKED_FILE).values(digest=block.sha256, **values)
     connection.execute(new.on_conflict_do_update(index_elements=["digest"], set_=values))
 
 
-def remove_block(connection: sa.Connection, sha256: bytes) -> bool:
+def delete_file_block(connection: sa.Connection, sha256: bytes) -> bool:
     """Remove a file from the blocklist and return whether it was blocked."""
-    raise_registry_version(connection)
+    increment_registry_version(connection)
     delete = sa.delete(BLOCKED_FILE).where(BLOCKED_FILE.c.digest == sha256)
     return bool(connection.execute(delete).rowcount)
 
 
-def list_blocks(connection: sa.Connection, *, since: datetime | None = None) -> list[FileBlock]:
+def list_file_blocks(
+    connection: sa.Connection, *, since: datetime | None = None
+) -> list[FileBlock]:
     """Return the blocked files, oldest first."""
     query = sa.select(BLOCKED_FILE).order_by(BLOCKED_FILE.c.at)
     if since is not None:
@@ -309,25 +344,29 @@ def list_blocks(connection: sa.Connection, *, since: datetime | None = None) -> 
     ]
 
 
-def find_packages_with(connection: sa.Connection, sha256: bytes) -> set[UUID]:
+def find_packages_with_file(connection: sa.Connection, sha256: bytes) -> set[UUID]:
     """Return the packages that contain a file, as an attachment or inside a ZIP file."""
-    return set(connection.scalars(sa.select(_ATTACHMENT.package_id).where(_contains(sha256))))
+    return set(
+        connection.scalars(
+            sa.select(_ATTACHMENT_COLUMNS.package_id).where(_build_file_filter(sha256))
+        )
+    )
 
 
-def mark_blocked(connection: sa.Connection, sha256: bytes, *, again: bool) -> set[UUID]:
+def mark_attachments_blocked(connection: sa.Connection, sha256: bytes, *, again: bool) -> set[UUID]:
     """Mark the attachments that contain a file as blocked, and return their packages.
 
     Without ``again``, attachments that are already marked are left out.
     """
     code = FindingCode.BLOCKED.value
-    update = sa.update(PACKAGE_ATTACHMENT).where(_contains(sha256))
+    update = sa.update(PACKAGE_ATTACHMENT).where(_build_file_filter(sha256))
     if not again:
-        update = update.where(_ATTACHMENT.finding.is_distinct_from(code))
+        update = update.where(_ATTACHMENT_COLUMNS.finding.is_distinct_from(code))
     update = update.values(finding=code, finding_detail="", quarantined=True)
-    return set(connection.scalars(update.returning(_ATTACHMENT.package_id)))
+    return set(connection.scalars(update.returning(_ATTACHMENT_COLUMNS.package_id)))
 
 
-def find_older_packages_with(connection: sa.Connection, sha256: bytes) -> dict[UUID, int]:
+def find_legacy_packages_with_file(connection: sa.Connection, sha256: bytes) -> dict[UUID, int]:
     """Return the pre-upgrade packages that contain a file, with the file's position.
 
     Only their ledger entries name their attachments, so this reads the whole ledger.
@@ -340,11 +379,15 @@ def find_older_packages_with(connection: sa.Connection, sha256: bytes) -> dict[U
         query = (
             sa.select(table.c.package_id, table.c.opening)
             .join(PACKAGE, PACKAGE.c.id == table.c.package_id)
-            .where(table.c.delivery_id.is_(None), _has_bytes(connection, table.c.opening, name))
+            .where(
+                table.c.delivery_id.is_(None),
+                _build_substring_filter(connection, table.c.opening, name),
+            )
             .where(PACKAGE.c.accepted, PACKAGE.c.decided_at < upgraded_at + _UPGRADE_PERIOD)
             .where(
                 ~sa.exists().where(
-                    _ATTACHMENT.package_id == PACKAGE.c.id, _ATTACHMENT.digest == sha256
+                    _ATTACHMENT_COLUMNS.package_id == PACKAGE.c.id,
+                    _ATTACHMENT_COLUMNS.digest == sha256,
                 )
             )
         )
@@ -355,26 +398,28 @@ def find_older_packages_with(connection: sa.Connection, sha256: bytes) -> dict[U
     return found
 
 
-def index_older_packages(
+def index_legacy_packages(
     connection: sa.Connection, sha256: bytes, positions: Mapping[UUID, int]
 ) -> None:
-    """Add a row for a file to each package that :func:`find_older_packages_with` returned."""
+    """Add a row for a file to each package that :func:`find_legacy_packages_with_file` returned."""
     rows = [
         {"package_id": package_id, "position": position, "content_id": sha256.hex()[:12]}
         for package_id, position in positions.items()
     ]
     if rows:
-        new = upsert(connection, PACKAGE_ATTACHMENT).values(digest=sha256, quarantined=False)
+        new = build_upsert(connection, PACKAGE_ATTACHMENT).values(digest=sha256, quarantined=False)
         connection.execute(new.on_conflict_do_nothing(), rows)
 
 
-def _contains(sha256: bytes) -> sa.ColumnElement[bool]:
+def _build_file_filter(sha256: bytes) -> sa.ColumnElement[bool]:
     archives = sa.select(ARCHIVE_MEMBER.c.archive_digest).where(ARCHIVE_MEMBER.c.digest == sha256)
     itself = sa.select(sa.literal(sha256, sa.LargeBinary))
-    return _ATTACHMENT.digest.in_(sa.union_all(archives, itself))
+    return _ATTACHMENT_COLUMNS.digest.in_(sa.union_all(archives, itself))
 
 
-def _has_bytes(connection: sa.Connection, column: Any, text: str) -> sa.ColumnElement[bool]:
+def _build_substring_filter(
+    connection: sa.Connection, column: Any, text: str
+) -> sa.ColumnElement[bool]:
     wanted = sa.literal(text.encode(), sa.LargeBinary)
     if connection.dialect.name == "sqlite":
         return sa.func.instr(column, wanted) > 0

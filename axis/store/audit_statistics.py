@@ -12,12 +12,12 @@ import sqlalchemy as sa
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 
 #: Days are counted in Vietnamese time, which has the same UTC offset all year.
-LOCAL = timezone(timedelta(hours=7))
-FINISHED = "06"
+LOCAL_TIMEZONE = timezone(timedelta(hours=7))
+COMPLETED_STATUS = "06"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Figures:
+class AuditStatistics:
     """Package and delivery statistics for an audit period."""
 
     days: Mapping[date, tuple[int, int]]  #: accepted and refused packages by local day
@@ -29,7 +29,9 @@ class Figures:
     due_missed: int  #: documents that were finished late, or are unfinished and overdue
 
 
-def figures(connection: sa.Connection, begin: datetime, end: datetime, now: datetime) -> Figures:
+def select_audit_statistics(
+    connection: sa.Connection, begin: datetime, end: datetime, now: datetime
+) -> AuditStatistics:
     """Return statistics on the packages validated from ``begin`` to before ``end``."""
     period = sa.and_(PACKAGE.c.decided_at >= begin, PACKAGE.c.decided_at < end)
     days: dict[date, tuple[int, int]] = {}
@@ -48,7 +50,7 @@ def figures(connection: sa.Connection, begin: datetime, end: datetime, now: date
     )
     rows = connection.execution_options(yield_per=2_000).execute(sa.select(*columns).where(period))
     for row in rows:
-        day = row.decided_at.astimezone(LOCAL).date()
+        day = row.decided_at.astimezone(LOCAL_TIMEZONE).date()
         accepted, refused = days.get(day, (0, 0))
         days[day] = (accepted + row.accepted, refused + (not row.accepted))
         if not row.accepted:
@@ -58,9 +60,9 @@ def figures(connection: sa.Connection, begin: datetime, end: datetime, now: date
         if row.accepted and row.document_id:
             if row.due_on is not None:
                 due[row.document_id] = row.due_on
-            if row.status_code == FINISHED:
+            if row.status_code == COMPLETED_STATUS:
                 finished[row.document_id] = max(day, finished.get(row.document_id, day))
-    today = now.astimezone(LOCAL).date()
+    today = now.astimezone(LOCAL_TIMEZONE).date()
     missed = sum(finished.get(document, today) > limit for document, limit in due.items())
     kept = sum(document in finished and finished[document] <= due[document] for document in due)
     states = connection.execute(
@@ -75,7 +77,7 @@ def figures(connection: sa.Connection, begin: datetime, end: datetime, now: date
         deliveries[str(state)] += count
         if reason is not None:
             held[reason] += count
-    return Figures(
+    return AuditStatistics(
         days=dict(sorted(days.items())),
         refusals=dict(refusals.most_common()),
         weak=dict(weak.most_common()),
@@ -86,6 +88,6 @@ def figures(connection: sa.Connection, begin: datetime, end: datetime, now: date
     )
 
 
-def midnight(day: date) -> datetime:
+def get_local_midnight(day: date) -> datetime:
     """Return the time at which a local day begins."""
-    return datetime.combine(day, time(), LOCAL)
+    return datetime.combine(day, time(), LOCAL_TIMEZONE)

@@ -30,7 +30,7 @@ def insert_rows(
     binds = [table.c[name].type.dialect_impl(dialect).bind_processor(dialect) for name in names]
     columns = ", ".join(names)
     statement = f"copy {table.name} ({columns}) from stdin"
-    with _cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
+    with _open_raw_cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
         for row in rows:
             copy.write_row(
                 [
@@ -41,7 +41,7 @@ def insert_rows(
 
 
 @contextmanager
-def _cursor(connection: sa.Connection, statement: str) -> Iterator[Any]:
+def _open_raw_cursor(connection: sa.Connection, statement: str) -> Iterator[Any]:
     """Yield a raw driver cursor, and translate its errors into SQLAlchemy exceptions.
 
     Parameters are written ``$1``, ``$2`` and so on. With more than 50 of its own placeholders, the
@@ -53,14 +53,14 @@ def _cursor(connection: sa.Connection, statement: str) -> Iterator[Any]:
     try:
         with RawCursor(driver) as cursor:
             yield cursor
-    except driver_errors() as error:
+    except get_driver_error_class() as error:
         raise sa.exc.DBAPIError.instance(
-            statement, None, error, driver_errors(), dialect=connection.dialect
+            statement, None, error, get_driver_error_class(), dialect=connection.dialect
         ) from error
 
 
 #: SQLAlchemy type → PostgreSQL type; the first match counts.
-_TYPES: Final = (
+_POSTGRES_TYPES: Final = (
     (sa.Uuid, "uuid"),
     (sa.LargeBinary, "bytea"),
     (sa.DateTime, "timestamptz"),
@@ -74,25 +74,25 @@ _TYPES: Final = (
 
 
 @cache
-def driver_types(table: sa.Table, names: Sequence[str]) -> Mapping[str, str]:
-    """Return the PostgreSQL types of columns, for :class:`NewRows`."""
+def get_postgres_types(table: sa.Table, names: Sequence[str]) -> Mapping[str, str]:
+    """Return the PostgreSQL types of columns, for :class:`InsertBatch`."""
 
     def type_of(name: str) -> str:
         given: Any = table.c[name].type
         given = given.impl if isinstance(given, sa.types.TypeDecorator) else given
-        return next(name for kind, name in _TYPES if isinstance(given, kind))
+        return next(name for kind, name in _POSTGRES_TYPES if isinstance(given, kind))
 
     return {name: type_of(name) for name in names}
 
 
-def driver_errors() -> type[Exception]:
+def get_driver_error_class() -> type[Exception]:
     """Return the base class of the PostgreSQL driver's exceptions."""
     import psycopg
 
     return psycopg.Error
 
 
-class NewRows(NamedTuple):
+class InsertBatch(NamedTuple):
     """Rows to insert into a table."""
 
     table: str
@@ -102,29 +102,31 @@ class NewRows(NamedTuple):
 
 #: Up to this many rows are inserted with one statement. That is faster than COPY, which needs two
 #: round trips for each table and pays off only for many rows.
-FEW: Final = 32
+MAX_ROWS_WITHOUT_COPY: Final = 32
 
 
-def insert_together(connection: sa.Connection, new: Sequence[NewRows]) -> None:
+def insert_into_tables(connection: sa.Connection, new: Sequence[InsertBatch]) -> None:
     """Insert rows into several PostgreSQL tables, in order, in the caller's transaction.
 
     Raises:
         sqlalchemy.exc.IntegrityError: a row exists already; the transaction must be rolled back.
     """
     new = [batch for batch in new if batch.rows]
-    if sum(len(batch.rows) for batch in new) > FEW:
+    if sum(len(batch.rows) for batch in new) > MAX_ROWS_WITHOUT_COPY:
         for batch in new:
             _copy_rows(connection, batch)
     elif new:
-        tables = tuple((batch.table, tuple(batch.columns.items()), len(batch.rows)) for batch in new)
+        tables = tuple(
+            (batch.table, tuple(batch.columns.items()), len(batch.rows)) for batch in new
+        )
         values = tuple(value for batch in new for row in batch.rows for value in row)
-        statement = _inserts(tables)
-        with _cursor(connection, statement) as cursor:
+        statement = _build_multi_insert(tables)
+        with _open_raw_cursor(connection, statement) as cursor:
             cursor.execute(statement, values)
 
 
 @lru_cache(maxsize=256)
-def _inserts(tables: Sequence[tuple[str, Sequence[tuple[str, str]], int]]) -> str:
+def _build_multi_insert(tables: Sequence[tuple[str, Sequence[tuple[str, str]], int]]) -> str:
     """Build one statement that inserts a given number of rows into each of several tables."""
     inserts, numbers = [], itertools.count(1)
     for table, columns, count in tables:
@@ -137,17 +139,17 @@ def _inserts(tables: Sequence[tuple[str, Sequence[tuple[str, str]], int]]) -> st
     return f"with {named} {last}" if named else last
 
 
-def _copy_rows(connection: sa.Connection, new: NewRows) -> None:
+def _copy_rows(connection: sa.Connection, new: InsertBatch) -> None:
     """Insert many rows with binary COPY, using fixed column types for speed."""
     statement = f"copy {new.table} ({', '.join(new.columns)}) from stdin (format binary)"
     types = ["text" if kind == "json" else kind for kind in new.columns.values()]
-    with _cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
+    with _open_raw_cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
         copy.set_types(types)
         for row in new.rows:
             copy.write_row(row)
 
 
-def upsert(connection: sa.Connection, table: sa.Table) -> Any:
+def build_upsert(connection: sa.Connection, table: sa.Table) -> Any:
     """Return a dialect-specific INSERT statement that supports ``ON CONFLICT`` clauses."""
     # Import each dialect only when needed, because the PostgreSQL dialect loads all its drivers.
     if connection.dialect.name == "sqlite":
@@ -164,20 +166,20 @@ def is_postgresql(connection: sa.Connection) -> bool:
     return connection.dialect.name == "postgresql"
 
 
-def rows_among(
+def select_rows_by_ids(
     connection: sa.Connection, statement: str, ids: Collection[UUID] | Collection[str]
 ) -> Sequence[Sequence[Any]]:
     """Return the rows of a statement whose only parameter, ``%b``, is an array of ids."""
     return connection.exec_driver_sql(statement, (list(ids),)).fetchall()
 
 
-def among(table: sa.Table, columns: Sequence[str], *, locked: bool) -> str:
+def build_select_by_ids(table: sa.Table, columns: Sequence[str], *, locked: bool) -> str:
     """Build the SQL that selects rows by ``id``, optionally locking them in a fixed order."""
     ending = " order by id for update" if locked else ""
     return f"select {', '.join(columns)} from {table.name} where id = any(%b::uuid[]){ending}"  # noqa: S608  constants only
 
 
-def change(table: sa.Table, columns: dict[str, str]) -> str:
+def build_update_by_ids(table: sa.Table, columns: dict[str, str]) -> str:
     """Build the SQL that updates many rows by ``id``.
 
     Its parameters are an array of ids, then one array for each column.
@@ -196,7 +198,7 @@ def change(table: sa.Table, columns: dict[str, str]) -> str:
 
 #: Marks deliveries whose notices are in RabbitMQ, skipping locked and fetched deliveries. ``is not
 #: distinct from`` keeps the planner from reading the index of all open deliveries.
-MARK_OFFERED: Final = """
+MARK_OFFERED_SQL: Final = """
 update delivery set offered_at = %b::timestamptz where id in (
   select id from delivery
   where id = any(%b::uuid[]) and state is not distinct from 'routed' and offered_at is null

@@ -20,7 +20,7 @@ class SignedCheckpoint(NamedTuple):
     signed_at: datetime
 
 
-def add_checkpoint(connection: sa.Connection, checkpoint: SignedCheckpoint) -> None:
+def insert_checkpoint(connection: sa.Connection, checkpoint: SignedCheckpoint) -> None:
     """Insert a signed ledger checkpoint.
 
     The caller must hold the lock on the notary's row (``ledger.demand_epoch``).
@@ -28,7 +28,7 @@ def add_checkpoint(connection: sa.Connection, checkpoint: SignedCheckpoint) -> N
     connection.execute(sa.insert(LEDGER_CHECKPOINT).values(**checkpoint._asdict()))
 
 
-def last_checkpoint(
+def find_last_checkpoint(
     connection: sa.Connection, log: int, *, below: int | None = None
 ) -> SignedCheckpoint | None:
     """Return the latest checkpoint of a log, optionally with at most ``below`` entries."""
@@ -36,10 +36,10 @@ def last_checkpoint(
     if below is not None:
         query = query.where(LEDGER_CHECKPOINT.c.size <= below)
     row = connection.execute(query.order_by(LEDGER_CHECKPOINT.c.size.desc()).limit(1)).first()
-    return _checkpoint(row) if row else None
+    return _row_to_checkpoint(row) if row else None
 
 
-def first_checkpoint_above(
+def find_first_checkpoint_above(
     connection: sa.Connection, log: int, size: int
 ) -> SignedCheckpoint | None:
     """Return the first checkpoint with more than ``size`` entries, or None."""
@@ -49,20 +49,20 @@ def first_checkpoint_above(
         .order_by(LEDGER_CHECKPOINT.c.size)
         .limit(1)
     ).first()
-    return _checkpoint(row) if row else None
+    return _row_to_checkpoint(row) if row else None
 
 
-def checkpoints_of(connection: sa.Connection, log: int) -> list[SignedCheckpoint]:
+def list_checkpoints(connection: sa.Connection, log: int) -> list[SignedCheckpoint]:
     """Return all checkpoints of a log, sorted by size."""
     rows = connection.execute(
         sa.select(LEDGER_CHECKPOINT)
         .where(LEDGER_CHECKPOINT.c.log == log)
         .order_by(LEDGER_CHECKPOINT.c.size)
     )
-    return [_checkpoint(row) for row in rows]
+    return [_row_to_checkpoint(row) for row in rows]
 
 
-class Timestamp(NamedTuple):
+class TimestampRecord(NamedTuple):
     """The token that a time-stamping authority issued for a checkpoint, or the failure."""
 
     log: int
@@ -72,26 +72,28 @@ class Timestamp(NamedTuple):
     failure: str | None
 
 
-def add_timestamp(connection: sa.Connection, timestamp: Timestamp) -> None:
+def insert_timestamp(connection: sa.Connection, timestamp: TimestampRecord) -> None:
     """Record the successful or failed result of a timestamp request."""
     connection.execute(sa.insert(LEDGER_TIMESTAMP).values(**timestamp._asdict()))
 
 
-def last_timestamp(
+def find_last_timestamp(
     connection: sa.Connection, log: int, *, only_tokens: bool = False
-) -> Timestamp | None:
+) -> TimestampRecord | None:
     """Return the result of the last timestamp request; ``only_tokens`` skips failures."""
     query = sa.select(LEDGER_TIMESTAMP).where(LEDGER_TIMESTAMP.c.log == log)
     if only_tokens:
         query = query.where(LEDGER_TIMESTAMP.c.token.is_not(None))
-    return _timestamp(
+    return _row_to_timestamp(
         connection.execute(query.order_by(LEDGER_TIMESTAMP.c.number.desc()).limit(1)).first()
     )
 
 
-def timestamp_covering(connection: sa.Connection, log: int, leaf_index: int) -> Timestamp | None:
+def find_covering_timestamp(
+    connection: sa.Connection, log: int, leaf_index: int
+) -> TimestampRecord | None:
     """Return the earliest timestamp token for a checkpoint that includes a ledger entry."""
-    return _timestamp(
+    return _row_to_timestamp(
         connection.execute(
             sa.select(LEDGER_TIMESTAMP)
             .where(
@@ -105,14 +107,14 @@ def timestamp_covering(connection: sa.Connection, log: int, leaf_index: int) -> 
     )
 
 
-def _timestamp(row: sa.Row[Any] | None) -> Timestamp | None:
+def _row_to_timestamp(row: sa.Row[Any] | None) -> TimestampRecord | None:
     if row is None:
         return None
     token = None if row.token is None else bytes(row.token)
-    return Timestamp(row.log, row.size, row.asked_at, token, row.failure)
+    return TimestampRecord(row.log, row.size, row.asked_at, token, row.failure)
 
 
-class Cosignature(NamedTuple):
+class CosignatureRecord(NamedTuple):
     """The signature of a witness for a checkpoint."""
 
     log: int
@@ -122,12 +124,12 @@ class Cosignature(NamedTuple):
     cosigned_at: datetime
 
 
-def add_cosignature(connection: sa.Connection, cosignature: Cosignature) -> None:
+def insert_cosignature(connection: sa.Connection, cosignature: CosignatureRecord) -> None:
     """Insert a witness's cosignature of a checkpoint."""
     connection.execute(sa.insert(LEDGER_COSIGNATURE).values(**cosignature._asdict()))
 
 
-def cosigned_size(connection: sa.Connection, log: int, witness: str) -> int | None:
+def find_cosigned_size(connection: sa.Connection, log: int, witness: str) -> int | None:
     """Return the size of the last checkpoint that a witness cosigned."""
     size: int | None = connection.scalar(
         sa.select(sa.func.max(LEDGER_COSIGNATURE.c.size)).where(
@@ -137,17 +139,19 @@ def cosigned_size(connection: sa.Connection, log: int, witness: str) -> int | No
     return size
 
 
-def cosignatures_of(connection: sa.Connection, log: int, size: int) -> list[Cosignature]:
+def list_cosignatures(connection: sa.Connection, log: int, size: int) -> list[CosignatureRecord]:
     """Return the cosignatures of a checkpoint, sorted by witness."""
     rows = connection.execute(
         sa.select(LEDGER_COSIGNATURE)
         .where(LEDGER_COSIGNATURE.c.log == log, LEDGER_COSIGNATURE.c.size == size)
         .order_by(LEDGER_COSIGNATURE.c.witness)
     )
-    return [Cosignature(*row) for row in rows]
+    return [CosignatureRecord(*row) for row in rows]
 
 
-def last_cosigned(connection: sa.Connection, log: int, *, at_least: int) -> SignedCheckpoint | None:
+def find_last_cosigned_checkpoint(
+    connection: sa.Connection, log: int, *, at_least: int
+) -> SignedCheckpoint | None:
     """Return the largest checkpoint with at least ``at_least`` cosignatures."""
     size = connection.scalar(
         sa.select(LEDGER_COSIGNATURE.c.size)
@@ -157,14 +161,14 @@ def last_cosigned(connection: sa.Connection, log: int, *, at_least: int) -> Sign
         .order_by(LEDGER_COSIGNATURE.c.size.desc())
         .limit(1)
     )
-    return None if size is None else last_checkpoint(connection, log, below=size)
+    return None if size is None else find_last_checkpoint(connection, log, below=size)
 
 
-def note_of(connection: sa.Connection, checkpoint: SignedCheckpoint) -> str:
+def select_cosigned_note(connection: sa.Connection, checkpoint: SignedCheckpoint) -> str:
     """Return a checkpoint's signed note with the signature lines of all its witnesses."""
-    lines = cosignatures_of(connection, checkpoint.log, checkpoint.size)
+    lines = list_cosignatures(connection, checkpoint.log, checkpoint.size)
     return checkpoint.note + "".join(f"{cosignature.line}\n" for cosignature in lines)
 
 
-def _checkpoint(row: sa.Row[Any]) -> SignedCheckpoint:
+def _row_to_checkpoint(row: sa.Row[Any]) -> SignedCheckpoint:
     return SignedCheckpoint(row.log, row.size, bytes(row.root), row.note, row.signed_at)

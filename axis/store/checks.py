@@ -9,18 +9,23 @@ from typing import Any, Final, NamedTuple
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import SYSTEM_HEALTH
 from axis.store.tables.detached_attachments import PART
 from axis.store.tables.directory import SYSTEM
-from axis.store.tables.ledger import INSERT_ONLY, LEDGER_CHECKPOINT, LEDGER_ENTRY, LEDGER_INBOX
+from axis.store.tables.ledger import (
+    INSERT_ONLY_TABLES,
+    LEDGER_CHECKPOINT,
+    LEDGER_ENTRY,
+    LEDGER_INBOX,
+)
 from axis.store.tables.webhooks import WEBHOOK_HEALTH
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 
 
-class Server(NamedTuple):
+class PostgresServerInfo(NamedTuple):
     """The version, connection usage and settings of a PostgreSQL server."""
 
     version: int  #: such as 150010
@@ -32,7 +37,7 @@ class Server(NamedTuple):
     checksums: bool
 
 
-def server_of(connection: sa.Connection) -> Server | None:
+def select_server_info(connection: sa.Connection) -> PostgresServerInfo | None:
     """Return information about the PostgreSQL server, or None for SQLite."""
     if connection.dialect.name != "postgresql":
         return None
@@ -48,10 +53,10 @@ def server_of(connection: sa.Connection) -> Server | None:
             " current_setting('data_checksums') = 'on' as checksums"
         )
     ).one()
-    return Server(**row._asdict())
+    return PostgresServerInfo(**row._asdict())
 
 
-def time_of(connection: sa.Connection) -> datetime | None:
+def select_server_time(connection: sa.Connection) -> datetime | None:
     """Return the current time on the database server, or None for SQLite."""
     if connection.dialect.name != "postgresql":
         return None
@@ -60,7 +65,7 @@ def time_of(connection: sa.Connection) -> datetime | None:
 
 
 #: Role → table → the required privileges. A role must have no others on these tables.
-RIGHTS: Final[Mapping[str, Mapping[str, frozenset[str]]]] = {
+ROLE_PRIVILEGES: Final[Mapping[str, Mapping[str, frozenset[str]]]] = {
     "axis_worker": {
         "ledger_inbox": frozenset({"SELECT", "INSERT"}),
         "ledger_entry": frozenset({"SELECT"}),
@@ -79,10 +84,10 @@ RIGHTS: Final[Mapping[str, Mapping[str, frozenset[str]]]] = {
     },
 }
 #: Privileges that no role may have unless they are listed above.
-_CHANGES: Final = ("INSERT", "UPDATE", "DELETE", "TRUNCATE")
+_WRITE_PRIVILEGES: Final = ("INSERT", "UPDATE", "DELETE", "TRUNCATE")
 
 
-class RightGap(NamedTuple):
+class PrivilegeMismatch(NamedTuple):
     """A privilege that a database role lacks, or has but must not have."""
 
     role: str
@@ -91,30 +96,30 @@ class RightGap(NamedTuple):
     lacks: bool
 
 
-def right_gaps(connection: sa.Connection) -> list[RightGap] | None:
+def find_privilege_mismatches(connection: sa.Connection) -> list[PrivilegeMismatch] | None:
     """Return the missing and excess privileges of the database roles, or None if none exist."""
     if connection.dialect.name != "postgresql":
         return None
     existing = set(
         connection.scalars(
             sa.text("select rolname from pg_roles where rolname = any(:names)"),
-            {"names": list(RIGHTS)},
+            {"names": list(ROLE_PRIVILEGES)},
         )
     )
     query = sa.text("select has_table_privilege(:role, :name, :right)")
     gaps = []
     for role in sorted(existing):
-        for table, wanted in RIGHTS[role].items():
-            for right in ("SELECT", *_CHANGES):
+        for table, wanted in ROLE_PRIVILEGES[role].items():
+            for right in ("SELECT", *_WRITE_PRIVILEGES):
                 is_granted = connection.scalar(query, {"role": role, "name": table, "right": right})
                 if is_granted != (right in wanted):
-                    gaps.append(RightGap(role, table, right, lacks=right in wanted))
+                    gaps.append(PrivilegeMismatch(role, table, right, lacks=right in wanted))
     return gaps if existing else None
 
 
-def unguarded(connection: sa.Connection) -> list[str]:
+def find_tables_without_trigger(connection: sa.Connection) -> list[str]:
     """Return the insert-only tables whose protecting trigger is missing or disabled."""
-    names = [table.name for table, _ in INSERT_ONLY]
+    names = [table.name for table, _ in INSERT_ONLY_TABLES]
     if connection.dialect.name != "postgresql":
         existing = set(connection.scalars(sa.text("select name from sqlite_master")))
         kinds = ("update", "delete", "replace")
@@ -131,7 +136,7 @@ def unguarded(connection: sa.Connection) -> list[str]:
     return [name for name in names if name not in existing]
 
 
-class Unsigned(NamedTuple):
+class NotaryBacklog(NamedTuple):
     """The number and age of the ledger entries that no checkpoint covers yet."""
 
     entries: int
@@ -139,7 +144,7 @@ class Unsigned(NamedTuple):
     signed_at: datetime | None  #: when the last checkpoint was signed
 
 
-def unsigned(connection: sa.Connection) -> Unsigned:
+def select_notary_backlog(connection: sa.Connection) -> NotaryBacklog:
     """Return the backlog of ledger entries that the notary has not signed yet."""
     in_inbox = connection.scalar(sa.select(sa.func.count()).select_from(LEDGER_INBOX)) or 0
     last = connection.execute(
@@ -156,23 +161,25 @@ def unsigned(connection: sa.Connection) -> Unsigned:
     if leaf is None:
         oldest = sa.select(LEDGER_INBOX.c.leaf).order_by(LEDGER_INBOX.c.position).limit(1)
         leaf = connection.scalar(oldest)
-    return Unsigned(in_inbox + beyond, _time_of_leaf(leaf), last.signed_at if last else None)
+    return NotaryBacklog(
+        in_inbox + beyond, _parse_leaf_time(leaf), last.signed_at if last else None
+    )
 
 
-class _Leaf(msgspec.Struct, frozen=True):
+class _LeafTimestamp(msgspec.Struct, frozen=True):
     time: datetime
 
 
-def _time_of_leaf(leaf: Any) -> datetime | None:
+def _parse_leaf_time(leaf: Any) -> datetime | None:
     if leaf is None:
         return None
     try:
-        return msgspec.json.decode(bytes(leaf), type=ready(_Leaf)).time
+        return msgspec.json.decode(bytes(leaf), type=prepare_struct_type(_LeafTimestamp)).time
     except msgspec.MsgspecError:
         return None  # written by a newer release
 
 
-class Parked(NamedTuple):
+class ParkedDeliveryGroup(NamedTuple):
     """The number of parked deliveries with one reason, and the time of the oldest."""
 
     reason: str
@@ -180,7 +187,9 @@ class Parked(NamedTuple):
     oldest: datetime
 
 
-def parked(connection: sa.Connection, state: State = State.PARKED) -> list[Parked]:
+def count_parked_by_reason(
+    connection: sa.Connection, state: DeliveryState = DeliveryState.PARKED
+) -> list[ParkedDeliveryGroup]:
     """Count the parked deliveries (or those in another given state) by reason."""
     query = (
         sa.select(DELIVERY.c.held_reason, sa.func.count(), sa.func.min(DELIVERY.c.routed_at))
@@ -188,25 +197,27 @@ def parked(connection: sa.Connection, state: State = State.PARKED) -> list[Parke
         .group_by(DELIVERY.c.held_reason)
         .order_by(DELIVERY.c.held_reason)
     )
-    found = _rows(connection, query)
-    return [Parked(reason or "–", count, oldest) for reason, count, oldest in found]
+    found = _fetch_tuples(connection, query)
+    return [ParkedDeliveryGroup(reason or "–", count, oldest) for reason, count, oldest in found]
 
 
-def oldest_untold(connection: sa.Connection, systems: Sequence[str]) -> Mapping[Lane, datetime]:
+def find_oldest_unnotified(
+    connection: sa.Connection, systems: Sequence[str]
+) -> Mapping[PriorityLane, datetime]:
     """Return, for each lane, the routing time of the oldest delivery without a notice."""
     query = (
         sa.select(DELIVERY.c.lane, sa.func.min(DELIVERY.c.routed_at))
         .where(
-            DELIVERY.c.state == State.ROUTED.value,
+            DELIVERY.c.state == DeliveryState.ROUTED.value,
             DELIVERY.c.offered_at.is_(None),
             DELIVERY.c.system_id.in_(systems),
         )
         .group_by(DELIVERY.c.lane)
     )
-    return {Lane(lane): oldest for lane, oldest in _rows(connection, query)}
+    return {PriorityLane(lane): oldest for lane, oldest in _fetch_tuples(connection, query)}
 
 
-class Failing(NamedTuple):
+class FailingSystem(NamedTuple):
     """A system whose queue or webhook does not accept notices."""
 
     system_id: str
@@ -215,19 +226,19 @@ class Failing(NamedTuple):
     reason: str
 
 
-def failing(connection: sa.Connection) -> list[Failing]:
+def list_failing_systems(connection: sa.Connection) -> list[FailingSystem]:
     """Return the systems whose queue or webhook is currently failing."""
     found = []
     for way, table in (("queue", SYSTEM_HEALTH), ("webhook", WEBHOOK_HEALTH)):
         query = sa.select(table.c.system_id, table.c.failures, table.c.reason)
         found += [
-            Failing(system_id, way, times, why)
-            for system_id, times, why in _rows(connection, query)
+            FailingSystem(system_id, way, times, why)
+            for system_id, times, why in _fetch_tuples(connection, query)
         ]
     return sorted(found)
 
 
-def sent_lately(connection: sa.Connection, *, most: int) -> Mapping[str, list[datetime]]:
+def list_recent_send_times(connection: sa.Connection, *, most: int) -> Mapping[str, list[datetime]]:
     """Return the times of the latest packages of each active system, newest first."""
     systems = connection.scalars(
         sa.select(SYSTEM.c.system_id)
@@ -247,12 +258,12 @@ def sent_lately(connection: sa.Connection, *, most: int) -> Mapping[str, list[da
     }
 
 
-def bytes_since(connection: sa.Connection, since: datetime) -> int:
+def count_bytes_received(connection: sa.Connection, since: datetime) -> int:
     """Return the total size of the packages and attachments received since a given time."""
     packages = sa.select(sa.func.sum(PACKAGE.c.size_bytes)).where(PACKAGE.c.decided_at >= since)
     attachments = sa.select(sa.func.sum(PART.c.size_bytes)).where(PART.c.received_at >= since)
     return int(connection.scalar(packages) or 0) + int(connection.scalar(attachments) or 0)
 
 
-def _rows(connection: sa.Connection, query: sa.Select[Any]) -> list[Any]:
+def _fetch_tuples(connection: sa.Connection, query: sa.Select[Any]) -> list[Any]:
     return [tuple(row) for row in connection.execute(query)]

@@ -38,36 +38,36 @@ class SessionRecord:
     seen_at: datetime
 
 
-def account_named(connection: sa.Connection, name: str) -> AccountRecord | None:
+def find_account(connection: sa.Connection, name: str) -> AccountRecord | None:
     """Return a console account by name, even if it was removed."""
     query = sa.select(CONSOLE_ACCOUNT).where(CONSOLE_ACCOUNT.c.name == name)
     row = connection.execute(query).first()
     return AccountRecord(**row._asdict()) if row else None
 
 
-def list_accounts(connection: sa.Connection) -> list[AccountRecord]:
+def select_accounts(connection: sa.Connection) -> list[AccountRecord]:
     """Return the accounts that were not removed."""
     query = sa.select(CONSOLE_ACCOUNT).where(CONSOLE_ACCOUNT.c.removed_at.is_(None))
     rows = connection.execute(query.order_by(CONSOLE_ACCOUNT.c.name))
     return [AccountRecord(**row._asdict()) for row in rows]
 
 
-def add_account(connection: sa.Connection, account: AccountRecord) -> None:
+def insert_account(connection: sa.Connection, account: AccountRecord) -> None:
     """Record a new account."""
-    connection.execute(sa.insert(CONSOLE_ACCOUNT).values(_values(account)))
+    connection.execute(sa.insert(CONSOLE_ACCOUNT).values(_to_column_values(account)))
 
 
-def add_account_again(connection: sa.Connection, account: AccountRecord) -> bool:
+def replace_removed_account(connection: sa.Connection, account: AccountRecord) -> bool:
     """Replace a removed account with a new account of the same name.
 
     Return False if there is no removed account of that name.
     """
     c = CONSOLE_ACCOUNT.c
     removed = sa.update(CONSOLE_ACCOUNT).where(c.name == account.name, c.removed_at.is_not(None))
-    return connection.execute(removed.values(_values(account))).rowcount == 1
+    return connection.execute(removed.values(_to_column_values(account))).rowcount == 1
 
 
-def change_account(
+def update_account(
     connection: sa.Connection, name: str, *, if_password: str | None = None, **values: object
 ) -> bool:
     """Update the given columns of an account; return False if it has been removed.
@@ -81,7 +81,9 @@ def change_account(
     return connection.execute(changed.values(values)).rowcount == 1
 
 
-def bind_person(connection: sa.Connection, name: str, *, issuer: str, subject: str) -> bool:
+def bind_openid_identity(
+    connection: sa.Connection, name: str, *, issuer: str, subject: str
+) -> bool:
     """Bind an account without a password to a user identity at an OpenID provider.
 
     Return False if the account is bound to another identity, has a password, or was removed.
@@ -97,7 +99,7 @@ def bind_person(connection: sa.Connection, name: str, *, issuer: str, subject: s
     return bound.rowcount == 1
 
 
-def use_step(connection: sa.Connection, account: AccountRecord, step: int) -> bool:
+def mark_totp_step_used(connection: sa.Connection, account: AccountRecord, step: int) -> bool:
     """Record the time step of a TOTP code as used, so that it cannot be replayed.
 
     Return False if this or a later step was already used, or if the account was removed or its
@@ -113,13 +115,13 @@ def use_step(connection: sa.Connection, account: AccountRecord, step: int) -> bo
     return result.rowcount == 1
 
 
-def add_session(connection: sa.Connection, digest: bytes, account: str, *, at: datetime) -> None:
+def insert_session(connection: sa.Connection, digest: bytes, account: str, *, at: datetime) -> None:
     """Insert a new browser session for an account."""
     row = {"digest": digest, "account": account, "created_at": at, "seen_at": at}
     connection.execute(sa.insert(CONSOLE_SESSION).values(row))
 
 
-def session_of(connection: sa.Connection, digest: bytes) -> SessionRecord | None:
+def find_session(connection: sa.Connection, digest: bytes) -> SessionRecord | None:
     """Return the browser session with the given digest, or None."""
     c = CONSOLE_SESSION.c
     query = sa.select(c.account, c.created_at, c.seen_at).where(c.digest == digest)
@@ -134,18 +136,18 @@ def touch_session(connection: sa.Connection, digest: bytes, *, at: datetime) -> 
     )
 
 
-def end_session(connection: sa.Connection, digest: bytes) -> None:
+def delete_session(connection: sa.Connection, digest: bytes) -> None:
     """Delete a browser session."""
     connection.execute(sa.delete(CONSOLE_SESSION).where(CONSOLE_SESSION.c.digest == digest))
 
 
-def end_sessions(connection: sa.Connection, account: str, *, but: bytes = b"") -> None:
+def delete_account_sessions(connection: sa.Connection, account: str, *, but: bytes = b"") -> None:
     """Delete all sessions of an account except the session with the digest ``but``."""
     c = CONSOLE_SESSION.c
     connection.execute(sa.delete(CONSOLE_SESSION).where(c.account == account, c.digest != but))
 
 
-def forget_sessions(connection: sa.Connection, *, idle: datetime, whole: datetime) -> None:
+def delete_expired_sessions(connection: sa.Connection, *, idle: datetime, whole: datetime) -> None:
     """Delete the sessions last used before ``idle`` or created before ``whole``."""
     c = CONSOLE_SESSION.c
     connection.execute(
@@ -153,5 +155,5 @@ def forget_sessions(connection: sa.Connection, *, idle: datetime, whole: datetim
     )
 
 
-def _values(account: AccountRecord) -> dict[str, object]:
+def _to_column_values(account: AccountRecord) -> dict[str, object]:
     return {name: getattr(account, name) for name in AccountRecord.__slots__}

@@ -12,23 +12,23 @@ from uuid import UUID
 import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
-from axis.delivery.causes import QUEUE_REJECTS
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
+from axis.delivery.causes import QUEUE_REJECTS_CAUSE
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
-from axis.store.deliveries import UNFINISHED, is_registered, record_of
-from axis.store.directory import holds
-from axis.store.packages import is_named
-from axis.store.systems import awaits_connection
+from axis.store.deliveries import UNFINISHED_STATE_VALUES, build_registered_filter, row_to_delivery
+from axis.store.directory import build_valid_at_filter
+from axis.store.packages import build_reference_filter
+from axis.store.systems import build_unconnected_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import OPERATOR_ACT, SYSTEM_HEALTH
 from axis.store.tables.directory import OFFICE_CODE, SYSTEM_OFFICE
 
-_SET_ASIDE = (State.HELD.value, State.PARKED.value)
+_HELD_OR_PARKED = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Late:
+class LateThresholds:
     """The routing time, for each lane, before which an unconfirmed delivery is late."""
 
     express: datetime
@@ -36,21 +36,23 @@ class Late:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Filter:
+class DeliveryFilter:
     """A filter for deliveries; fields that are not set match everything."""
 
     ids: tuple[UUID, ...] = ()
     system_id: str | None = None  #: includes deliveries held until this system is connected
     address: str | None = None  #: OrganId as written, or another code of the receiving office
-    states: tuple[State, ...] = ()
+    states: tuple[DeliveryState, ...] = ()
     office_ids: tuple[str, ...] = ()  #: the receiving offices
     cause: str | None = None  #: a key of CAUSES or WAITING in axis.delivery.causes
     package_id: UUID | None = None
     document: str | None = None  #: DocumentId or number/notation
     before: datetime | None = None  #: routed before this time
-    in_need: Late | None = None  #: held, parked, for a queue that rejects notices, or late
+    in_need: LateThresholds | None = (
+        None  #: held, parked, for a queue that rejects notices, or late
+    )
 
-    def facts(self) -> dict[str, Any]:
+    def to_facts(self) -> dict[str, Any]:
         """Return the filter's set fields as JSON values, for recording an operator action."""
         return {
             name: [str(item) for item in value] if isinstance(value, tuple) else str(value)
@@ -60,7 +62,7 @@ class Filter:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Found:
+class DeliveryMatch:
     """A delivery that matches a filter, with the identifiers of its document."""
 
     delivery: Delivery
@@ -71,7 +73,9 @@ class Found:
     status_code: str | None = None  #: the status code, if the package is a status
 
 
-def choose(connection: sa.Connection, chosen: Filter, *, limit: int) -> list[Found]:
+def select_deliveries(
+    connection: sa.Connection, chosen: DeliveryFilter, *, limit: int
+) -> list[DeliveryMatch]:
     """Return the deliveries that match a filter, oldest first, at most ``limit``.
 
     Without ``ids`` and ``states`` in the filter, only unfinished deliveries match.
@@ -80,13 +84,13 @@ def choose(connection: sa.Connection, chosen: Filter, *, limit: int) -> list[Fou
         sa.select(DELIVERY, PACKAGE.c.sign, PACKAGE.c.sender, PACKAGE.c.document_id)
         .add_columns(PACKAGE.c.kind, PACKAGE.c.status_code.label("says"))
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
-        .where(*_conditions(chosen))
+        .where(*_build_conditions(chosen))
         .order_by(DELIVERY.c.routed_at, DELIVERY.c.id)
         .limit(limit)
     )
     return [
-        Found(
-            delivery=record_of(row),
+        DeliveryMatch(
+            delivery=row_to_delivery(row),
             sign=row.sign,
             sender=row.sender,
             document_id=row.document_id,
@@ -97,13 +101,13 @@ def choose(connection: sa.Connection, chosen: Filter, *, limit: int) -> list[Fou
     ]
 
 
-def absent_ids(connection: sa.Connection, ids: Collection[UUID]) -> list[UUID]:
+def find_unknown_delivery_ids(connection: sa.Connection, ids: Collection[UUID]) -> list[UUID]:
     """Return the given IDs that match no delivery."""
     found = set(connection.scalars(sa.select(DELIVERY.c.id).where(DELIVERY.c.id.in_(ids))))
     return [key for key in ids if key not in found]
 
 
-def is_address(connection: sa.Connection, code: str) -> bool:
+def is_known_address(connection: sa.Connection, code: str) -> bool:
     """Return whether an office has or had this code, or a delivery went to it."""
     known = (
         sa.exists().where(OFFICE_CODE.c.code == code),
@@ -112,43 +116,47 @@ def is_address(connection: sa.Connection, code: str) -> bool:
     return bool(connection.scalar(sa.select(sa.or_(*known))))
 
 
-def _conditions(chosen: Filter) -> list[sa.ColumnElement[bool]]:
+def _build_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
     conditions: list[sa.ColumnElement[bool]] = []
     if chosen.ids:
         conditions.append(DELIVERY.c.id.in_(chosen.ids))
     elif not chosen.states:
-        conditions.append(DELIVERY.c.state.in_(UNFINISHED))
+        conditions.append(DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES))
     if chosen.states:
-        values = {"routed" if state is State.OFFERED else state.value for state in chosen.states}
+        values = {
+            "routed" if state is DeliveryState.OFFERED else state.value for state in chosen.states
+        }
         conditions.append(DELIVERY.c.state.in_(sorted(values)))
-        if State.OFFERED in chosen.states and State.ROUTED not in chosen.states:
+        if DeliveryState.OFFERED in chosen.states and DeliveryState.ROUTED not in chosen.states:
             conditions.append(DELIVERY.c.offered_at.is_not(None))
-        if State.ROUTED in chosen.states and State.OFFERED not in chosen.states:
+        if DeliveryState.ROUTED in chosen.states and DeliveryState.OFFERED not in chosen.states:
             conditions.append(
-                sa.or_(DELIVERY.c.offered_at.is_(None), DELIVERY.c.state != State.ROUTED.value)
+                sa.or_(
+                    DELIVERY.c.offered_at.is_(None), DELIVERY.c.state != DeliveryState.ROUTED.value
+                )
             )
     if chosen.system_id is not None:
-        conditions.append(_is_for(chosen.system_id))
+        conditions.append(_build_system_filter(chosen.system_id))
     if chosen.address is not None:
-        conditions.append(_is_to(chosen.address))
+        conditions.append(_build_address_filter(chosen.address))
     if chosen.office_ids:
         conditions.append(DELIVERY.c.office_id.in_(chosen.office_ids))
     if chosen.cause is not None:
-        conditions.append(_cause() == chosen.cause)
+        conditions.append(_build_cause_expression() == chosen.cause)
     if chosen.before is not None:
         conditions.append(DELIVERY.c.routed_at < chosen.before)
     if chosen.in_need is not None:
         late = chosen.in_need
         conditions.append(
             sa.or_(
-                DELIVERY.c.state.in_(_SET_ASIDE),
+                DELIVERY.c.state.in_(_HELD_OR_PARKED),
                 DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)),
                 sa.and_(
-                    ~is_registered(),
+                    ~build_registered_filter(),
                     sa.or_(
                         DELIVERY.c.routed_at < late.normal,
                         sa.and_(
-                            DELIVERY.c.lane == Lane.EXPRESS.value,
+                            DELIVERY.c.lane == PriorityLane.EXPRESS.value,
                             DELIVERY.c.routed_at < late.express,
                         ),
                     ),
@@ -158,21 +166,21 @@ def _conditions(chosen: Filter) -> list[sa.ColumnElement[bool]]:
     if chosen.package_id is not None:
         conditions.append(DELIVERY.c.package_id == chosen.package_id)
     if chosen.document is not None:
-        conditions.append(is_named(chosen.document))
+        conditions.append(build_reference_filter(chosen.document))
     return conditions
 
 
-def _cause() -> sa.ColumnElement[str]:
+def _build_cause_expression() -> sa.ColumnElement[str]:
     """Build an SQL expression for the key of a delivery's cause in ``CAUSES`` or ``WAITING``."""
     return sa.case(
         (DELIVERY.c.held_reason.is_not(None), DELIVERY.c.held_reason),
-        (DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)), QUEUE_REJECTS),
+        (DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)), QUEUE_REJECTS_CAUSE),
         else_=sa.literal("waits-") + DELIVERY.c.state,
     )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Count:
+class DeliveryCount:
     """The totals for one group of deliveries that match a filter."""
 
     key: str | None  #: the group's value; None for deliveries without a value
@@ -183,36 +191,36 @@ class Count:
     new: int = 0  #: deliveries that began to match in the last 24 hours
 
 
-def count_all(connection: sa.Connection, chosen: Filter) -> Count:
+def count_matching_deliveries(connection: sa.Connection, chosen: DeliveryFilter) -> DeliveryCount:
     """Count the deliveries that match a filter."""
-    return _counts(connection, chosen, None)[0]
+    return _count_grouped(connection, chosen, None)[0]
 
 
-def count_by_cause(connection: sa.Connection, chosen: Filter) -> list[Count]:
+def count_by_cause(connection: sa.Connection, chosen: DeliveryFilter) -> list[DeliveryCount]:
     """Count the deliveries that match a filter, grouped by cause."""
-    return _counts(connection, chosen, _cause())
+    return _count_grouped(connection, chosen, _build_cause_expression())
 
 
-def count_by_office(connection: sa.Connection, chosen: Filter) -> list[Count]:
+def count_by_office(connection: sa.Connection, chosen: DeliveryFilter) -> list[DeliveryCount]:
     """Count the deliveries that match a filter, grouped by receiving office."""
-    return _counts(connection, chosen, DELIVERY.c.office_id)
+    return _count_grouped(connection, chosen, DELIVERY.c.office_id)
 
 
-def count_by_system(connection: sa.Connection, chosen: Filter) -> list[Count]:
+def count_by_system(connection: sa.Connection, chosen: DeliveryFilter) -> list[DeliveryCount]:
     """Count the matching deliveries by system, including systems not yet connected."""
     acting = (
         sa.select(sa.func.min(SYSTEM_OFFICE.c.system_id))
         .where(SYSTEM_OFFICE.c.office_id == DELIVERY.c.office_id)
-        .where(holds(SYSTEM_OFFICE, datetime.now(UTC)))
+        .where(build_valid_at_filter(SYSTEM_OFFICE, datetime.now(UTC)))
         .scalar_subquery()
     )
-    awaited = sa.case((awaits_connection(), acting), else_=None)
-    return _counts(connection, chosen, sa.func.coalesce(DELIVERY.c.system_id, awaited))
+    awaited = sa.case((build_unconnected_filter(), acting), else_=None)
+    return _count_grouped(connection, chosen, sa.func.coalesce(DELIVERY.c.system_id, awaited))
 
 
 def count_by_group(
-    connection: sa.Connection, chosen: Filter, groups: Mapping[str, str]
-) -> list[Count]:
+    connection: sa.Connection, chosen: DeliveryFilter, groups: Mapping[str, str]
+) -> list[DeliveryCount]:
     """Count the deliveries that match a filter, grouped by office group.
 
     Args:
@@ -228,25 +236,25 @@ def count_by_group(
     pair = listed.table_valued(sa.column("key", sa.Text), sa.column("value", sa.Text)).c
     # Materialised, so that SQLite makes an index instead of reading the text for each delivery.
     pairs = sa.select(pair.key, pair.value).cte("pairs").prefix_with("materialized")
-    return _counts(connection, chosen, pairs.c.value, pairs)
+    return _count_grouped(connection, chosen, pairs.c.value, pairs)
 
 
-def _counts(
+def _count_grouped(
     connection: sa.Connection,
-    chosen: Filter,
+    chosen: DeliveryFilter,
     key: sa.ColumnElement[Any] | None,
     pairs: sa.CTE | None = None,
-) -> list[Count]:
+) -> list[DeliveryCount]:
     deliveries = (
         sa.select(
             (sa.null() if key is None else key).label("key"),
             DELIVERY.c.package_id,
             DELIVERY.c.lane,
             DELIVERY.c.routed_at,
-            _is_new(chosen).label("is_new"),
+            _build_recent_filter(chosen).label("is_new"),
         )
         .select_from(DELIVERY)
-        .where(*_conditions(chosen))
+        .where(*_build_conditions(chosen))
     )
     if chosen.document is not None:
         deliveries = deliveries.join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
@@ -256,7 +264,7 @@ def _counts(
     query = sa.select(
         sa.func.count().label("deliveries"),
         sa.func.count(c.package_id.distinct()).label("documents"),
-        sa.func.count(sa.case((c.lane == Lane.EXPRESS.value, 1))).label("urgent"),
+        sa.func.count(sa.case((c.lane == PriorityLane.EXPRESS.value, 1))).label("urgent"),
         sa.func.min(c.routed_at, type_=DELIVERY.c.routed_at.type).label("oldest"),
         sa.func.count(sa.case((c.is_new, 1))).label("new"),
     )
@@ -268,7 +276,7 @@ def _counts(
     if connection.dialect.name == "postgresql":  # distinct documents are sorted in memory
         connection.execute(sa.text("set local work_mem = '32MB'"))
     return [
-        Count(
+        DeliveryCount(
             key=row.key,
             deliveries=row.deliveries,
             documents=row.documents,
@@ -280,7 +288,7 @@ def _counts(
     ]
 
 
-def _is_new(chosen: Filter) -> sa.ColumnElement[bool]:
+def _build_recent_filter(chosen: DeliveryFilter) -> sa.ColumnElement[bool]:
     """Build an SQL condition that a delivery began to match the filter in the last day.
 
     A late delivery matches from the time it became late, and any other delivery from the time it
@@ -292,46 +300,47 @@ def _is_new(chosen: Filter) -> sa.ColumnElement[bool]:
         return DELIVERY.c.routed_at > since
     late = chosen.in_need
     return DELIVERY.c.routed_at > sa.case(
-        (DELIVERY.c.state.in_(_SET_ASIDE), since),
+        (DELIVERY.c.state.in_(_HELD_OR_PARKED), since),
         (
-            DELIVERY.c.lane == Lane.EXPRESS.value,
+            DELIVERY.c.lane == PriorityLane.EXPRESS.value,
             sa.literal(late.express - day, DELIVERY.c.routed_at.type),
         ),
         else_=sa.literal(late.normal - day, DELIVERY.c.routed_at.type),
     )
 
 
-def _is_for(system_id: str) -> sa.ColumnElement[bool]:
+def _build_system_filter(system_id: str) -> sa.ColumnElement[bool]:
     """Build an SQL condition that a delivery is for a system, even an unconnected one."""
     offices = sa.select(SYSTEM_OFFICE.c.office_id).where(
-        SYSTEM_OFFICE.c.system_id == system_id, holds(SYSTEM_OFFICE, datetime.now(UTC))
+        SYSTEM_OFFICE.c.system_id == system_id,
+        build_valid_at_filter(SYSTEM_OFFICE, datetime.now(UTC)),
     )
     return sa.or_(
         DELIVERY.c.system_id == system_id,
-        sa.and_(awaits_connection(), DELIVERY.c.office_id.in_(offices)),
+        sa.and_(build_unconnected_filter(), DELIVERY.c.office_id.in_(offices)),
     )
 
 
-def _is_to(code: str) -> sa.ColumnElement[bool]:
+def _build_address_filter(code: str) -> sa.ColumnElement[bool]:
     """Build an SQL condition that a delivery is addressed to a code or to its office.
 
     An office has several codes, such as ``H56`` and ``000.00.00.H56``.
     """
     offices = sa.select(OFFICE_CODE.c.office_id).where(
-        OFFICE_CODE.c.code == code, holds(OFFICE_CODE, datetime.now(UTC))
+        OFFICE_CODE.c.code == code, build_valid_at_filter(OFFICE_CODE, datetime.now(UTC))
     )
     return sa.or_(DELIVERY.c.address == code, DELIVERY.c.office_id.in_(offices))
 
 
-def under_way(connection: sa.Connection) -> tuple[int, datetime | None]:
+def count_unfinished_deliveries(connection: sa.Connection) -> tuple[int, datetime | None]:
     """Return the number of unfinished deliveries, and when the oldest was routed."""
     oldest = sa.func.min(DELIVERY.c.routed_at, type_=DELIVERY.c.routed_at.type)
-    query = sa.select(sa.func.count(), oldest).where(DELIVERY.c.state.in_(UNFINISHED))
+    query = sa.select(sa.func.count(), oldest).where(DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES))
     count, since = connection.execute(query).one()
     return int(count), since
 
 
-def record_act(
+def insert_operator_action(
     connection: sa.Connection,
     *,
     act_id: UUID,

@@ -14,17 +14,17 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.store.bulk import insert_rows, upsert
+from axis.store.bulk import build_upsert, insert_rows
 from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE
 from axis.store.tables.detached_attachments import PACKAGE_PART, PART, PART_UPLOAD
 
 #: Name of a digest in a signature → its column.
-_COLUMNS: Final = {"sha256": PART.c.digest, "sha384": PART.c.sha384, "sha512": PART.c.sha512}
+_DIGEST_COLUMNS: Final = {"sha256": PART.c.digest, "sha384": PART.c.sha384, "sha512": PART.c.sha512}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PartRecord:
+class DetachedAttachmentRecord:
     """An attachment that a system uploaded; its bytes are in the body store."""
 
     system_id: str
@@ -36,7 +36,7 @@ class PartRecord:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PackagePart:
+class PackageAttachmentRecord:
     """An attachment of an accepted package that was uploaded separately."""
 
     package_id: UUID
@@ -48,9 +48,9 @@ class PackagePart:
     size_bytes: int
 
 
-def record_part(connection: sa.Connection, part: PartRecord) -> None:
+def save_detached_attachment(connection: sa.Connection, part: DetachedAttachmentRecord) -> None:
     """Record that a system uploaded an attachment; a repeated upload renews its timestamps."""
-    new = upsert(connection, PART).values(
+    new = build_upsert(connection, PART).values(
         system_id=part.system_id,
         digest=part.digest,
         size_bytes=part.size_bytes,
@@ -73,13 +73,13 @@ def record_part(connection: sa.Connection, part: PartRecord) -> None:
     )
 
 
-def parts_brought(
+def find_uploaded_attachments(
     connection: sa.Connection,
     system_id: str,
     wanted: Collection[tuple[str, bytes]],
     *,
     now: datetime | None = None,
-) -> Mapping[tuple[str, bytes], PartRecord]:
+) -> Mapping[tuple[str, bytes], DetachedAttachmentRecord]:
     """Return the requested attachments that a system uploaded, by algorithm and digest.
 
     Args:
@@ -88,8 +88,8 @@ def parts_brought(
         wanted: pairs of algorithm (``sha256``, ``sha384``, ``sha512``) and digest.
         now: if given, mark the found attachments as used at this time, which delays their clean-up.
     """
-    found: dict[tuple[str, bytes], PartRecord] = {}
-    for name, column in _COLUMNS.items():
+    found: dict[tuple[str, bytes], DetachedAttachmentRecord] = {}
+    for name, column in _DIGEST_COLUMNS.items():
         digests = [digest for kind, digest in wanted if kind == name]
         if not digests:
             continue
@@ -97,7 +97,7 @@ def parts_brought(
             PART.c.system_id == system_id, column.in_(digests), PART.c.ended_at.is_(None)
         )
         for row in connection.execute(query):
-            found[name, getattr(row, column.name)] = _record(row)
+            found[name, getattr(row, column.name)] = _row_to_attachment(row)
     if found and now is not None:
         connection.execute(
             sa.update(PART)
@@ -111,35 +111,40 @@ def parts_brought(
     return found
 
 
-def waiting_bytes(connection: sa.Connection, system_id: str) -> int:
+def count_unreferenced_bytes(connection: sa.Connection, system_id: str) -> int:
     """Return the total size of a system's attachments that no package refers to."""
     query = sa.select(sa.func.coalesce(sa.func.sum(PART.c.size_bytes), 0)).where(
-        PART.c.system_id == system_id, PART.c.ended_at.is_(None), ~_is_named()
+        PART.c.system_id == system_id, PART.c.ended_at.is_(None), ~_build_referenced_filter()
     )
     return int(connection.scalar(query) or 0)
 
 
-def add_package_parts(connection: sa.Connection, parts: Sequence[PackagePart]) -> None:
+def insert_package_attachments(
+    connection: sa.Connection, parts: Sequence[PackageAttachmentRecord]
+) -> None:
     """Record the detached attachments that accepted packages refer to."""
     insert_rows(
         connection,
         PACKAGE_PART,
-        [{name: getattr(attachment, name) for name in PackagePart.__slots__} for attachment in parts],
+        [
+            {name: getattr(attachment, name) for name in PackageAttachmentRecord.__slots__}
+            for attachment in parts
+        ],
     )
 
 
-def parts_of_packages(
+def select_detached_attachments(
     connection: sa.Connection, package_ids: Collection[UUID]
-) -> Mapping[UUID, list[PackagePart]]:
+) -> Mapping[UUID, list[PackageAttachmentRecord]]:
     """Return the detached attachments of packages, in manifest order."""
     query = (
         sa.select(PACKAGE_PART)
         .where(PACKAGE_PART.c.package_id.in_(package_ids))
         .order_by(PACKAGE_PART.c.package_id, PACKAGE_PART.c.position)
     )
-    found: dict[UUID, list[PackagePart]] = {}
+    found: dict[UUID, list[PackageAttachmentRecord]] = {}
     for row in connection.execute(query):
-        attachment = PackagePart(**row._asdict())
+        attachment = PackageAttachmentRecord(**row._asdict())
         found.setdefault(attachment.package_id, []).append(attachment)
     return found
 
@@ -147,14 +152,16 @@ def parts_of_packages(
 # --- clean-up --------------------------------------------------------------------------------
 
 
-def end_unneeded(connection: sa.Connection, *, before: datetime, now: datetime, limit: int) -> int:
+def expire_unused_attachments(
+    connection: sa.Connection, *, before: datetime, now: datetime, limit: int
+) -> int:
     """Expire the unreferenced attachments not used since ``before`` and return the count.
 
     Packages can no longer refer to expired attachments, and their files can be deleted.
     """
     chosen = (
         sa.select(PART.c.system_id, PART.c.digest)
-        .where(PART.c.ended_at.is_(None), PART.c.used_at < before, ~_is_named())
+        .where(PART.c.ended_at.is_(None), PART.c.used_at < before, ~_build_referenced_filter())
         .order_by(PART.c.used_at)
         .limit(limit)
     )
@@ -172,7 +179,7 @@ def end_unneeded(connection: sa.Connection, *, before: datetime, now: datetime, 
     return len(rows)
 
 
-def ended_parts(
+def list_expired_attachments(
     connection: sa.Connection, *, after: tuple[str, bytes] | None, limit: int
 ) -> list[tuple[str, bytes, bool]]:
     """Return expired attachments, each with whether its content is still needed elsewhere."""
@@ -187,7 +194,7 @@ def ended_parts(
                     other.c.system_id != PART.c.system_id,
                     other.c.ended_at.is_(None),
                 ),
-                sa.exists().where(PACKAGE.c.digest == PART.c.digest, ~_is_purged()),
+                sa.exists().where(PACKAGE.c.digest == PART.c.digest, ~_build_purged_filter()),
             ).label("needed"),
         )
         .where(PART.c.ended_at.is_not(None))
@@ -199,7 +206,7 @@ def ended_parts(
     return [(row.system_id, row.digest, row.needed) for row in connection.execute(query)]
 
 
-def forget_part(connection: sa.Connection, system_id: str, digest: bytes) -> None:
+def delete_expired_attachment(connection: sa.Connection, system_id: str, digest: bytes) -> None:
     """Delete the row of an expired attachment, unless it has been uploaded again.
 
     The caller has already deleted the attachment's file.
@@ -213,9 +220,9 @@ def forget_part(connection: sa.Connection, system_id: str, digest: bytes) -> Non
     )
 
 
-def package_parts_after(
+def list_unpurged_attachments(
     connection: sa.Connection, last: tuple[UUID, str] | None, *, limit: int
-) -> list[PackagePart]:
+) -> list[PackageAttachmentRecord]:
     """Return a page of the detached attachments of unpurged packages, in key order."""
     key = sa.tuple_(PACKAGE_PART.c.package_id, PACKAGE_PART.c.content_id)
     purged = sa.exists().where(BODY_PURGE.c.package_id == PACKAGE_PART.c.package_id)
@@ -227,25 +234,27 @@ def package_parts_after(
         )
         query = query.where(key > sa.tuple_(*bounds))
     query = query.order_by(PACKAGE_PART.c.package_id, PACKAGE_PART.c.content_id).limit(limit)
-    return [PackagePart(**row._asdict()) for row in connection.execute(query)]
+    return [PackageAttachmentRecord(**row._asdict()) for row in connection.execute(query)]
 
 
-def _is_named() -> sa.ColumnElement[bool]:
+def _build_referenced_filter() -> sa.ColumnElement[bool]:
     """Build an SQL condition that an unpurged package of its system uses an attachment."""
     return (
         sa.exists()
         .where(PACKAGE_PART.c.digest == PART.c.digest)
         .where(PACKAGE.c.id == PACKAGE_PART.c.package_id, PACKAGE.c.system_id == PART.c.system_id)
-        .where(~_is_purged())
+        .where(~_build_purged_filter())
     )
 
 
-def _is_purged() -> sa.ColumnElement[bool]:
+def _build_purged_filter() -> sa.ColumnElement[bool]:
     return sa.exists().where(BODY_PURGE.c.package_id == PACKAGE.c.id)
 
 
-def _record(row: sa.Row[Any]) -> PartRecord:
-    return PartRecord(**{name: getattr(row, name) for name in PartRecord.__slots__})
+def _row_to_attachment(row: sa.Row[Any]) -> DetachedAttachmentRecord:
+    return DetachedAttachmentRecord(
+        **{name: getattr(row, name) for name in DetachedAttachmentRecord.__slots__}
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -264,14 +273,14 @@ class UploadRecord:
     expires_at: datetime | None = None  #: for a single-request upload, whose process may die
 
 
-def lock_waiting(connection: sa.Connection, system_id: str) -> None:
+def lock_upload_quota(connection: sa.Connection, system_id: str) -> None:
     """Lock a system's upload quota until the end of the transaction."""
     if connection.dialect.name == "postgresql":  # SQLite has one writer at a time
         key = sa.func.hashtext(f"waiting bytes of {system_id}")
         connection.execute(sa.select(sa.func.pg_advisory_xact_lock(key)))
 
 
-def reserved_bytes(
+def count_reserved_bytes(
     connection: sa.Connection, system_id: str, *, besides: UUID, now: datetime
 ) -> int:
     """Return the bytes reserved by a system's unfinished uploads, excluding one upload."""
@@ -285,7 +294,7 @@ def reserved_bytes(
     return int(connection.scalar(query) or 0)
 
 
-def reserve_bytes(
+def update_reserved_bytes(
     connection: sa.Connection, upload_id: UUID, size_bytes: int, *, expires_at: datetime | None
 ) -> None:
     """Record how many bytes an upload has reserved."""
@@ -296,19 +305,21 @@ def reserve_bytes(
     )
 
 
-def forget_expired_uploads(connection: sa.Connection, system_id: str, *, now: datetime) -> None:
+def delete_expired_uploads(connection: sa.Connection, system_id: str, *, now: datetime) -> None:
     """Delete a system's expired single-request uploads, whose process has died."""
     expired = sa.and_(PART_UPLOAD.c.system_id == system_id, PART_UPLOAD.c.expires_at <= now)
     connection.execute(sa.delete(PART_UPLOAD).where(expired))
 
 
-def add_upload(connection: sa.Connection, upload: UploadRecord) -> None:
+def insert_upload(connection: sa.Connection, upload: UploadRecord) -> None:
     """Insert a new upload."""
     values = {name: getattr(upload, name) for name in UploadRecord.__slots__}
     connection.execute(sa.insert(PART_UPLOAD).values(values))
 
 
-def upload_of(connection: sa.Connection, upload_id: UUID, system_id: str) -> UploadRecord | None:
+def select_upload(
+    connection: sa.Connection, upload_id: UUID, system_id: str
+) -> UploadRecord | None:
     """Return an upload of a system; None if this system has no such upload."""
     query = sa.select(PART_UPLOAD).where(
         PART_UPLOAD.c.id == upload_id, PART_UPLOAD.c.system_id == system_id
@@ -327,7 +338,7 @@ def count_uploads(connection: sa.Connection, system_id: str) -> int:
     return int(connection.scalar(query) or 0)
 
 
-def set_upload_size(connection: sa.Connection, upload_id: UUID, size_bytes: int) -> bool:
+def update_upload_size(connection: sa.Connection, upload_id: UUID, size_bytes: int) -> bool:
     """Record the final size of an upload; return False if another size was announced before."""
     announced = PART_UPLOAD.c.size_bytes
     result = connection.execute(
@@ -346,7 +357,7 @@ def touch_upload(connection: sa.Connection, upload_id: UUID, *, at: datetime) ->
     )
 
 
-def mark_completed(
+def mark_upload_completed(
     connection: sa.Connection, upload_id: UUID, digest: bytes, *, at: datetime
 ) -> None:
     """Record the digest of a completed upload."""
@@ -357,12 +368,12 @@ def mark_completed(
     )
 
 
-def forget_upload(connection: sa.Connection, upload_id: UUID) -> None:
+def delete_upload_record(connection: sa.Connection, upload_id: UUID) -> None:
     """Delete the row of an upload."""
     connection.execute(sa.delete(PART_UPLOAD).where(PART_UPLOAD.c.id == upload_id))
 
 
-def idle_uploads(connection: sa.Connection, *, before: datetime, limit: int) -> list[UUID]:
+def list_idle_uploads(connection: sa.Connection, *, before: datetime, limit: int) -> list[UUID]:
     """Return the IDs of the uploads that have been idle since ``before``."""
     query = (
         sa.select(PART_UPLOAD.c.id)

@@ -16,12 +16,12 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 import sqlalchemy as sa
 
-from axis.directory.change import Change, Facts
-from axis.directory.records import Recorded
+from axis.directory.change import DirectoryChange, DirectoryFacts
+from axis.directory.records import StoredFact
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
     ActingFact,
     CodeFact,
     ContactFact,
@@ -35,7 +35,7 @@ from axis.directory.values import (
     SuccessionFact,
     SystemFact,
 )
-from axis.store.tables.base import Instant
+from axis.store.tables.base import UtcTimestamp
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.directory import (
     DIRECTORY_VERSION,
@@ -55,10 +55,10 @@ from axis.store.tables.directory import (
 from axis.store.tables.trust import CERTIFICATE, CERTIFICATE_BINDING
 
 if TYPE_CHECKING:
-    from axis.directory.dry_run import CertificateHeld, Undelivered
+    from axis.directory.dry_run import OfficeCertificateRef, UndeliveredDocument
 
 #: Type of fact → its table, and the columns in the order of the fact's fields.
-TABLES: Final[dict[type[Any], tuple[sa.Table, tuple[str, ...]]]] = {
+FACT_TABLES: Final[dict[type[Any], tuple[sa.Table, tuple[str, ...]]]] = {
     OfficeFact: (OFFICE, ("office_id", "kind")),
     StandingFact: (
         OFFICE_STANDING,
@@ -92,15 +92,15 @@ GROUP_TABLES: Final[dict[type[Any], tuple[sa.Table, tuple[str, ...]]]] = {
     ),
 }
 
-_ALL: Final = TABLES | GROUP_TABLES
+_ALL_FACT_TABLES: Final = FACT_TABLES | GROUP_TABLES
 
-_AT_ONCE: Final = 10_000  #: rows read per batch; more would only cost memory
+_ROW_BATCH_SIZE: Final = 10_000  #: rows read per batch; more would only cost memory
 
 #: Columns whose values are rarely shared, so that looking for duplicates would not pay.
-_ALWAYS_NEW: Final = frozenset({"address", "code", "email", "name", "phone"})
+_UNINTERNED_COLUMNS: Final = frozenset({"address", "code", "email", "name", "phone"})
 
 
-class _Shared:
+class _ValueInterner:
     """A cache that interns repeated column values while the directory is loaded.
 
     An unknown validity bound becomes ALWAYS or FOREVER.
@@ -108,22 +108,22 @@ class _Shared:
 
     def __init__(self) -> None:
         self._texts: dict[Any, Any] = {}
-        self._starts: dict[Any, Any] = {None: ALWAYS}
-        self._ends: dict[Any, Any] = {None: FOREVER}
+        self._starts: dict[Any, Any] = {None: MIN_TIMESTAMP}
+        self._ends: dict[Any, Any] = {None: MAX_TIMESTAMP}
 
-    def of(self, name: str) -> dict[Any, Any]:
+    def get_cache(self, name: str) -> dict[Any, Any]:
         """Return the mapping that interns the values of a column."""
         if name in ("valid_from", "effective_at"):
             return self._starts
         return self._ends if name == "valid_to" else self._texts
 
-    def instants(self) -> Iterator[object]:
+    def list_timestamps(self) -> Iterator[object]:
         """Yield all timestamps that were read so far."""
         yield from self._starts.values()
         yield from self._ends.values()
 
 
-def directory_version(connection: sa.Connection) -> int:
+def select_directory_version(connection: sa.Connection) -> int:
     """Return the directory version, which every change increments, or 0 if it is empty."""
     return connection.scalar(sa.select(DIRECTORY_VERSION.c.version)) or 0
 
@@ -134,13 +134,15 @@ def load_directory(connection: sa.Connection, *, version: int | None = None) -> 
     Rows are selected by version, so a change that commits meanwhile is not partly visible.
     """
     if version is None:
-        version = directory_version(connection)
-    shared = _Shared()
-    select_current = partial(_chosen, connection, choice="believed", shared=shared, new=version)
-    with _without_collecting():
+        version = select_directory_version(connection)
+    shared = _ValueInterner()
+    select_current = partial(
+        _select_versioned_facts, connection, choice="believed", shared=shared, new=version
+    )
+    with _disable_garbage_collection():
         return Directory.build(
             version,
-            Facts(
+            DirectoryFacts(
                 offices=select_current(OfficeFact),
                 standings=select_current(StandingFact),
                 names=select_current(NameFact),
@@ -151,13 +153,13 @@ def load_directory(connection: sa.Connection, *, version: int | None = None) -> 
                 actings=select_current(ActingFact),
                 successions=select_current(SuccessionFact),
                 rules=select_current(RuleFact),
-                instants=shared.instants(),
+                instants=shared.list_timestamps(),
             ),
         )
 
 
 @contextmanager
-def _without_collecting() -> Iterator[None]:
+def _disable_garbage_collection() -> Iterator[None]:
     """Disable the garbage collector while many long-lived objects are created."""
     was_on = gc.isenabled()
     gc.disable()
@@ -170,47 +172,53 @@ def _without_collecting() -> Iterator[None]:
 
 def refresh_directory(connection: sa.Connection, directory: Directory) -> Directory:
     """Return the current directory: the same object if nothing changed, else an updated copy."""
-    version = directory_version(connection)
+    version = select_directory_version(connection)
     if version == directory.version:
         return directory
-    return directory.advance(changes_between(connection, directory.version, version), version)
+    return directory.advance(
+        select_directory_changes(connection, directory.version, version), version
+    )
 
 
-def changes_between(
+def select_directory_changes(
     connection: sa.Connection, old: int, new: int, *, groups: bool = False
-) -> Change:
+) -> DirectoryChange:
     """Return the directory facts that were added and retired between two versions.
 
     Facts about groups are included only with ``groups``, because a snapshot does not need them.
     """
-    added: list[Recorded] = []
-    retired: list[Recorded] = []
-    for kind in TABLES | GROUP_TABLES if groups else TABLES:
-        added += _chosen(connection, kind, "came", _Shared(), old=old, new=new)
-        retired += _chosen(connection, kind, "went", _Shared(), old=old, new=new)
-    return Change(added=tuple(added), retired=tuple(retired))
+    added: list[StoredFact] = []
+    retired: list[StoredFact] = []
+    for kind in FACT_TABLES | GROUP_TABLES if groups else FACT_TABLES:
+        added += _select_versioned_facts(
+            connection, kind, "came", _ValueInterner(), old=old, new=new
+        )
+        retired += _select_versioned_facts(
+            connection, kind, "went", _ValueInterner(), old=old, new=new
+        )
+    return DirectoryChange(added=tuple(added), retired=tuple(retired))
 
 
-def rows_of(
+def select_facts(
     connection: sa.Connection, kind: type[Any], where: sa.ColumnElement[bool]
 ) -> Iterator[Any]:
     """Yield the recorded directory facts of one type that match an SQL condition."""
-    statement = _statement_where(kind, connection.dialect.name, where)
-    return _rows(connection, kind, statement, _Shared(), {})
+    statement = _build_fact_query(kind, connection.dialect.name, where)
+    return _read_facts(connection, kind, statement, _ValueInterner(), {})
 
 
-def _chosen(
-    connection: sa.Connection, kind: type[Any], choice: str, shared: _Shared, **versions: int
+def _select_versioned_facts(
+    connection: sa.Connection, kind: type[Any], choice: str, shared: _ValueInterner, **versions: int
 ) -> Iterator[Any]:
-    statement = _statement(kind, connection.dialect.name, choice)  # type: ignore[arg-type]
-    return _rows(connection, kind, statement, shared, versions)
+    statement = _build_version_query(kind, connection.dialect.name, choice)  # type: ignore[arg-type]
+    return _read_facts(connection, kind, statement, shared, versions)
 
 
-def _rows(
+def _read_facts(
     connection: sa.Connection,
     kind: type[Any],
     statement: sa.Select[Any],
-    shared: _Shared,
+    shared: _ValueInterner,
     values_of: Mapping[str, int],
 ) -> Iterator[Any]:
     """Yield the directory facts that a statement selects, interning equal keys and times.
@@ -218,20 +226,20 @@ def _rows(
     Interning halves the memory use. Fetching half a million rows one by one would take most of the
     time, so the database returns each column of many rows as one JSON array.
     """
-    table, names = _ALL[kind]
-    for columns in _lots(connection, statement, values_of, numbered="id" in table.c):
+    table, names = _ALL_FACT_TABLES[kind]
+    for columns in _read_column_batches(connection, statement, values_of, numbered="id" in table.c):
         values: list[Iterable[Any]] = []
         for name, column in zip(names, columns, strict=True):
             if isinstance(table.c[name].type, sa.Boolean):
                 values.append(map(bool, column))  # SQLite stores booleans as numbers
-            elif name in _ALWAYS_NEW:
+            elif name in _UNINTERNED_COLUMNS:
                 values.append(column)
             else:
-                values.append(map(shared.of(name).setdefault, column, column))
+                values.append(map(shared.get_cache(name).setdefault, column, column))
         yield from map(kind, *values)
 
 
-def _lots(
+def _read_column_batches(
     connection: sa.Connection,
     statement: sa.Select[Any],
     values_of: Mapping[str, int],
@@ -246,19 +254,22 @@ def _lots(
             return
         found = [msgspec.json.decode(text) for text in texts]
         yield found
-        if not numbered or len(found[0]) < _AT_ONCE:
+        if not numbered or len(found[0]) < _ROW_BATCH_SIZE:
             return
         after["after"] = end
 
 
 @cache
-def _statement(kind: type[Any], dialect: str, choice: str) -> sa.Select[Any]:
+def _build_version_query(kind: type[Any], dialect: str, choice: str) -> sa.Select[Any]:
     """Build the query for the facts valid at version ``new``, or changed since ``old``.
 
     It is cached: for a small directory, compiling the statements takes longer than running them.
     """
     old, new = sa.bindparam("old", type_=sa.Integer), sa.bindparam("new", type_=sa.Integer)
-    since, until = _ALL[kind][0].c.since_version, _ALL[kind][0].c.until_version
+    since, until = (
+        _ALL_FACT_TABLES[kind][0].c.since_version,
+        _ALL_FACT_TABLES[kind][0].c.until_version,
+    )
     stays = sa.or_(until.is_(None), until > new)
     match choice:
         case "believed":
@@ -267,28 +278,30 @@ def _statement(kind: type[Any], dialect: str, choice: str) -> sa.Select[Any]:
             where = sa.and_(since > old, since <= new, stays)
         case _:
             where = sa.and_(since <= old, until > old, until <= new)
-    return _statement_where(kind, dialect, where)
+    return _build_fact_query(kind, dialect, where)
 
 
-def _statement_where(
+def _build_fact_query(
     kind: type[Any], dialect: str, where: sa.ColumnElement[bool]
 ) -> sa.Select[Any]:
-    table, names = _ALL[kind]
+    table, names = _ALL_FACT_TABLES[kind]
     gather = sa.func.json_group_array if dialect == "sqlite" else sa.func.json_agg
     numbered = "id" in table.c  # offices have no id; they fit into one batch
     order = table.c.id if numbered else table.c.since_version
-    columns = [_column(table.c[name], dialect).label(name) for name in names]
+    columns = [_build_column_expression(table.c[name], dialect).label(name) for name in names]
     rows = sa.select(*columns, order.label("place")).where(where).order_by(order)
     if numbered:
-        rows = rows.where(order > sa.bindparam("after", type_=sa.BigInteger)).limit(_AT_ONCE)
+        rows = rows.where(order > sa.bindparam("after", type_=sa.BigInteger)).limit(_ROW_BATCH_SIZE)
     batch = rows.subquery()
-    arrays: list[sa.ColumnElement[Any]] = [sa.cast(gather(batch.c[name]), sa.Text) for name in names]
+    arrays: list[sa.ColumnElement[Any]] = [
+        sa.cast(gather(batch.c[name]), sa.Text) for name in names
+    ]
     return sa.select(*arrays, sa.func.max(batch.c.place))
 
 
-def _column(column: sa.Column[Any], dialect: str) -> sa.ColumnElement[Any]:
+def _build_column_expression(column: sa.Column[Any], dialect: str) -> sa.ColumnElement[Any]:
     """Return the expression that reads a column; times become whole microseconds since 1970."""
-    if not isinstance(column.type, Instant):
+    if not isinstance(column.type, UtcTimestamp):
         return column
     if dialect == "sqlite":
         return sa.type_coerce(column, sa.BigInteger)
@@ -296,10 +309,10 @@ def _column(column: sa.Column[Any], dialect: str) -> sa.ColumnElement[Any]:
 
 
 #: The maximum number of codes in one query; SQLite limits the number of parameters.
-_LOT = 500
+_CODE_BATCH_SIZE = 500
 
 
-def names_of(
+def find_office_names(
     connection: sa.Connection, codes: Collection[str], *, at: datetime
 ) -> Mapping[str, str]:
     """Map office codes to the office names at time ``at``, omitting unknown codes.
@@ -308,13 +321,13 @@ def names_of(
     """
     found: dict[str, str] = {}
     wanted = sorted(set(codes))
-    for start in range(0, len(wanted), _LOT):
+    for start in range(0, len(wanted), _CODE_BATCH_SIZE):
         query = (
             sa.select(OFFICE_CODE.c.code, OFFICE_NAME.c.name)
             .join(OFFICE_NAME, OFFICE_NAME.c.office_id == OFFICE_CODE.c.office_id)
-            .where(OFFICE_CODE.c.code.in_(wanted[start : start + _LOT]))
+            .where(OFFICE_CODE.c.code.in_(wanted[start : start + _CODE_BATCH_SIZE]))
             .where(OFFICE_NAME.c.variant.is_(False))
-            .where(*(began(table, at) for table in (OFFICE_CODE, OFFICE_NAME)))
+            .where(*(build_started_by_filter(table, at) for table in (OFFICE_CODE, OFFICE_NAME)))
             .order_by(
                 *(
                     order
@@ -327,7 +340,7 @@ def names_of(
     return found
 
 
-def successors_of(
+def find_successors(
     connection: sa.Connection, office_ids: Collection[str], *, at: datetime | None
 ) -> dict[str, str]:
     """Map each office that merged into a single office to its successor at time ``at``."""
@@ -335,7 +348,7 @@ def successors_of(
     into: dict[str, set[str]] = {}
     pending = set(office_ids)
     while pending:
-        batch = sorted(pending)[:_LOT]
+        batch = sorted(pending)[:_CODE_BATCH_SIZE]
         pending -= set(batch)
         query = sa.select(c.office_id, c.successor_id).where(
             c.office_id.in_(batch), c.until_version.is_(None), c.successor_id != c.office_id
@@ -357,12 +370,15 @@ def successors_of(
     return found
 
 
-def holds(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
+def build_valid_at_filter(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
     """Build an SQL condition that a directory fact is uncorrected and valid at time ``at``."""
-    return sa.and_(began(table, at), sa.or_(table.c.valid_to.is_(None), table.c.valid_to > at))
+    return sa.and_(
+        build_started_by_filter(table, at),
+        sa.or_(table.c.valid_to.is_(None), table.c.valid_to > at),
+    )
 
 
-def began(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
+def build_started_by_filter(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
     """Build an SQL condition that a directory fact is uncorrected and began by time ``at``."""
     return sa.and_(
         table.c.until_version.is_(None),
@@ -370,14 +386,14 @@ def began(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
     )
 
 
-def touched_offices(connection: sa.Connection, *, since: int, until: int) -> dict[str, int]:
+def find_changed_offices(connection: sa.Connection, *, since: int, until: int) -> dict[str, int]:
     """Return the offices changed after version ``since`` up to ``until``, with their last version.
 
     Only changes of an office's own facts count: a new name of a parent does not affect its
     children. With ``since=0``, all offices are returned.
     """
     touched: dict[str, int] = {}
-    for table, _ in TABLES.values():
+    for table, _ in FACT_TABLES.values():
         if "office_id" not in table.c:
             continue
         for column in (table.c.since_version, table.c.until_version):
@@ -398,28 +414,28 @@ def touched_offices(connection: sa.Connection, *, since: int, until: int) -> dic
     return touched
 
 
-_ON_THE_WAY = ("held", "routed", "fetched", "parked")
+_UNFINISHED_STATES = ("held", "routed", "fetched", "parked")
 
 
-def undelivered(connection: sa.Connection) -> list[Undelivered]:
+def list_unfinished_deliveries(connection: sa.Connection) -> list[UndeliveredDocument]:
     """Return the unfinished deliveries, in the order of routing."""
-    from axis.directory.dry_run import Undelivered
+    from axis.directory.dry_run import UndeliveredDocument
 
     c = DELIVERY.c
     rows = connection.execute(
         sa.select(c.id, c.address, c.office_id)
-        .where(c.state.in_(_ON_THE_WAY))
+        .where(c.state.in_(_UNFINISHED_STATES))
         .order_by(c.routed_at, c.id)
     )
     return [
-        Undelivered(delivery_id=str(row.id), address=row.address, office_id=row.office_id)
+        UndeliveredDocument(delivery_id=str(row.id), address=row.address, office_id=row.office_id)
         for row in rows
     ]
 
 
-def certificates(connection: sa.Connection) -> list[CertificateHeld]:
+def list_bound_certificates(connection: sa.Connection) -> list[OfficeCertificateRef]:
     """Return the certificates that are bound to an office and not revoked."""
-    from axis.directory.dry_run import CertificateHeld
+    from axis.directory.dry_run import OfficeCertificateRef
 
     c = CERTIFICATE_BINDING.c
     rows = connection.execute(
@@ -429,6 +445,6 @@ def certificates(connection: sa.Connection) -> list[CertificateHeld]:
         .order_by(c.id)
     )
     return [
-        CertificateHeld(certificate=row.certificate_sha256.hex(), office_id=row.office_id)
+        OfficeCertificateRef(certificate=row.certificate_sha256.hex(), office_id=row.office_id)
         for row in rows
     ]

@@ -15,12 +15,12 @@ from typing import Any, Final, Protocol, TypeVar
 import sqlalchemy as sa
 from msgspec import structs
 
-from axis.directory.change import Change
-from axis.directory.records import FIELD_OF, Fact, Record, Recorded
+from axis.directory.change import DirectoryChange
+from axis.directory.records import RECORD_FIELD_BY_FACT_TYPE, OfficeRecord, SnapshotFact, StoredFact
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
     ActingFact,
     GroupFact,
     MemberFact,
@@ -28,38 +28,44 @@ from axis.directory.values import (
     ParentFact,
     StandingFact,
     SystemFact,
-    moment,
+    from_micros,
 )
 from axis.errors import AxisError
 from axis.store.bulk import insert_rows
-from axis.store.directory import GROUP_TABLES, TABLES, changes_between, load_directory, rows_of
+from axis.store.directory import (
+    FACT_TABLES,
+    GROUP_TABLES,
+    load_directory,
+    select_directory_changes,
+    select_facts,
+)
 from axis.store.engine import transaction
-from axis.store.tables.base import Instant
+from axis.store.tables.base import UtcTimestamp
 from axis.store.tables.directory import DIRECTORY_CHANGE, DIRECTORY_SOURCE, DIRECTORY_VERSION
 
 #: The number of facts inserted per batch.
-_LOT: Final = 5_000
+_INSERT_BATCH_SIZE: Final = 5_000
 
-_MANY: Final = 1_000  #: a table is analysed after more new facts than this
+_ANALYZE_THRESHOLD: Final = 1_000  #: a table is analysed after more new facts than this
 
-_ALL: Final = {**TABLES, **GROUP_TABLES}
+_ALL_FACT_TABLES: Final = {**FACT_TABLES, **GROUP_TABLES}
 
 
-class Planned(Protocol):
+class PlannedChange(Protocol):
     """A planned change to the directory, with a summary."""
 
     @property
-    def change(self) -> Change:
+    def change(self) -> DirectoryChange:
         """The directory facts to add and retire."""
 
     def summary(self) -> Mapping[str, Any]:
         """Return the summary that is stored with the change and shown in the history."""
 
 
-P = TypeVar("P", bound=Planned)
+P = TypeVar("P", bound=PlannedChange)
 
 #: Called with the number of recorded facts and their total.
-Progress = Callable[[int, int], None]
+ProgressCallback = Callable[[int, int], None]
 
 
 def lock_directory(connection: sa.Connection) -> int:
@@ -73,20 +79,20 @@ def lock_directory(connection: sa.Connection) -> int:
     return version or 0
 
 
-def unwatched(_done: int, _total: int) -> None:
+def ignore_progress(_done: int, _total: int) -> None:
     """Ignore progress reports; this is the default progress callback."""
 
 
-def record_change(
+def insert_directory_change(
     connection: sa.Connection,
-    change: Change,
+    change: DirectoryChange,
     *,
     kind: str,
     by: str,
     at: datetime,
     legal_basis: str = "",
     facts: Mapping[str, Any] | None = None,
-    progress: Progress = unwatched,
+    progress: ProgressCallback = ignore_progress,
 ) -> int:
     """Record a directory change and return the new version.
 
@@ -108,25 +114,27 @@ def record_change(
             facts=dict(facts or {}),
         )
     )
-    for fact_type, retired in _by_type(change.retired).items():
-        _retire(connection, fact_type, retired, version)
-    added = _by_type(change.added)
+    for fact_type, retired in _group_by_type(change.retired).items():
+        _retire_facts(connection, fact_type, retired, version)
+    added = _group_by_type(change.added)
     done = 0
     # offices first, because other facts refer to them
-    for fact_type, (table, names) in _ALL.items():
+    for fact_type, (table, names) in _ALL_FACT_TABLES.items():
         new = added.get(fact_type, [])
-        for start in range(0, len(new), _LOT):
-            batch = new[start : start + _LOT]
-            insert_rows(connection, table, [_row(table, names, fact, version) for fact in batch])
+        for start in range(0, len(new), _INSERT_BATCH_SIZE):
+            batch = new[start : start + _INSERT_BATCH_SIZE]
+            insert_rows(
+                connection, table, [_fact_to_row(table, names, fact, version) for fact in batch]
+            )
             done += len(batch)
             progress(done, len(change.added))
-        if len(new) > _MANY and connection.dialect.name == "postgresql":
+        if len(new) > _ANALYZE_THRESHOLD and connection.dialect.name == "postgresql":
             # A snapshot is read in batches; with old statistics, each batch would sort the table.
             connection.execute(sa.text(f"analyze {table.name}"))
     return version
 
 
-def change_directory(
+def update_directory(
     engine: sa.Engine,
     plan: Callable[[Directory], P],
     *,
@@ -135,7 +143,7 @@ def change_directory(
     at: datetime,
     legal_basis: str = "",
     dry_run: bool = False,
-    progress: Progress = unwatched,
+    progress: ProgressCallback = ignore_progress,
 ) -> tuple[P, int]:
     """Plan a change on the current directory and record it, in one transaction.
 
@@ -150,7 +158,7 @@ def change_directory(
         version = lock_directory(connection)
         planned = plan(load_directory(connection, version=version))
         if planned.change and not dry_run:
-            version = record_change(
+            version = insert_directory_change(
                 connection,
                 planned.change,
                 kind=kind,
@@ -163,32 +171,34 @@ def change_directory(
         return planned, version
 
 
-def _by_type(facts: Iterable[Recorded]) -> dict[type[Any], list[Recorded]]:
-    groups: dict[type[Any], list[Recorded]] = defaultdict(list)
+def _group_by_type(facts: Iterable[StoredFact]) -> dict[type[Any], list[StoredFact]]:
+    groups: dict[type[Any], list[StoredFact]] = defaultdict(list)
     for fact in facts:
         groups[type(fact)].append(fact)
     return groups
 
 
-def _row(table: sa.Table, names: Sequence[str], fact: Recorded, version: int) -> dict[str, Any]:
+def _fact_to_row(
+    table: sa.Table, names: Sequence[str], fact: StoredFact, version: int
+) -> dict[str, Any]:
     row: dict[str, Any] = {}
     for name, value in zip(names, structs.astuple(fact), strict=True):
-        row[name] = moment(value) if isinstance(table.c[name].type, Instant) else value
+        row[name] = from_micros(value) if isinstance(table.c[name].type, UtcTimestamp) else value
     row["since_version"] = version
     return row
 
 
-def _retire(
-    connection: sa.Connection, kind: type[Any], facts: Sequence[Recorded], version: int
+def _retire_facts(
+    connection: sa.Connection, kind: type[Any], facts: Sequence[StoredFact], version: int
 ) -> None:
-    table, names = _ALL[kind]
+    table, names = _ALL_FACT_TABLES[kind]
     for fact in facts:
         where: list[sa.ColumnElement[bool]] = [table.c.until_version.is_(None)]
         for name, value in zip(names, structs.astuple(fact), strict=True):
-            if value is None or value in (ALWAYS, FOREVER):
+            if value is None or value in (MIN_TIMESTAMP, MAX_TIMESTAMP):
                 where.append(table.c[name].is_(None))
-            elif isinstance(table.c[name].type, Instant):
-                where.append(table.c[name] == moment(value))
+            elif isinstance(table.c[name].type, UtcTimestamp):
+                where.append(table.c[name] == from_micros(value))
             else:
                 where.append(table.c[name] == value)
         result = connection.execute(sa.update(table).where(*where).values(until_version=version))
@@ -208,21 +218,21 @@ class RecordedChange:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Believed:
+class FactHistoryEntry:
     """A directory fact with the change that recorded it and any change that corrected it."""
 
-    fact: Fact
+    fact: SnapshotFact
     told: RecordedChange
     corrected: RecordedChange | None
 
 
-def history_of(connection: sa.Connection, office_id: str) -> list[Believed]:
+def list_office_history(connection: sa.Connection, office_id: str) -> list[FactHistoryEntry]:
     """Return all facts about an office, including corrected facts, in recording order.
 
     The result includes facts of other offices that name this office as their successor.
     """
-    found: list[tuple[Fact, int, int | None]] = []
-    for kind, (table, _) in TABLES.items():
+    found: list[tuple[SnapshotFact, int, int | None]] = []
+    for kind, (table, _) in FACT_TABLES.items():
         if "office_id" not in table.c:
             continue
         # Two conditions, so that each uses its partial index: valid facts, and corrected ones.
@@ -237,20 +247,22 @@ def history_of(connection: sa.Connection, office_id: str) -> list[Believed]:
             .where(own)
             .order_by(table.c.get("id", table.c.since_version))
         ).all()
-        facts = rows_of(connection, kind, own)
+        facts = select_facts(connection, kind, own)
         found += [(fact, row[0], row[1]) for fact, row in zip(facts, versions, strict=True)]
     needed = {v for _, since, until in found for v in (since, until) if v is not None}
-    changes = {change.version: change for change in _changes(connection, needed)}
+    changes = {change.version: change for change in _select_changes(connection, needed)}
     found.sort(key=lambda item: item[1])
     return [
-        Believed(
+        FactHistoryEntry(
             fact=fact, told=changes[since], corrected=changes[until] if until is not None else None
         )
         for fact, since, until in found
     ]
 
 
-def revoke_change(engine: sa.Engine, version: int, *, by: str, at: datetime, basis: str) -> int:
+def revert_directory_change(
+    engine: sa.Engine, version: int, *, by: str, at: datetime, basis: str
+) -> int:
     """Revert a directory change by recording its inverse, and return the new version.
 
     Raises:
@@ -261,16 +273,16 @@ def revoke_change(engine: sa.Engine, version: int, *, by: str, at: datetime, bas
         current = lock_directory(connection)
         if not 0 < version <= current:
             raise AxisError("directory.change-unknown", version=version)
-        original = changes_between(connection, version - 1, version, groups=True)
+        original = select_directory_changes(connection, version - 1, version, groups=True)
         directory = load_directory(connection, version=current)
-        change = Change(added=original.retired, retired=original.added)
-        _refuse_built_upon(directory, change, version)
+        change = DirectoryChange(added=original.retired, retired=original.added)
+        _require_no_dependent_changes(directory, change, version)
         # Also delete the lines of an imported file, so that it can be imported again.
         connection.execute(
             sa.delete(DIRECTORY_SOURCE).where(DIRECTORY_SOURCE.c.since_version == version)
         )
         try:
-            return record_change(
+            return insert_directory_change(
                 connection,
                 change,
                 kind="revoke",
@@ -283,41 +295,47 @@ def revoke_change(engine: sa.Engine, version: int, *, by: str, at: datetime, bas
             raise AxisError("directory.built-upon", office="–", version=version) from error
 
 
-def _refuse_built_upon(directory: Directory, change: Change, version: int) -> None:
+def _require_no_dependent_changes(
+    directory: Directory, change: DirectoryChange, version: int
+) -> None:
     for fact in change.retired:
         if isinstance(fact, (SystemFact, GroupFact, MemberFact)):
             continue
-        record = directory.record(fact.office_id)
-        if record is None or (not isinstance(fact, OfficeFact) and not _believes(record, fact)):
+        record = directory.get_record(fact.office_id)
+        if record is None or (not isinstance(fact, OfficeFact) and not _has_fact(record, fact)):
             raise AxisError("directory.built-upon", office=fact.office_id, version=version)
-    draft = directory.draft()
-    draft.apply(Change(retired=tuple(f for f in change.retired if not isinstance(f, OfficeFact))))
+    draft = directory.create_draft()
+    draft.apply(
+        DirectoryChange(retired=tuple(f for f in change.retired if not isinstance(f, OfficeFact)))
+    )
     for fact in change.retired:
         if isinstance(fact, OfficeFact):
-            record = draft.record(fact.office_id)
-            named = any(True for _ in draft.predecessors(fact.office_id)) or any(
-                True for _ in draft.every_child(fact.office_id)
+            record = draft.get_record(fact.office_id)
+            named = any(True for _ in draft.iter_predecessors(fact.office_id)) or any(
+                True for _ in draft.iter_all_children(fact.office_id)
             )
-            if record is not None and (named or record != Record(record.office_id, record.kind)):
+            if record is not None and (
+                named or record != OfficeRecord(record.office_id, record.kind)
+            ):
                 raise AxisError("directory.built-upon", office=fact.office_id, version=version)
     for added in change.added:
         if isinstance(added, (StandingFact, ParentFact, ActingFact)):
-            record = draft.record(added.office_id)
-            for other in _alike(record, added) if record else ():
+            record = draft.get_record(added.office_id)
+            for other in _get_facts_of_same_type(record, added) if record else ():
                 if other.start < added.end and added.start < other.end:
                     raise AxisError("directory.built-upon", office=added.office_id, version=version)
 
 
-def _believes(record: Record, fact: Fact) -> bool:
-    return fact in _alike(record, fact)
+def _has_fact(record: OfficeRecord, fact: SnapshotFact) -> bool:
+    return fact in _get_facts_of_same_type(record, fact)
 
 
-def _alike(record: Record, fact: Fact) -> tuple[Any, ...]:
-    facts: tuple[Any, ...] = getattr(record, FIELD_OF[type(fact)])
+def _get_facts_of_same_type(record: OfficeRecord, fact: SnapshotFact) -> tuple[Any, ...]:
+    facts: tuple[Any, ...] = getattr(record, RECORD_FIELD_BY_FACT_TYPE[type(fact)])
     return facts
 
 
-def _changes(connection: sa.Connection, versions: set[int]) -> list[RecordedChange]:
+def _select_changes(connection: sa.Connection, versions: set[int]) -> list[RecordedChange]:
     c = DIRECTORY_CHANGE.c
     rows = connection.execute(
         sa.select(c.version, c.kind, c.recorded_at, c.recorded_by, c.legal_basis).where(

@@ -11,32 +11,42 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.directory.change import Change
+from axis.directory.change import DirectoryChange
 from axis.directory.errors import DirectoryRefusedError
-from axis.directory.records import name_at
+from axis.directory.records import get_name_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import CodeFact
 from axis.directory.vn2025 import (
-    BASIS_COMMUNES,
-    COLUMNS,
-    COMMUNES,
-    PROVINCES,
-    SUCCESSION,
-    Files,
-    read_files,
+    COLUMNS_BY_FILE,
+    COMMUNES_FILE,
+    COMMUNES_LEGAL_BASIS,
+    PROVINCES_FILE,
+    SUCCESSION_FILE,
+    ReformDataFiles,
+    read_reform_files,
 )
-from axis.directory.vn2025_export import Source, encode_rows, export_rows, sources_of
-from axis.directory.vn2025_facts import facts_of
-from axis.errors import AxisError, Place
-from axis.formats.problems import Problems
+from axis.directory.vn2025_export import (
+    ImportedSourceRow,
+    encode_csv_rows,
+    export_reform_rows,
+    iter_source_rows,
+)
+from axis.directory.vn2025_facts import iter_reform_facts
+from axis.errors import AxisError, ErrorLocation
+from axis.formats.problems import TableErrorCollector
 from axis.store.directory import load_directory
-from axis.store.directory_changes import Progress, lock_directory, record_change, unwatched
+from axis.store.directory_changes import (
+    ProgressCallback,
+    ignore_progress,
+    insert_directory_change,
+    lock_directory,
+)
 from axis.store.engine import transaction
 from axis.store.tables.directory import DIRECTORY_SOURCE
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ImportedFiles:
+class ReformImportResult:
     """The result of importing the province, commune and succession files."""
 
     provinces: int
@@ -47,15 +57,15 @@ class ImportedFiles:
     version: int
 
 
-def import_vn2025(
+def import_vn2025_files(
     engine: sa.Engine,
     contents: Mapping[str, bytes],
     *,
     by: str,
     at: datetime,
     dry_run: bool,
-    progress: Progress = unwatched,
-) -> ImportedFiles:
+    progress: ProgressCallback = ignore_progress,
+) -> ReformImportResult:
     """Import the 2025 province, commune and succession files in one transaction.
 
     Repeating the import has no effect.
@@ -64,34 +74,36 @@ def import_vn2025(
         DirectoryRefusedError: the files contradict themselves, the directory or an earlier import.
             Every problem is listed with its file, line and column.
     """
-    problems = Problems()
-    files = read_files(contents, problems)
-    _refuse(problems)
+    problems = TableErrorCollector()
+    files = read_reform_files(contents, problems)
+    _raise_if_problems(problems)
     with transaction(engine) as connection:
         version = lock_directory(connection)
-        known = _sources(connection)
-        change = Change()
+        known = _list_source_lines(connection)
+        change = DirectoryChange()
         if known:
             base = load_directory(connection, version=max(since for since, _ in known))
-            _compare(base, [source for _, source in known], files, problems)
+            _compare_with_earlier_import(base, [source for _, source in known], files, problems)
         else:
             directory = load_directory(connection, version=version)
-            change = Change(added=tuple(facts_of(files)))
-            _refuse_taken(directory, change, problems)
-        _refuse(problems)
+            change = DirectoryChange(added=tuple(iter_reform_facts(files)))
+            _report_duplicate_codes(directory, change, problems)
+        _raise_if_problems(problems)
         if change and not dry_run:
-            version = record_change(
+            version = insert_directory_change(
                 connection,
                 change,
                 kind="import-vn2025",
                 by=by,
                 at=at,
-                legal_basis=BASIS_COMMUNES,
+                legal_basis=COMMUNES_LEGAL_BASIS,
                 facts=dict(files.explained),
                 progress=progress,
             )
-            _keep(connection, sources_of(directory.advance(change, version), files), version)
-    return ImportedFiles(
+            _insert_source_lines(
+                connection, iter_source_rows(directory.advance(change, version), files), version
+            )
+    return ReformImportResult(
         provinces=len(files.provinces),
         communes=len(files.communes),
         edges=len(files.succession),
@@ -101,23 +113,32 @@ def import_vn2025(
     )
 
 
-def export_vn2025(connection: sa.Connection) -> dict[str, bytes]:
+def export_vn2025_files(connection: sa.Connection) -> dict[str, bytes]:
     """Export the current directory as the three 2025 reform files, keyed by file name.
 
     Raises:
         AxisError: ``directory.never-imported``: the files were never imported.
     """
-    sources = [source for _, source in _sources(connection)]
+    sources = [source for _, source in _list_source_lines(connection)]
     if not sources:
         raise AxisError("directory.never-imported")
-    rows = export_rows(load_directory(connection), sources)
-    return {name: encode_rows(columns, rows[name]) for name, columns in COLUMNS.items()}
+    rows = export_reform_rows(load_directory(connection), sources)
+    return {name: encode_csv_rows(columns, rows[name]) for name, columns in COLUMNS_BY_FILE.items()}
 
 
-def _compare(base: Directory, known: Sequence[Source], files: Files, problems: Problems) -> None:
+def _compare_with_earlier_import(
+    base: Directory,
+    known: Sequence[ImportedSourceRow],
+    files: ReformDataFiles,
+    problems: TableErrorCollector,
+) -> None:
     """Report the lines of the files that differ from the earlier import."""
-    lines = {PROVINCES: files.provinces, COMMUNES: files.communes, SUCCESSION: files.succession}
-    for name, before in export_rows(base, known).items():
+    lines = {
+        PROVINCES_FILE: files.provinces,
+        COMMUNES_FILE: files.communes,
+        SUCCESSION_FILE: files.succession,
+    }
+    for name, before in export_reform_rows(base, known).items():
         current = lines[name]
         for row, line in zip(before, current, strict=False):
             for column, cell in line.cells.items():
@@ -136,7 +157,7 @@ def _compare(base: Directory, known: Sequence[Source], files: Files, problems: P
             problems.add(
                 AxisError(
                     "directory.contradiction",
-                    place=Place(line=min(len(before), len(current)) + 2),
+                    place=ErrorLocation(line=min(len(before), len(current)) + 2),
                     file=name,
                     column="the number of lines",
                     got=len(current),
@@ -145,13 +166,15 @@ def _compare(base: Directory, known: Sequence[Source], files: Files, problems: P
             )
 
 
-def _refuse_taken(directory: Directory, change: Change, problems: Problems) -> None:
+def _report_duplicate_codes(
+    directory: Directory, change: DirectoryChange, problems: TableErrorCollector
+) -> None:
     for fact in change.added:
         if not isinstance(fact, CodeFact):
             continue
-        for holder in directory.holders(fact.code):
-            record = directory.record(holder.office_id)
-            name = name_at(record, holder.start) if record else ""
+        for holder in directory.get_code_holders(fact.code):
+            record = directory.get_record(holder.office_id)
+            name = get_name_at(record, holder.start) if record else ""
             problems.add(
                 AxisError(
                     "directory.code-taken", code=fact.code, name=name, office_id=holder.office_id
@@ -159,22 +182,22 @@ def _refuse_taken(directory: Directory, change: Change, problems: Problems) -> N
             )
 
 
-def _refuse(problems: Problems) -> None:
+def _raise_if_problems(problems: TableErrorCollector) -> None:
     if problems:
-        raise DirectoryRefusedError.of(problems.sorted(), source="the files")
+        raise DirectoryRefusedError.from_problems(problems.sorted(), source="the files")
 
 
-def _sources(connection: sa.Connection) -> list[tuple[int, Source]]:
+def _list_source_lines(connection: sa.Connection) -> list[tuple[int, ImportedSourceRow]]:
     c = DIRECTORY_SOURCE.c
     rows = connection.execute(
         sa.select(c.file, c.line, c.cells, c.since_version)
-        .where(c.file.in_(list(COLUMNS)))
+        .where(c.file.in_(list(COLUMNS_BY_FILE)))
         .order_by(c.file, c.line)
     )
     return [
         (
             row.since_version,
-            Source(
+            ImportedSourceRow(
                 file=row.file,
                 line=row.line,
                 offices=row.cells["offices"],
@@ -185,7 +208,9 @@ def _sources(connection: sa.Connection) -> list[tuple[int, Source]]:
     ]
 
 
-def _keep(connection: sa.Connection, sources: Iterable[Source], version: int) -> None:
+def _insert_source_lines(
+    connection: sa.Connection, sources: Iterable[ImportedSourceRow], version: int
+) -> None:
     connection.execute(
         sa.insert(DIRECTORY_SOURCE),
         [

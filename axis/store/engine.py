@@ -24,17 +24,17 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError, OperationalError
 
 from axis.errors import AxisError
-from axis.store.bulk import driver_errors
+from axis.store.bulk import get_driver_error_class
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
 from axis.store.tables.directory import DIRECTORY_VERSION
 from axis.store.tables.trust import TRUST_VERSION
 from axis.store.tables.types import TYPE_CHANGE
-from axis.trust.file_modes import close_to_others
+from axis.trust.file_modes import restrict_to_owner
 
 #: A connection that has been idle for this long is checked before its next use.
-RESTED_S: Final = 1.0
-_USED_AT: Final = "axis used at"
-_CREATING: Final = threading.Lock()
+IDLE_CHECK_AFTER_S: Final = 1.0
+_LAST_USED_KEY: Final = "axis used at"
+_FILE_CREATION_LOCK: Final = threading.Lock()
 
 
 def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
@@ -51,7 +51,7 @@ def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
             hide_parameters=True,
             connect_args={"timeout": 60, "check_same_thread": False},
         )
-        sa.event.listen(engine, "do_connect", lambda *_: _keep_private(path))
+        sa.event.listen(engine, "do_connect", lambda *_: _restrict_file_permissions(path))
         sa.event.listen(engine, "connect", _prepare_sqlite)
         sa.event.listen(engine, "begin", _begin_immediate)
         return engine
@@ -62,33 +62,33 @@ def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
         max_overflow=pool_size,
         pool_use_lifo=True,
     )
-    _check_rested(engine)
+    _install_idle_check(engine)
     return engine
 
 
-def _check_rested(engine: sa.Engine) -> None:
+def _install_idle_check(engine: sa.Engine) -> None:
     """Check idle connections on checkout, and replace them if they are broken.
 
     This avoids a round trip in every transaction.
     """
 
     def check(connection: Any, record: Any, _proxy: object) -> None:
-        used_at = record.info.get(_USED_AT)
-        if used_at is None or time.monotonic() - used_at < RESTED_S:
+        used_at = record.info.get(_LAST_USED_KEY)
+        if used_at is None or time.monotonic() - used_at < IDLE_CHECK_AFTER_S:
             return
         try:
             engine.dialect.do_ping(connection)
-        except driver_errors() as error:
+        except get_driver_error_class() as error:
             raise sa.exc.InvalidatePoolError from error
 
     def note(_connection: object, record: Any) -> None:
-        record.info[_USED_AT] = time.monotonic()
+        record.info[_LAST_USED_KEY] = time.monotonic()
 
     sa.event.listen(engine, "checkout", check)
     sa.event.listen(engine, "checkin", note)
 
 
-def open_reader(url: str, *, answer_s: float = 4.0) -> sa.Engine:
+def open_read_only_engine(url: str, *, answer_s: float = 4.0) -> sa.Engine:
     """Return a read-only engine with short time-outs, for monitoring.
 
     It does not create a missing SQLite file, and never blocks writers.
@@ -125,12 +125,12 @@ def transaction(engine: sa.Engine) -> Iterator[sa.Connection]:
         with engine.begin() as connection:
             yield connection
     except DBAPIError as error:
-        _explain(engine, error)
+        _translate_database_error(engine, error)
         raise
 
 
 @contextmanager
-def reading(engine: sa.Engine) -> Iterator[sa.Connection]:
+def open_read_connection(engine: sa.Engine) -> Iterator[sa.Connection]:
     """Open a connection for read queries that do not need a consistent snapshot.
 
     On PostgreSQL it is in autocommit mode: without begin and commit, a query is one round trip.
@@ -147,11 +147,11 @@ def reading(engine: sa.Engine) -> Iterator[sa.Connection]:
         with engine.connect() as opened:
             yield opened.execution_options(isolation_level="AUTOCOMMIT")
     except DBAPIError as error:
-        _explain(engine, error)
+        _translate_database_error(engine, error)
         raise
 
 
-def check_durability(engine: sa.Engine) -> None:
+def require_durability(engine: sa.Engine) -> None:
     """Raise an error if the database is configured so that it could lose a commit.
 
     Raises:
@@ -160,12 +160,12 @@ def check_durability(engine: sa.Engine) -> None:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        for setting, value in durability(connection).items():
-            if value in UNSAFE.get(setting, ()):
+        for setting, value in select_durability_settings(connection).items():
+            if value in UNSAFE_SETTING_VALUES.get(setting, ()):
                 raise AxisError("store.unsafe", setting=setting, got=value)
 
 
-def durability(connection: sa.Connection) -> dict[str, str]:
+def select_durability_settings(connection: sa.Connection) -> dict[str, str]:
     """Return the current settings that decide whether a commit survives a power failure."""
     if connection.dialect.name != "postgresql":
         names = ("synchronous", "journal_mode", "foreign_keys")
@@ -175,10 +175,10 @@ def durability(connection: sa.Connection) -> dict[str, str]:
 
 
 #: PostgreSQL's SQLSTATE codes for a missing table and a missing column.
-_NOT_THERE: Final = frozenset({"42P01", "42703"})
+_MISSING_OBJECT_SQLSTATES: Final = frozenset({"42P01", "42703"})
 
 
-def _explain(engine: sa.Engine, error: DBAPIError) -> None:
+def _translate_database_error(engine: sa.Engine, error: DBAPIError) -> None:
     """Raise a specific error for a database driver error, or return if none applies.
 
     Raises:
@@ -186,28 +186,28 @@ def _explain(engine: sa.Engine, error: DBAPIError) -> None:
         DatabaseUnavailableError: the database cannot be reached, or the connection was lost.
     """
     text = str(error.orig).strip()
-    is_missing = getattr(error.orig, "sqlstate", None) in _NOT_THERE or text.startswith(
-        ("no such table", "no such column")
-    )
+    is_missing = getattr(
+        error.orig, "sqlstate", None
+    ) in _MISSING_OBJECT_SQLSTATES or text.startswith(("no such table", "no such column"))
     if is_missing:
-        refuse_other_revision(engine, error)
+        raise_if_schema_outdated(engine, error)
         return
     if isinstance(error, OperationalError) or error.connection_invalidated:
         raise DatabaseUnavailableError(reason=text) from error
 
 
-def _keep_private(path: str) -> None:
+def _restrict_file_permissions(path: str) -> None:
     """Create or restrict the SQLite database files so that only the owner can read them.
 
     SQLite gives its auxiliary files the mode of the database file.
     """
-    with _CREATING, suppress(OSError):  # SQLite then reports the problem
+    with _FILE_CREATION_LOCK, suppress(OSError):  # SQLite then reports the problem
         # Never open a database that may be in use: closing any descriptor of a file releases all
         # POSIX locks of this process on it, and another process then deletes the write-ahead log.
         if not Path(path).exists():
             os.close(os.open(path, os.O_RDWR | os.O_CREAT, 0o600))
         for file in (Path(path), Path(f"{path}-wal"), Path(f"{path}-shm")):
-            close_to_others(file)
+            restrict_to_owner(file)
 
 
 def _prepare_sqlite(connection: Any, _record: object) -> None:
@@ -227,7 +227,7 @@ def _begin_immediate(connection: sa.Connection) -> None:
 
 
 #: Setting → the values with which the axis refuses to work.
-UNSAFE: Final[Mapping[str, frozenset[str]]] = {
+UNSAFE_SETTING_VALUES: Final[Mapping[str, frozenset[str]]] = {
     "fsync": frozenset({"off"}),
     "full_page_writes": frozenset({"off"}),
     "synchronous_commit": frozenset({"off"}),
@@ -237,7 +237,7 @@ UNSAFE: Final[Mapping[str, frozenset[str]]] = {
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Right:
+class RoleMembership:
     """The role membership and superuser status of a database user."""
 
     user: str  #: the user who connected, even if another role was set since
@@ -245,10 +245,10 @@ class Right:
     is_superuser: bool
 
 
-def right_of(connection: sa.Connection, role: str) -> Right:
+def select_role_membership(connection: sa.Connection, role: str) -> RoleMembership:
     """Return whether the user of this connection has ``role``; SQLite has no roles."""
     if connection.dialect.name != "postgresql":
-        return Right(user="", has_role=False, is_superuser=False)
+        return RoleMembership(user="", has_role=False, is_superuser=False)
     row = connection.execute(
         sa.text(
             "select session_user::text as name, u.rolsuper,"
@@ -258,25 +258,25 @@ def right_of(connection: sa.Connection, role: str) -> Right:
         ),
         {"role": role},
     ).one()
-    return Right(user=row.name, has_role=row.has, is_superuser=row.rolsuper)
+    return RoleMembership(user=row.name, has_role=row.has, is_superuser=row.rolsuper)
 
 
 #: Built once, because it runs many times a second.
-_VERSIONS: Final = sa.select(
+_SELECT_VERSIONS: Final = sa.select(
     sa.select(DIRECTORY_VERSION.c.version).scalar_subquery(),
     sa.select(TRUST_VERSION.c.version).scalar_subquery(),
     sa.select(TYPE_CHANGE.c.version).scalar_subquery(),
 )
 
 
-def reference_versions(connection: sa.Connection) -> tuple[int, int, int]:
+def select_reference_versions(connection: sa.Connection) -> tuple[int, int, int]:
     """Return the versions of the directory, certificates and message types (0 if empty)."""
-    directory, registry, types = connection.execute(_VERSIONS).one()
+    directory, registry, types = connection.execute(_SELECT_VERSIONS).one()
     return directory or 0, registry or 0, types or 0
 
 
 #: The lines with which a migration declares its revisions; alembic requires them.
-_SAYS: Final = re.compile(
+_REVISION_PATTERN: Final = re.compile(
     r"^(revision|down_revision)(?:: [^=]+)? = [\"']([\w.-]+)[\"']", re.MULTILINE
 )
 #: Alembic's own table.
@@ -284,18 +284,18 @@ _VERSION: Final = sa.table("alembic_version", sa.column("version_num"))
 
 
 @cache
-def head_revision() -> str:
+def get_head_revision() -> str:
     """Return the latest migration revision, which this version of the software requires."""
     declared: dict[str, set[str]] = {"revision": set(), "down_revision": set()}
     for file in files("migrations").joinpath("versions").iterdir():
         if file.name.endswith(".py"):
-            for name, revision in _SAYS.findall(file.read_text(encoding="utf-8")):
+            for name, revision in _REVISION_PATTERN.findall(file.read_text(encoding="utf-8")):
                 declared[name].add(revision)
     heads = declared["revision"] - declared["down_revision"]
     return heads.pop() if len(heads) == 1 else "empty"
 
 
-def current_revision(connection: sa.Connection) -> str | None:
+def select_current_revision(connection: sa.Connection) -> str | None:
     """Return the revision of the schema; None if the database is empty."""
     if not sa.inspect(connection).has_table(_VERSION.name):
         return None
@@ -303,7 +303,7 @@ def current_revision(connection: sa.Connection) -> str | None:
     return revision
 
 
-def refuse_other_revision(engine: sa.Engine, error: BaseException) -> None:
+def raise_if_schema_outdated(engine: sa.Engine, error: BaseException) -> None:
     """Raise an error if a schema revision mismatch explains a missing table or column.
 
     If this function returns, ``error`` is caused by a bug in the axis.
@@ -313,8 +313,8 @@ def refuse_other_revision(engine: sa.Engine, error: BaseException) -> None:
     """
     try:
         with engine.connect() as connection:
-            got = current_revision(connection) or "empty"
+            got = select_current_revision(connection) or "empty"
     except DBAPIError:
         return  # the database is unavailable now; the caller raises the first error
-    if got != (expected := head_revision()):
+    if got != (expected := get_head_revision()):
         raise SchemaOutdatedError(got=got, expected=expected) from error

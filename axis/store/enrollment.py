@@ -12,7 +12,7 @@ from axis.store.tables.webhooks import ENROLLMENT
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Enrollment:
+class EnrollmentRecord:
     """The stored enrollment of a system for an office."""
 
     id: str
@@ -35,42 +35,44 @@ class Enrollment:
     office_id: str | None = None  #: None if created by a version that stored only the code
 
 
-def add_enrollment(connection: sa.Connection, enrollment: Enrollment) -> None:
+def insert_enrollment(connection: sa.Connection, enrollment: EnrollmentRecord) -> None:
     """Insert a new enrollment."""
-    connection.execute(sa.insert(ENROLLMENT).values(**_values(enrollment)))
+    connection.execute(sa.insert(ENROLLMENT).values(**_to_column_values(enrollment)))
 
 
-def save_enrollment(connection: sa.Connection, enrollment: Enrollment) -> None:
+def save_enrollment(connection: sa.Connection, enrollment: EnrollmentRecord) -> None:
     """Update an enrollment."""
     connection.execute(
-        sa.update(ENROLLMENT).where(ENROLLMENT.c.id == enrollment.id).values(**_values(enrollment))
+        sa.update(ENROLLMENT)
+        .where(ENROLLMENT.c.id == enrollment.id)
+        .values(**_to_column_values(enrollment))
     )
 
 
-def enrollment_by_id(connection: sa.Connection, enrollment_id: str) -> Enrollment | None:
+def lock_enrollment(connection: sa.Connection, enrollment_id: str) -> EnrollmentRecord | None:
     """Lock and return an enrollment by its ID, or return None."""
     query = sa.select(ENROLLMENT).where(ENROLLMENT.c.id == enrollment_id).with_for_update()
     row = connection.execute(query).first()
-    return None if row is None else _enrollment(row)
+    return None if row is None else _row_to_enrollment(row)
 
 
-def enrollment_of_token(connection: sa.Connection, token_id: str) -> Enrollment | None:
+def lock_enrollment_by_token(connection: sa.Connection, token_id: str) -> EnrollmentRecord | None:
     """Lock and return the enrollment that a current or replaced token belongs to."""
     c = ENROLLMENT.c
     matches = sa.or_(c.token_id == token_id, c.former_token_id == token_id)
     row = connection.execute(sa.select(ENROLLMENT).where(matches).with_for_update()).first()
-    return None if row is None else _enrollment(row)
+    return None if row is None else _row_to_enrollment(row)
 
 
-def list_enrollments(connection: sa.Connection) -> list[Enrollment]:
+def select_enrollments(connection: sa.Connection) -> list[EnrollmentRecord]:
     """Return all enrollments, newest first."""
     query = sa.select(ENROLLMENT).order_by(ENROLLMENT.c.created_at.desc(), ENROLLMENT.c.id)
-    return [_enrollment(row) for row in connection.execute(query)]
+    return [_row_to_enrollment(row) for row in connection.execute(query)]
 
 
-def _enrollment(row: sa.Row[Any]) -> Enrollment:
-    return Enrollment(**{name: getattr(row, name) for name in Enrollment.__slots__})
+def _row_to_enrollment(row: sa.Row[Any]) -> EnrollmentRecord:
+    return EnrollmentRecord(**{name: getattr(row, name) for name in EnrollmentRecord.__slots__})
 
 
-def _values(enrollment: Enrollment) -> dict[str, Any]:
-    return {name: getattr(enrollment, name) for name in Enrollment.__slots__}
+def _to_column_values(enrollment: EnrollmentRecord) -> dict[str, Any]:
+    return {name: getattr(enrollment, name) for name in EnrollmentRecord.__slots__}

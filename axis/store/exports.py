@@ -4,18 +4,18 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.ledger.entry import SealedEntry
-from axis.store.ledger import append
+from axis.ledger.entry import SealedLedgerEntry
+from axis.store.ledger import append_ledger_entries
 
 
-def record_export(connection: sa.Connection, entry: SealedEntry) -> None:
+def insert_export_entry(connection: sa.Connection, entry: SealedLedgerEntry) -> None:
     """Add the ledger entry for an export to the ledger inbox, idempotently.
 
     On PostgreSQL this calls a function that runs with its owner's rights and accepts only such
     entries, so that an auditor needs no write access.
     """
     if connection.dialect.name != "postgresql":
-        append(connection, [entry])
+        append_ledger_entries(connection, [entry])
         return
     connection.execute(
         sa.select(

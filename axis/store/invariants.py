@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from axis.store.tables.delivery import PACKAGE
 
 #: Name of a violation → the query that returns the IDs of the violating rows.
-CONTRADICTIONS: Final[Mapping[str, str]] = {
+INVARIANT_QUERIES: Final[Mapping[str, str]] = {
     # I1: every accepted package is delivered somewhere
     "accepted-without-delivery": """
         select p.id from package p where p.accepted
@@ -60,13 +60,17 @@ CONTRADICTIONS: Final[Mapping[str, str]] = {
 }
 
 
-def contradictions(connection: sa.Connection, name: str, *, limit: int = 1000) -> list[UUID]:
-    """Return the ids of rows that violate the invariant ``name`` of :data:`CONTRADICTIONS`."""
-    query = sa.text(f"{CONTRADICTIONS[name]} limit {limit:d}")
-    return [_uuid(value) for value in connection.scalars(query)]
+def find_invariant_violations(
+    connection: sa.Connection, name: str, *, limit: int = 1000
+) -> list[UUID]:
+    """Return the ids of rows that violate the invariant ``name`` of :data:`INVARIANT_QUERIES`."""
+    query = sa.text(f"{INVARIANT_QUERIES[name]} limit {limit:d}")
+    return [_to_uuid(value) for value in connection.scalars(query)]
 
 
-def missing_entries(connection: sa.Connection, entry_ids: Mapping[UUID, UUID]) -> list[UUID]:
+def find_missing_ledger_entries(
+    connection: sa.Connection, entry_ids: Mapping[UUID, UUID]
+) -> list[UUID]:
     """Return the keys of ``entry_ids`` whose entry is neither in the ledger nor in its inbox."""
     known: set[UUID] = set()
     for table in ("ledger_inbox", "ledger_entry"):  # in the direction in which entries move
@@ -80,7 +84,7 @@ def missing_entries(connection: sa.Connection, entry_ids: Mapping[UUID, UUID]) -
     return [key for key, entry_id in entry_ids.items() if entry_id not in known]
 
 
-def packages_after(
+def list_package_summaries(
     connection: sa.Connection, last: UUID | None, *, limit: int
 ) -> list[sa.Row[Any]]:
     """Return a page of package IDs, digests, sizes and verdicts, sorted by ID."""
@@ -96,5 +100,5 @@ def packages_after(
     return list(connection.execute(query.order_by(PACKAGE.c.id).limit(limit)))
 
 
-def _uuid(value: object) -> UUID:
+def _to_uuid(value: object) -> UUID:
     return value if isinstance(value, UUID) else UUID(str(value))

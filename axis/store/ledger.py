@@ -16,9 +16,9 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.ledger.entry import LoggedEntry, SealedEntry
-from axis.ledger.row_check import PlainRow, plain
-from axis.store.bulk import NewRows
+from axis.ledger.entry import SealedLedgerEntry, StoredLedgerEntry
+from axis.ledger.row_check import LedgerRowTuple, to_row_tuple
+from axis.store.bulk import InsertBatch
 from axis.store.engine import transaction
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_HEAD, LEDGER_INBOX, LEDGER_NOTARY
 
@@ -31,18 +31,18 @@ _COLUMNS: Final = (
     "salt",
     "opening",
 )
-_NAMES: Final = ", ".join(_COLUMNS)
-_TYPES: Final = dict(zip(_COLUMNS, ("uuid",) * 3 + ("bytea",) * 4, strict=True))
-_VALUES: Final = attrgetter(*_COLUMNS)
+_COLUMN_LIST: Final = ", ".join(_COLUMNS)
+_COLUMN_TYPES: Final = dict(zip(_COLUMNS, ("uuid",) * 3 + ("bytea",) * 4, strict=True))
+_VALUES_GETTER: Final = attrgetter(*_COLUMNS)
 
-_APPEND: Final = f"""
-insert into ledger_inbox ({_NAMES}) select * from unnest(
+_APPEND_SQL: Final = f"""
+insert into ledger_inbox ({_COLUMN_LIST}) select * from unnest(
   %b::uuid[], %b::uuid[], %b::uuid[], %b::bytea[], %b::bytea[], %b::bytea[], %b::bytea[]
 ) on conflict do nothing
 """  # noqa: S608  constants only
 
 #: Moves the oldest rows of the inbox into the log; duplicates are dropped.
-_SEQUENCE: Final = f"""
+_SEQUENCE_SQL: Final = f"""
 with taken as (
   delete from ledger_inbox where position in (
     select position from ledger_inbox order by position limit %(limit)b
@@ -51,8 +51,8 @@ with taken as (
   select *, row_number() over (order by position) - 1 as place from taken
   where not exists (select 1 from ledger_entry e where e.entry_id = taken.entry_id)
 ), moved as (
-  insert into ledger_entry (log, leaf_index, {_NAMES})
-  select %(log)b, %(size)b + place, {_NAMES} from fresh order by place
+  insert into ledger_entry (log, leaf_index, {_COLUMN_LIST})
+  select %(log)b, %(size)b + place, {_COLUMN_LIST} from fresh order by place
   returning 1
 )
 select (select count(*) from moved), (select count(*) from taken)
@@ -60,43 +60,43 @@ select (select count(*) from moved), (select count(*) from taken)
 
 #: Forces index scans for the rest of the transaction. The size of the inbox varies so much that its
 #: statistics mislead PostgreSQL: it has read the whole log for each entry that it sequenced.
-_BY_INDEX: Final = """
+_FORCE_INDEX_SCAN_SQL: Final = """
 set local enable_seqscan = off; set local enable_hashjoin = off; set local enable_mergejoin = off
 """
 
-_LOGGED: Final = ("log", "leaf_index", *_COLUMNS)
+_LOG_COLUMNS: Final = ("log", "leaf_index", *_COLUMNS)
 
-_BULK: Final = f"""
-select {", ".join(_LOGGED)} from ledger_entry
+_SELECT_RANGE_SQL: Final = f"""
+select {", ".join(_LOG_COLUMNS)} from ledger_entry
 where log = %b and leaf_index >= %b and leaf_index < %b order by leaf_index
 """  # noqa: S608  constants only
 
 
 #: Ids are read as text, in the form of ``str(UUID)``, because they are only compared.
-_PLAIN: Final = """
+_SELECT_RAW_RANGE_SQL: Final = """
 select leaf_index, entry_id::text, package_id::text, delivery_id::text,
   leaf, leaf_hash, salt, opening
 from ledger_entry where log = %b and leaf_index >= %b and leaf_index < %b order by leaf_index
 """
 
 #: The last column is the order in the inbox. One statement sees each entry once.
-_ABOUT: Final = f"""
-select {", ".join(_LOGGED)}, leaf_index from ledger_entry where package_id = any(%b::uuid[])
+_SELECT_BY_PACKAGE_SQL: Final = f"""
+select {", ".join(_LOG_COLUMNS)}, leaf_index from ledger_entry where package_id = any(%b::uuid[])
 union all
-select null, null, {_NAMES}, position from ledger_inbox where package_id = any(%b::uuid[])
-order by 1 nulls last, {len(_LOGGED) + 1}
+select null, null, {_COLUMN_LIST}, position from ledger_inbox where package_id = any(%b::uuid[])
+order by 1 nulls last, {len(_LOG_COLUMNS) + 1}
 """  # noqa: S608  constants only
 
 #: Built once, because the notary runs it several times a second.
-_ANY_WAITING: Final = sa.select(LEDGER_INBOX.c.position).limit(1)
+_SELECT_ANY_PENDING: Final = sa.select(LEDGER_INBOX.c.position).limit(1)
 
-_LEAVES: Final = """
+_SELECT_LEAVES_SQL: Final = """
 select leaf_index, leaf from ledger_entry
 where log = %b and leaf_index >= %b and leaf_index < %b order by leaf_index
 """
 
 
-class Moved(NamedTuple):
+class SequencingResult(NamedTuple):
     """The result of moving entries from the ledger inbox to the log."""
 
     taken: int  #: rows removed from the inbox, duplicates included; 0 if it was empty
@@ -104,16 +104,18 @@ class Moved(NamedTuple):
     size: int  #: entries in the log now
 
 
-def new_entries(entries: Sequence[SealedEntry]) -> NewRows:
+def build_ledger_rows(entries: Sequence[SealedLedgerEntry]) -> InsertBatch:
     """Build the rows for a PostgreSQL bulk insert of ledger entries about new packages.
 
-    These entries cannot be in the inbox yet, so the duplicate check of :func:`append` is not
-    needed.
+    These entries cannot be in the inbox yet, so the duplicate check of
+    :func:`append_ledger_entries` is not needed.
     """
-    return NewRows(LEDGER_INBOX.name, _TYPES, [_VALUES(entry) for entry in entries])
+    return InsertBatch(
+        LEDGER_INBOX.name, _COLUMN_TYPES, [_VALUES_GETTER(entry) for entry in entries]
+    )
 
 
-def append(connection: sa.Connection, entries: Sequence[SealedEntry]) -> None:
+def append_ledger_entries(connection: sa.Connection, entries: Sequence[SealedLedgerEntry]) -> None:
     """Append entries to the ledger inbox, in order and idempotently.
 
     The entries are written in the caller's transaction.
@@ -122,13 +124,13 @@ def append(connection: sa.Connection, entries: Sequence[SealedEntry]) -> None:
         return
     if connection.dialect.name == "postgresql":
         columns = [[getattr(entry, name) for entry in entries] for name in _COLUMNS]
-        connection.exec_driver_sql(_APPEND, tuple(columns))
+        connection.exec_driver_sql(_APPEND_SQL, tuple(columns))
         return
     rows = [{name: getattr(entry, name) for name in _COLUMNS} for entry in entries]
     connection.execute(sa.insert(LEDGER_INBOX).prefix_with("or ignore"), rows)
 
 
-def take_over(connection: sa.Connection, holder: str, now: datetime) -> int:
+def claim_notary_role(connection: sa.Connection, holder: str, now: datetime) -> int:
     """Make the caller the active notary and return its epoch; the previous notary is fenced off."""
     current = connection.scalar(sa.select(LEDGER_NOTARY.c.epoch).with_for_update())
     if current is None:
@@ -142,7 +144,7 @@ def take_over(connection: sa.Connection, holder: str, now: datetime) -> int:
     return int(current) + 1
 
 
-def demand_epoch(connection: sa.Connection, epoch: int) -> None:
+def require_notary_epoch(connection: sa.Connection, epoch: int) -> None:
     """Lock the notary's row until the transaction ends, so that no other notary can take over.
 
     Raises:
@@ -153,31 +155,33 @@ def demand_epoch(connection: sa.Connection, epoch: int) -> None:
         raise AxisError("notary.fenced", expected=epoch, got=current)
 
 
-def sequence(connection: sa.Connection, *, log: int, epoch: int, limit: int) -> Moved:
+def sequence_entries(
+    connection: sa.Connection, *, log: int, epoch: int, limit: int
+) -> SequencingResult:
     """Move up to ``limit`` entries from the inbox to the log, oldest first; drop duplicates.
 
     Raises:
         AxisError: ``notary.fenced``: another notary has taken over.
     """
-    demand_epoch(connection, epoch)
-    size = head_size(connection, log)
+    require_notary_epoch(connection, epoch)
+    size = find_log_size(connection, log)
     if size is None:
         connection.execute(sa.insert(LEDGER_HEAD).values(log=log, size=0))
         size = 0
     if connection.dialect.name == "postgresql":
         facts = {"limit": limit, "log": log, "size": size}
-        connection.exec_driver_sql(_BY_INDEX)
-        placed, taken = connection.exec_driver_sql(_SEQUENCE, facts).one()
+        connection.exec_driver_sql(_FORCE_INDEX_SCAN_SQL)
+        placed, taken = connection.exec_driver_sql(_SEQUENCE_SQL, facts).one()
     else:
         placed, taken = _sequence_in_steps(connection, log, size, limit)
     if placed:
         connection.execute(
             sa.update(LEDGER_HEAD).where(LEDGER_HEAD.c.log == log).values(size=size + placed)
         )
-    return Moved(taken, placed, size + placed)
+    return SequencingResult(taken, placed, size + placed)
 
 
-def head_size(connection: sa.Connection, log: int) -> int | None:
+def find_log_size(connection: sa.Connection, log: int) -> int | None:
     """Return the number of entries in a log; None if the log does not exist."""
     size: int | None = connection.scalar(
         sa.select(LEDGER_HEAD.c.size).where(LEDGER_HEAD.c.log == log)
@@ -185,31 +189,33 @@ def head_size(connection: sa.Connection, log: int) -> int | None:
     return size
 
 
-def latest_log(connection: sa.Connection) -> int | None:
+def find_latest_log(connection: sa.Connection) -> int | None:
     """Return the year of the newest log; None if there is none."""
     log: int | None = connection.scalar(sa.select(sa.func.max(LEDGER_HEAD.c.log)))
     return log
 
 
-def waiting(connection: sa.Connection) -> int:
+def count_inbox_entries(connection: sa.Connection) -> int:
     """Return the number of entries in the ledger inbox."""
     return connection.scalar(sa.select(sa.func.count()).select_from(LEDGER_INBOX)) or 0
 
 
-def has_waiting(connection: sa.Connection) -> bool:
+def has_inbox_entries(connection: sa.Connection) -> bool:
     """Return whether the ledger inbox contains any entries."""
-    return connection.scalar(_ANY_WAITING) is not None
+    return connection.scalar(_SELECT_ANY_PENDING) is not None
 
 
-def entries_of(connection: sa.Connection, package_ids: Collection[UUID]) -> list[LoggedEntry]:
+def list_package_entries(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> list[StoredLedgerEntry]:
     """Return all ledger entries about packages, sequenced entries first and in order."""
     if connection.dialect.name == "postgresql":
         ids = list(package_ids)
-        rows = connection.exec_driver_sql(_ABOUT, (ids, ids)).fetchall()
+        rows = connection.exec_driver_sql(_SELECT_BY_PACKAGE_SQL, (ids, ids)).fetchall()
         # An entry that was appended again after it was sequenced is in both tables for a moment.
-        found: dict[UUID, LoggedEntry] = {}
+        found: dict[UUID, StoredLedgerEntry] = {}
         for row in rows:
-            entry = LoggedEntry(**dict(zip(_LOGGED, row, strict=False)))
+            entry = StoredLedgerEntry(**dict(zip(_LOG_COLUMNS, row, strict=False)))
             found.setdefault(entry.entry_id, entry)
         return list(found.values())
     # Read the inbox first: an entry that moves between the queries is then seen twice, not never.
@@ -222,9 +228,9 @@ def entries_of(connection: sa.Connection, package_ids: Collection[UUID]) -> list
         .where(LEDGER_INBOX.c.package_id.in_(package_ids))
         .order_by(LEDGER_INBOX.c.position)
     )
-    pending = [_logged(row) for row in connection.execute(query)]
+    pending = [_row_to_entry(row) for row in connection.execute(query)]
     logged = [
-        _logged(row)
+        _row_to_entry(row)
         for row in connection.execute(
             sa.select(LEDGER_ENTRY)
             .where(LEDGER_ENTRY.c.package_id.in_(package_ids))
@@ -235,27 +241,29 @@ def entries_of(connection: sa.Connection, package_ids: Collection[UUID]) -> list
     return logged + [entry for entry in pending if entry.entry_id not in known]
 
 
-def entry_at(connection: sa.Connection, log: int, leaf_index: int) -> LoggedEntry | None:
+def find_entry_by_index(
+    connection: sa.Connection, log: int, leaf_index: int
+) -> StoredLedgerEntry | None:
     """Return the entry at an index of a log, or None if the log is shorter."""
     row = connection.execute(
         sa.select(LEDGER_ENTRY).where(
             LEDGER_ENTRY.c.log == log, LEDGER_ENTRY.c.leaf_index == leaf_index
         )
     ).first()
-    return _logged(row) if row else None
+    return _row_to_entry(row) if row else None
 
 
-def entry_by_id(connection: sa.Connection, entry_id: UUID) -> LoggedEntry | None:
+def find_entry_by_id(connection: sa.Connection, entry_id: UUID) -> StoredLedgerEntry | None:
     """Return a ledger entry by its ID, or None if it is not in the log yet."""
     row = connection.execute(
         sa.select(LEDGER_ENTRY).where(LEDGER_ENTRY.c.entry_id == entry_id)
     ).first()
-    return _logged(row) if row else None
+    return _row_to_entry(row) if row else None
 
 
-def entries_between(
+def list_entries_in_range(
     connection: sa.Connection, log: int, start: int, stop: int, *, chunk: int = 2000
-) -> Iterator[LoggedEntry]:
+) -> Iterator[StoredLedgerEntry]:
     """Yield the entries of a log from index ``start`` to before ``stop``, in constant memory."""
     for low in range(start, stop, chunk):
         rows = connection.execute(
@@ -267,35 +275,39 @@ def entries_between(
             )
             .order_by(LEDGER_ENTRY.c.leaf_index)
         ).all()
-        yield from map(_logged, rows)
+        yield from map(_row_to_entry, rows)
 
 
-def entries_in_bulk(
+def select_entries_in_bulk(
     connection: sa.Connection, log: int, start: int, stop: int
-) -> list[LoggedEntry]:
+) -> list[StoredLedgerEntry]:
     """Return the log entries from index ``start`` to before ``stop`` in one fast query."""
     if connection.dialect.name != "postgresql":
-        return list(entries_between(connection, log, start, stop, chunk=stop - start or 1))
+        return list(list_entries_in_range(connection, log, start, stop, chunk=stop - start or 1))
     driver: Any = connection.connection.driver_connection
     with driver.cursor(binary=True) as cursor:
-        cursor.execute(_BULK, (log, start, stop))
-        return [LoggedEntry(**dict(zip(_LOGGED, row, strict=True))) for row in cursor]
+        cursor.execute(_SELECT_RANGE_SQL, (log, start, stop))
+        return [StoredLedgerEntry(**dict(zip(_LOG_COLUMNS, row, strict=True))) for row in cursor]
 
 
-def plain_rows(connection: sa.Connection, log: int, start: int, stop: int) -> list[PlainRow]:
+def select_raw_entries(
+    connection: sa.Connection, log: int, start: int, stop: int
+) -> list[LedgerRowTuple]:
     """Return raw log rows from index ``start`` to before ``stop`` for verification.
 
     The rows are the input of :func:`examine_rows`.
     """
     if connection.dialect.name != "postgresql":
-        return [plain(row) for row in entries_in_bulk(connection, log, start, stop)]
+        return [to_row_tuple(row) for row in select_entries_in_bulk(connection, log, start, stop)]
     driver: Any = connection.connection.driver_connection
     with driver.cursor(binary=True) as cursor:
-        found: list[PlainRow] = cursor.execute(_PLAIN, (log, start, stop)).fetchall()
+        found: list[LedgerRowTuple] = cursor.execute(
+            _SELECT_RAW_RANGE_SQL, (log, start, stop)
+        ).fetchall()
         return found
 
 
-def leaves_between(
+def list_leaves_in_range(
     engine: sa.Engine, log: int, start: int, stop: int, *, chunk: int
 ) -> Iterator[bytes]:
     """Yield the leaf bytes of log entries from ``start`` until ``stop`` or the first gap."""
@@ -303,7 +315,7 @@ def leaves_between(
     for low in range(start, stop, chunk):
         high = min(low + chunk, stop)
         with transaction(engine) as connection:
-            rows = _leaves(connection, log, low, high)
+            rows = _select_leaves(connection, log, low, high)
         for index, leaf in rows:
             if index != expected:
                 return
@@ -311,14 +323,14 @@ def leaves_between(
             expected += 1
 
 
-def _leaves(
+def _select_leaves(
     connection: sa.Connection, log: int, start: int, stop: int
 ) -> Sequence[tuple[int, bytes]]:
     if connection.dialect.name == "postgresql":
         driver: Any = connection.connection.driver_connection
         with driver.cursor(binary=True) as cursor:
             found: Sequence[tuple[int, bytes]] = cursor.execute(
-                _LEAVES, (log, start, stop)
+                _SELECT_LEAVES_SQL, (log, start, stop)
             ).fetchall()
             return found
     return [
@@ -335,7 +347,7 @@ def _leaves(
     ]
 
 
-def open_log(connection: sa.Connection, log: int, first: SealedEntry | None) -> None:
+def insert_log(connection: sa.Connection, log: int, first: SealedLedgerEntry | None) -> None:
     """Create a ledger log with ``first`` as entry 0, under the caller's notary lock."""
     connection.execute(sa.insert(LEDGER_HEAD).values(log=log, size=0 if first is None else 1))
     if first is not None:
@@ -348,7 +360,8 @@ def _sequence_in_steps(
 ) -> tuple[int, int]:
     """Move inbox entries to the log with several statements, as SQLite requires.
 
-    This is equivalent to :data:`_SEQUENCE`; SQLite cannot insert the rows that a statement deletes.
+    This is equivalent to :data:`_SEQUENCE_SQL`; SQLite cannot insert the rows that a statement
+    deletes.
     """
     taken = connection.execute(
         sa.select(LEDGER_INBOX).order_by(LEDGER_INBOX.c.position).limit(limit)
@@ -383,8 +396,8 @@ def _sequence_in_steps(
     return len(fresh), len(taken)
 
 
-def _logged(row: sa.Row[Any]) -> LoggedEntry:
-    return LoggedEntry(
+def _row_to_entry(row: sa.Row[Any]) -> StoredLedgerEntry:
+    return StoredLedgerEntry(
         log=row.log,
         leaf_index=row.leaf_index,
         entry_id=row.entry_id,

@@ -18,7 +18,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from axis.ledger.errors import NotaryBusyError
-from axis.store.engine import reading, transaction
+from axis.store.engine import open_read_connection, transaction
 from axis.store.errors import DatabaseUnavailableError
 
 T = TypeVar("T")
@@ -29,7 +29,7 @@ _ADVISORY_KEYS: Final = {
 }
 
 
-class Lock:
+class RoleLock:
     """A held lock on a process role, which is lost if the database connection is lost."""
 
     def __init__(self, engine: sa.Engine, connection: sa.Connection | None) -> None:
@@ -43,16 +43,16 @@ class Lock:
             DatabaseUnavailableError: the session with the lock was closed.
         """
         if self._connection is not None:
-            self.ask(lambda connection: connection.exec_driver_sql("select 1"))
+            self.run_query(lambda connection: connection.exec_driver_sql("select 1"))
 
-    def ask(self, query: Callable[[sa.Connection], T]) -> T:
+    def run_query(self, query: Callable[[sa.Connection], T]) -> T:
         """Run a query in the session that holds the lock, which also verifies the lock.
 
         Raises:
             DatabaseUnavailableError: the session was closed.
         """
         if self._connection is None:
-            with reading(self._engine) as connection:
+            with open_read_connection(self._engine) as connection:
                 return query(connection)
         try:
             return query(self._connection)
@@ -61,7 +61,7 @@ class Lock:
 
 
 @contextmanager
-def hold_lock(engine: sa.Engine, office: str = "notary") -> Iterator[Lock]:
+def hold_role_lock(engine: sa.Engine, office: str = "notary") -> Iterator[RoleLock]:
     """Hold the lock of a process role (``notary`` or ``clock``) for the block.
 
     Raises:
@@ -69,14 +69,14 @@ def hold_lock(engine: sa.Engine, office: str = "notary") -> Iterator[Lock]:
         DatabaseUnavailableError: the database cannot be reached.
     """
     if engine.dialect.name == "postgresql":
-        with _advisory_lock(engine, _ADVISORY_KEYS[office]) as lock:
+        with _hold_advisory_lock(engine, _ADVISORY_KEYS[office]) as lock:
             yield lock
     else:
-        with _file_lock(_lock_file(engine, office)):
-            yield Lock(engine, None)
+        with _hold_file_lock(_get_lock_file_path(engine, office)):
+            yield RoleLock(engine, None)
 
 
-def is_held(engine: sa.Engine, office: str) -> bool:
+def is_role_lock_held(engine: sa.Engine, office: str) -> bool:
     """Return whether any process holds the lock of a role.
 
     Raises:
@@ -84,7 +84,7 @@ def is_held(engine: sa.Engine, office: str) -> bool:
     """
     if engine.dialect.name != "postgresql":
         try:
-            with _file_lock(_lock_file(engine, office)):
+            with _hold_file_lock(_get_lock_file_path(engine, office)):
                 return False
         except NotaryBusyError:
             return True
@@ -104,7 +104,7 @@ def is_held(engine: sa.Engine, office: str) -> bool:
         )
 
 
-def held_from(engine: sa.Engine, office: str) -> str | None:
+def find_lock_holder_address(engine: sa.Engine, office: str) -> str | None:
     """Return the address of the client that holds a role's lock on PostgreSQL, or None.
 
     Raises:
@@ -122,13 +122,13 @@ def held_from(engine: sa.Engine, office: str) -> str | None:
     return address
 
 
-def _lock_file(engine: sa.Engine, role: str) -> Path:
+def _get_lock_file_path(engine: sa.Engine, role: str) -> Path:
     name = (engine.url.database or "").removeprefix("file:").partition("?")[0]
     return Path(f"{unquote(name)}.{role}")
 
 
 @contextmanager
-def _advisory_lock(engine: sa.Engine, number: int) -> Iterator[Lock]:
+def _hold_advisory_lock(engine: sa.Engine, number: int) -> Iterator[RoleLock]:
     try:
         connection = engine.connect().execution_options(isolation_level="AUTOCOMMIT")
     except DBAPIError as error:
@@ -138,7 +138,7 @@ def _advisory_lock(engine: sa.Engine, number: int) -> Iterator[Lock]:
         if not connection.scalar(sa.text("select pg_try_advisory_lock(:key)"), key):
             raise NotaryBusyError
         try:
-            yield Lock(engine, connection)
+            yield RoleLock(engine, connection)
         finally:
             if not connection.invalidated:
                 connection.execute(sa.text("select pg_advisory_unlock(:key)"), key)
@@ -149,7 +149,7 @@ def _advisory_lock(engine: sa.Engine, number: int) -> Iterator[Lock]:
 
 
 @contextmanager
-def _file_lock(path: Path) -> Iterator[None]:
+def _hold_file_lock(path: Path) -> Iterator[None]:
     handle = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         try:

@@ -15,12 +15,12 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.store.bulk import insert_rows
-from axis.store.deliveries import UNFINISHED
+from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.types import MESSAGE, STORY
 
 #: A series of revisions: message type, sending office, key.
-Series = tuple[str, str, str]
+RevisionSeries = tuple[str, str, str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,7 +40,7 @@ class MessageRecord:
 
 
 @dataclass(frozen=True, slots=True)
-class Revision:
+class MessageRevision:
     """An accepted revision of a message."""
 
     number: int
@@ -48,7 +48,7 @@ class Revision:
     content: bytes
 
 
-def add_messages(connection: sa.Connection, messages: Sequence[MessageRecord]) -> None:
+def insert_messages(connection: sa.Connection, messages: Sequence[MessageRecord]) -> None:
     """Insert the message records of accepted packages.
 
     Raises:
@@ -59,7 +59,7 @@ def add_messages(connection: sa.Connection, messages: Sequence[MessageRecord]) -
         insert_rows(connection, MESSAGE, [asdict(message) for message in messages])
 
 
-def add_stories(
+def insert_package_cases(
     connection: sa.Connection, stories: Mapping[UUID, Collection[tuple[str, str]]]
 ) -> None:
     """Record the cases that packages belong to."""
@@ -71,9 +71,9 @@ def add_stories(
     insert_rows(connection, STORY, rows)
 
 
-def revisions_of(
-    connection: sa.Connection, series: Iterable[Series]
-) -> dict[Series, list[Revision]]:
+def list_revisions(
+    connection: sa.Connection, series: Iterable[RevisionSeries]
+) -> dict[RevisionSeries, list[MessageRevision]]:
     """Return the accepted revisions of each message series, in order."""
     wanted = set(series)
     c = MESSAGE.c
@@ -86,15 +86,17 @@ def revisions_of(
         )
         .order_by(c.revision)
     )
-    found: dict[Series, list[Revision]] = {}
+    found: dict[RevisionSeries, list[MessageRevision]] = {}
     for row in connection.execute(query):
         key = (row.type, row.sender_office, row.order_key)
         if key in wanted:
-            found.setdefault(key, []).append(Revision(row.revision, row.package_id, row.content))
+            found.setdefault(key, []).append(
+                MessageRevision(row.revision, row.package_id, row.content)
+            )
     return found
 
 
-def messages_by_id(
+def find_messages(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, MessageRecord]:
     """Return the message records of the given packages, omitting packages without one."""
@@ -108,7 +110,7 @@ def messages_by_id(
     }
 
 
-def stories_of(
+def list_package_cases(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, list[tuple[str, str]]]:
     """Return the cases that packages belong to."""
@@ -119,7 +121,7 @@ def stories_of(
     return found
 
 
-def packages_in(
+def list_case_packages(
     connection: sa.Connection, stories: Collection[tuple[str, str]], *, limit: int
 ) -> list[UUID]:
     """Return the IDs of the packages that belong to any of the given cases."""
@@ -132,14 +134,14 @@ def packages_in(
     return [row.package_id for row in connection.execute(query)]
 
 
-def stories_named(connection: sa.Connection, key: str) -> list[tuple[str, str]]:
+def find_cases_by_key(connection: sa.Connection, key: str) -> list[tuple[str, str]]:
     """Return the cases with a key, such as the code of a task."""
     query = sa.select(STORY.c.type, STORY.c.key).where(STORY.c.key == key).distinct()
     return [(row.type, row.key) for row in connection.execute(query.order_by(STORY.c.type))]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Open:
+class UndeliveredMessage:
     """A message that has not reached a receiver yet, or was refused and not resent."""
 
     type: str
@@ -156,7 +158,9 @@ class Open:
     facts: Mapping[str, Any]  #: the facts of the refusal, for its error message
 
 
-def unsynced(connection: sa.Connection, name: str, *, refused_since: datetime) -> Iterator[Open]:
+def list_undelivered_messages(
+    connection: sa.Connection, name: str, *, refused_since: datetime
+) -> Iterator[UndeliveredMessage]:
     """Yield the undelivered messages of a type, first unfinished and then refused messages.
 
     Both groups are sorted by time, oldest first.
@@ -182,11 +186,11 @@ def unsynced(connection: sa.Connection, name: str, *, refused_since: datetime) -
         )
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .join(MESSAGE, MESSAGE.c.package_id == PACKAGE.c.id)
-        .where(DELIVERY.c.state.in_(UNFINISHED), MESSAGE.c.type == name)
+        .where(DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES), MESSAGE.c.type == name)
         .order_by(DELIVERY.c.routed_at, DELIVERY.c.id)
     )
     for row in connection.execute(unfinished):
-        yield Open(
+        yield UndeliveredMessage(
             type=name,
             number=row.order_key or row.sign,
             revision=row.revision,
@@ -216,7 +220,7 @@ def unsynced(connection: sa.Connection, name: str, *, refused_since: datetime) -
     for row in connection.execute(refused):
         if row.refusal["code"] == "order.revision-known":
             continue  # an accepted message has the same content
-        yield Open(
+        yield UndeliveredMessage(
             type=name,
             number=row.sign,
             revision=row.refusal["facts"].get("revision"),
@@ -233,7 +237,7 @@ def unsynced(connection: sa.Connection, name: str, *, refused_since: datetime) -
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Refused:
+class RefusedPackageCount:
     """The number of refused and not resent packages with one sender, type and cause."""
 
     type: str
@@ -242,14 +246,14 @@ class Refused:
     packages: int
 
 
-def refused_in(
+def count_refused_packages(
     connection: sa.Connection,
     kinds: Collection[str],
     *,
     since: datetime,
     until: datetime,
     as_of: datetime,
-) -> list[Refused]:
+) -> list[RefusedPackageCount]:
     """Return the packages that were refused in a period and not sent again successfully.
 
     Args:
@@ -281,6 +285,6 @@ def refused_in(
         if code != "order.revision-known":  # otherwise an accepted message has the same content
             found[row.kind, sender, row.document_id or str(number)] = (row.kind, sender, code)
     return [
-        Refused(type=kind, sender=sender, code=code, packages=packages)
+        RefusedPackageCount(type=kind, sender=sender, code=code, packages=packages)
         for (kind, sender, code), packages in sorted(Counter(found.values()).items())
     ]

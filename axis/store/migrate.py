@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Any
 
 import sqlalchemy as sa
 
-from axis.store.engine import current_revision, head_revision, transaction
+from axis.store.engine import get_head_revision, select_current_revision, transaction
 from axis.store.errors import SchemaOutdatedError
 
 if TYPE_CHECKING:
     from alembic.config import Config
 
 
-def upgrade(engine: sa.Engine, revision: str = "head") -> str:
+def upgrade_schema(engine: sa.Engine, revision: str = "head") -> str:
     """Migrate the schema to ``revision`` in one transaction, and return the new revision.
 
     Raises:
@@ -27,19 +27,19 @@ def upgrade(engine: sa.Engine, revision: str = "head") -> str:
     from alembic import command
 
     with transaction(engine) as connection:
-        command.upgrade(_config(connection), revision)
-        return current_revision(connection) or "empty"
+        command.upgrade(_build_alembic_config(connection), revision)
+        return select_current_revision(connection) or "empty"
 
 
-def downgrade(engine: sa.Engine, revision: str) -> None:
+def downgrade_schema(engine: sa.Engine, revision: str) -> None:
     """Migrate the schema back to ``revision``; only for tests of the migrations."""
     from alembic import command
 
     with transaction(engine) as connection:
-        command.downgrade(_config(connection), revision)
+        command.downgrade(_build_alembic_config(connection), revision)
 
 
-def check(engine: sa.Engine) -> None:
+def check_schema_revision(engine: sa.Engine) -> None:
     """Check that the schema has the revision that this version needs.
 
     Raises:
@@ -47,13 +47,13 @@ def check(engine: sa.Engine) -> None:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        got = current_revision(connection) or "empty"
-    expected = head_revision()
+        got = select_current_revision(connection) or "empty"
+    expected = get_head_revision()
     if got != expected:
         raise SchemaOutdatedError(got=got, expected=expected)
 
 
-def differences(engine: sa.Engine) -> list[Any]:
+def find_schema_differences(engine: sa.Engine) -> list[Any]:
     """Return the differences between schema and table definitions, as alembic operations."""
     from alembic.autogenerate import compare_metadata
     from alembic.migration import MigrationContext
@@ -74,7 +74,7 @@ def differences(engine: sa.Engine) -> list[Any]:
         return found
 
 
-def _config(connection: sa.Connection | None) -> Config:
+def _build_alembic_config(connection: sa.Connection | None) -> Config:
     from alembic.config import Config
 
     config = Config()

@@ -8,17 +8,17 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import OVER, State
-from axis.delivery.status_rules import REFUSED, STOPS, Outcome
+from axis.delivery.states import ENDED_STATES, DeliveryState
+from axis.delivery.status_rules import REFUSED_STATUS, STOPPING_CHANGE_KINDS, ChangeOutcome
 from axis.delivery.values import Delivery
-from axis.store.deliveries import record_of
-from axis.store.peers import forget_relayed
+from axis.store.deliveries import row_to_delivery
+from axis.store.peers import delete_forwarded_deliveries
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
-from axis.store.webhooks import forget_pushes
+from axis.store.webhooks import delete_webhook_pushes
 
 
-def kept_for_others(connection: sa.Connection, deliveries: Collection[Delivery]) -> set[UUID]:
+def find_confirmed_copies(connection: sa.Connection, deliveries: Collection[Delivery]) -> set[UUID]:
     """Return the deliveries whose system has confirmed the same package for another office."""
     packages = {delivery.package_id for delivery in deliveries}
     if not packages:
@@ -26,7 +26,7 @@ def kept_for_others(connection: sa.Connection, deliveries: Collection[Delivery])
     c = DELIVERY.c
     query = sa.select(c.id, c.package_id, c.system_id)
     rows = connection.execute(
-        query.where(c.package_id.in_(packages), c.state == State.CONFIRMED.value)
+        query.where(c.package_id.in_(packages), c.state == DeliveryState.CONFIRMED.value)
     )
     kept = [tuple(row) for row in rows]
     return {
@@ -38,24 +38,26 @@ def kept_for_others(connection: sa.Connection, deliveries: Collection[Delivery])
     }
 
 
-def ended_without(connection: sa.Connection, package_ids: Collection[UUID]) -> list[Delivery]:
+def lock_failed_deliveries(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> list[Delivery]:
     """Lock and return the deliveries that ended without the office keeping the document.
 
     This includes deliveries that the office returned, either with status 02 or by agreeing (status
     15) to a recall that came after the document.
     """
     c, request = DELIVERY.c, CHANGE_REQUEST.c
-    final_states = [state.value for state in OVER - {State.REDIRECTED}]
+    final_states = [state.value for state in ENDED_STATES - {DeliveryState.REDIRECTED}]
     given_back = sa.exists().where(
         request.target_package_id == c.package_id,
         request.delivery_id == c.id,
-        request.kind.in_(sorted(STOPS)),
-        request.outcome == Outcome.AGREED.value,
+        request.kind.in_(sorted(STOPPING_CHANGE_KINDS)),
+        request.outcome == ChangeOutcome.AGREED.value,
         request.answered_at >= c.routed_at,
     )
     returned = sa.and_(
-        c.state.in_([State.FETCHED.value, State.CONFIRMED.value]),
-        sa.or_(c.status_code == REFUSED, given_back),
+        c.state.in_([DeliveryState.FETCHED.value, DeliveryState.CONFIRMED.value]),
+        sa.or_(c.status_code == REFUSED_STATUS, given_back),
     )
     query = (
         sa.select(DELIVERY)
@@ -63,10 +65,10 @@ def ended_without(connection: sa.Connection, package_ids: Collection[UUID]) -> l
         .order_by(c.id)
         .with_for_update()
     )
-    return [record_of(row) for row in connection.execute(query)]
+    return [row_to_delivery(row) for row in connection.execute(query)]
 
 
-def returned_at(
+def find_return_times(
     connection: sa.Connection, deliveries: Collection[Delivery]
 ) -> dict[UUID, datetime]:
     """Return, for each delivery, the time at which its document was recalled or returned.
@@ -83,14 +85,16 @@ def returned_at(
         .where(
             request.target_package_id.in_(packages),
             request.delivery_id.in_({delivery.id for delivery in deliveries}),
-            request.kind.in_(sorted(STOPS)),
-            request.outcome.in_([Outcome.STOPPED.value, Outcome.AGREED.value, Outcome.MOOT.value]),
+            request.kind.in_(sorted(STOPPING_CHANGE_KINDS)),
+            request.outcome.in_(
+                [ChangeOutcome.STOPPED.value, ChangeOutcome.AGREED.value, ChangeOutcome.MOOT.value]
+            ),
         )
         .group_by(request.delivery_id)
     )
     refusals = (
         sa.select(c.about_delivery_id, sa.func.max(c.received_at, type_=c.received_at.type))
-        .where(c.about_package_id.in_(packages), c.status_code == REFUSED)
+        .where(c.about_package_id.in_(packages), c.status_code == REFUSED_STATUS)
         .group_by(c.about_delivery_id)
     )
     found: dict[UUID, datetime] = {}
@@ -100,10 +104,10 @@ def returned_at(
     return found
 
 
-def begin_anew(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
+def reset_notifications(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
     """Reset the notifications of deliveries, so that they are treated as new.
 
     The deliveries are then forwarded to another axis, or pushed to a webhook, once more.
     """
-    forget_relayed(connection, delivery_ids)
-    forget_pushes(connection, delivery_ids)
+    delete_forwarded_deliveries(connection, delivery_ids)
+    delete_webhook_pushes(connection, delivery_ids)

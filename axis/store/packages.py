@@ -14,31 +14,33 @@ from zlib import crc32
 import sqlalchemy as sa
 
 from axis.delivery.values import Package
-from axis.errors import Fault, Place, Refusal
-from axis.formats.spelling import number_spellings
+from axis.errors import ErrorLocation, FaultCategory, Refusal
+from axis.formats.spelling import list_number_spellings
 from axis.store.bulk import (
-    NewRows,
-    among,
-    driver_types,
+    InsertBatch,
+    build_select_by_ids,
+    get_postgres_types,
+    insert_into_tables,
     insert_rows,
-    insert_together,
     is_postgresql,
-    rows_among,
+    select_rows_by_ids,
 )
-from axis.store.deliveries import UNFINISHED
+from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE
 from axis.store.tables.reports import DOCUMENT_ANSWER
 
 #: The columns of a new row; the others have their defaults.
-_NAMES: Final = tuple(name for name in Package.__slots__ if name != "refusal")
-_PLAIN: Final = attrgetter(*_NAMES)
-_JUDGED: Final = among(PACKAGE, ("id", "accepted", "received_at"), locked=False)
-_SENDERS: Final = among(PACKAGE, ("id", "system_id"), locked=False)
+_INSERT_COLUMNS: Final = tuple(name for name in Package.__slots__ if name != "refusal")
+_INSERT_VALUES_GETTER: Final = attrgetter(*_INSERT_COLUMNS)
+_SELECT_VERDICTS_SQL: Final = build_select_by_ids(
+    PACKAGE, ("id", "accepted", "received_at"), locked=False
+)
+_SELECT_SENDERS_SQL: Final = build_select_by_ids(PACKAGE, ("id", "system_id"), locked=False)
 # The arrays are in subqueries, which hide their length from the planner. It would otherwise rate a
 # short array cheaper than its prepared plan and plan again each time, which costs ten times as much
 # as running the query.
-_EARLIER: Final = """
+_SELECT_EARLIER_SQL: Final = """
 select wanted.name, wanted.sender, package.id
 from (
   select distinct * from unnest((select %b::text[]), (select %b::text[])) as pair(name, sender)
@@ -51,21 +53,22 @@ cross join lateral (
 ) package
 """
 #: The first number of PostgreSQL's advisory locks for DocumentIds.
-_DOCUMENT_IDS: Final = 16
-_JUDGED_AND_EARLIER: Final = f"""
+_DOCUMENT_LOCK_NAMESPACE: Final = 16
+_VERDICTS_AND_EARLIER_SQL: Final = f"""
 select id, accepted, received_at, null as name, null as sender
 from unnest((select %b::uuid[])) as wanted
 cross join lateral (select * from package where id = wanted limit 1) judged
-union all select id, null, null, name, sender from ({_EARLIER}) earlier
+union all select id, null, null, name, sender from ({_SELECT_EARLIER_SQL}) earlier
 union all select null, null, null, null, null from unnest((select %b::int[])) as key
-  where pg_advisory_xact_lock_shared({_DOCUMENT_IDS}, key)::text <> ''
+  where pg_advisory_xact_lock_shared({_DOCUMENT_LOCK_NAMESPACE}, key)::text <> ''
 """  # noqa: S608  constants only
-_LOCK_ALONE: Final = f"""
-select count(pg_advisory_xact_lock({_DOCUMENT_IDS}, key)::text) from unnest(%b::int[]) as key
+_EXCLUSIVE_LOCK_SQL: Final = f"""
+select count(pg_advisory_xact_lock({_DOCUMENT_LOCK_NAMESPACE}, key)::text)
+from unnest(%b::int[]) as key
 """  # noqa: S608
 
 
-def add_packages(connection: sa.Connection, packages: Sequence[Package]) -> None:
+def insert_packages(connection: sa.Connection, packages: Sequence[Package]) -> None:
     """Insert validated packages.
 
     Raises:
@@ -73,43 +76,45 @@ def add_packages(connection: sa.Connection, packages: Sequence[Package]) -> None
             transaction must be rolled back.
     """
     if is_postgresql(connection):
-        insert_together(connection, [new_packages(packages)])
+        insert_into_tables(connection, [build_package_rows(packages)])
     else:
-        insert_rows(connection, PACKAGE, [_row(package) for package in packages])
+        insert_rows(connection, PACKAGE, [_package_to_row(package) for package in packages])
 
 
-def new_packages(packages: Sequence[Package]) -> NewRows:
+def build_package_rows(packages: Sequence[Package]) -> InsertBatch:
     """Build the rows for a bulk insert of validated packages on PostgreSQL."""
-    types = {**driver_types(PACKAGE, _NAMES), "refusal": "json"}
-    return NewRows(PACKAGE.name, types, [_values(package) for package in packages])
+    types = {**get_postgres_types(PACKAGE, _INSERT_COLUMNS), "refusal": "json"}
+    return InsertBatch(PACKAGE.name, types, [_to_insert_values(package) for package in packages])
 
 
-class Verdict(NamedTuple):
+class StoredVerdict(NamedTuple):
     """The stored verdict on a previously validated package."""
 
     accepted: bool
     received_at: datetime  #: when the validated submission arrived
 
 
-def verdicts(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, Verdict]:
+def find_verdicts(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, StoredVerdict]:
     """Return the stored verdicts of the given packages, omitting pending packages."""
     if is_postgresql(connection):
-        rows = rows_among(connection, _JUDGED, ids)
-        return {row[0]: Verdict(row[1], row[2].astimezone(UTC)) for row in rows}
+        rows = select_rows_by_ids(connection, _SELECT_VERDICTS_SQL, ids)
+        return {row[0]: StoredVerdict(row[1], row[2].astimezone(UTC)) for row in rows}
     c = PACKAGE.c
     query = sa.select(c.id, c.accepted, c.received_at).where(c.id.in_(ids))
-    return {row.id: Verdict(row.accepted, row.received_at) for row in connection.execute(query)}
+    return {
+        row.id: StoredVerdict(row.accepted, row.received_at) for row in connection.execute(query)
+    }
 
 
-def senders_of(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
+def find_sending_systems(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
     """Map the ID of each validated package to the system that sent it."""
     if is_postgresql(connection):
-        return {row[0]: row[1] for row in rows_among(connection, _SENDERS, ids)}
+        return {row[0]: row[1] for row in select_rows_by_ids(connection, _SELECT_SENDERS_SQL, ids)}
     query = sa.select(PACKAGE.c.id, PACKAGE.c.system_id).where(PACKAGE.c.id.in_(ids))
     return {row.id: row.system_id for row in connection.execute(query)}
 
 
-def lock_refused(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
+def lock_refused_packages(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
     """Lock the refused packages among the given IDs and return their error codes by ID."""
     query = (
         sa.select(PACKAGE.c.id, PACKAGE.c.refusal)
@@ -120,7 +125,7 @@ def lock_refused(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID,
     return {row.id: row.refusal["code"] for row in connection.execute(query)}
 
 
-def document_types(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
+def find_document_types(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
     """Map package IDs to document types, such as ``Công văn``.
 
     The routing rules of divided offices use the document type.
@@ -130,7 +135,7 @@ def document_types(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUI
     return {row.id: row.document_type for row in connection.execute(query)}
 
 
-def earlier_packages(
+def find_earlier_packages(
     connection: sa.Connection, named: Collection[tuple[str, str]]
 ) -> dict[tuple[str, str], UUID]:
     """Map each (DocumentId, sending office) pair to its latest original document package."""
@@ -138,7 +143,7 @@ def earlier_packages(
         return {}
     if is_postgresql(connection):
         names, senders = zip(*named, strict=True)
-        rows = connection.exec_driver_sql(_EARLIER, (list(names), list(senders)))
+        rows = connection.exec_driver_sql(_SELECT_EARLIER_SQL, (list(names), list(senders)))
         return {(row[0], row[1]): row[2] for row in rows}
     c = PACKAGE.c
     found = {}
@@ -152,7 +157,7 @@ def earlier_packages(
     return found
 
 
-def lock_for_changes(connection: sa.Connection, document_ids: Iterable[str]) -> None:
+def lock_document_ids(connection: sa.Connection, document_ids: Iterable[str]) -> None:
     """Lock DocumentIds exclusively, so that a document and its changes commit in sequence.
 
     Without the lock, a recall and its document that two relays record at the same time would not
@@ -160,32 +165,35 @@ def lock_for_changes(connection: sa.Connection, document_ids: Iterable[str]) -> 
     anything else.
     """
     if is_postgresql(connection):  # SQLite has one writer at a time
-        connection.exec_driver_sql(_LOCK_ALONE, (_lock_keys(document_ids),))
+        connection.exec_driver_sql(_EXCLUSIVE_LOCK_SQL, (_compute_lock_keys(document_ids),))
 
 
-def _lock_keys(document_ids: Iterable[str]) -> list[int]:
+def _compute_lock_keys(document_ids: Iterable[str]) -> list[int]:
     """Return the advisory lock keys of DocumentIds, sorted to ensure a common lock order."""
     return sorted({crc32(name.encode()) - (1 << 31) for name in document_ids})
 
 
-def verdicts_and_earlier(
+def find_verdicts_and_predecessors(
     connection: sa.Connection, ids: Collection[UUID], named: Collection[tuple[str, str]]
-) -> tuple[dict[UUID, Verdict], dict[tuple[str, str], UUID]]:
+) -> tuple[dict[UUID, StoredVerdict], dict[tuple[str, str], UUID]]:
     """Return stored verdicts and earlier packages of documents in one round trip.
 
-    This combines :func:`verdicts` and :func:`earlier_packages`. It also locks the DocumentIds; see
-    :func:`lock_for_changes`.
+    This combines :func:`find_verdicts` and :func:`find_earlier_packages`. It also locks the
+    DocumentIds; see :func:`lock_document_ids`.
     """
     if not named or not is_postgresql(connection):
-        return verdicts(connection, ids) if ids else {}, earlier_packages(connection, named)
+        return find_verdicts(connection, ids) if ids else {}, find_earlier_packages(
+            connection, named
+        )
     names, senders = zip(*named, strict=True)
-    stored: dict[UUID, Verdict] = {}
+    stored: dict[UUID, StoredVerdict] = {}
     earlier: dict[tuple[str, str], UUID] = {}
     for package_id, accepted, received_at, name, sender in connection.exec_driver_sql(
-        _JUDGED_AND_EARLIER, (list(ids), list(names), list(senders), _lock_keys(names))
+        _VERDICTS_AND_EARLIER_SQL,
+        (list(ids), list(names), list(senders), _compute_lock_keys(names)),
     ):
         if name is None:
-            stored[package_id] = Verdict(accepted, received_at.astimezone(UTC))
+            stored[package_id] = StoredVerdict(accepted, received_at.astimezone(UTC))
         else:
             earlier[name, sender] = package_id
     return stored, earlier
@@ -196,24 +204,24 @@ def replace_verdicts(connection: sa.Connection, packages: Sequence[Package]) -> 
     for package in packages:
         # The bytes were stored again, even if those of the refused package were purged.
         connection.execute(sa.delete(BODY_PURGE).where(BODY_PURGE.c.package_id == package.id))
-        row = _row(package)
+        row = _package_to_row(package)
         row["purged"] = False
         connection.execute(sa.update(PACKAGE).where(PACKAGE.c.id == row.pop("id")).values(row))
 
 
-def package_by_id(connection: sa.Connection, package_id: UUID) -> Package | None:
+def find_package(connection: sa.Connection, package_id: UUID) -> Package | None:
     """Return a package, or None if it has not been validated yet."""
     row = connection.execute(sa.select(PACKAGE).where(PACKAGE.c.id == package_id)).first()
-    return package_of(row) if row else None
+    return row_to_package(row) if row else None
 
 
-def packages_by_id(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, Package]:
+def find_packages(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, Package]:
     """Return the validated packages with the given IDs."""
     rows = connection.execute(sa.select(PACKAGE).where(PACKAGE.c.id.in_(package_ids)))
-    return {row.id: package_of(row) for row in rows}
+    return {row.id: row_to_package(row) for row in rows}
 
 
-def packages_sent(
+def select_sent_packages(
     connection: sa.Connection,
     system_id: str,
     *,
@@ -240,38 +248,38 @@ def packages_sent(
     if only_open:
         query = query.where(
             sa.exists().where(
-                DELIVERY.c.package_id == PACKAGE.c.id, DELIVERY.c.state.in_(UNFINISHED)
+                DELIVERY.c.package_id == PACKAGE.c.id, DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES)
             )
         )
     query = query.order_by(PACKAGE.c.decided_at.desc(), PACKAGE.c.id.desc()).limit(limit)
-    return [package_of(row) for row in connection.execute(query)]
+    return [row_to_package(row) for row in connection.execute(query)]
 
 
-def packages_named(
+def find_packages_by_reference(
     connection: sa.Connection, name: str, *, party: str | None = None, limit: int = 200
 ) -> list[Package]:
     """Return the packages with a DocumentId or number/notation, oldest first.
 
-    The name may have any spelling from :func:`number_spellings`. With ``party``, return only
+    The name may have any spelling from :func:`list_number_spellings`. With ``party``, return only
     packages that this office sent or received under any of its codes.
     """
     query = (
         sa.select(PACKAGE)
-        .where(is_named(name))
-        .where(*([] if party is None else [_concerns(party)]))
+        .where(build_reference_filter(name))
+        .where(*([] if party is None else [_build_party_filter(party)]))
         .order_by(PACKAGE.c.decided_at, PACKAGE.c.received_at, PACKAGE.c.id)
         .limit(limit)
     )
-    return [package_of(row) for row in connection.execute(query)]
+    return [row_to_package(row) for row in connection.execute(query)]
 
 
-def is_named(name: str) -> sa.ColumnElement[bool]:
+def build_reference_filter(name: str) -> sa.ColumnElement[bool]:
     """Build an SQL condition that matches packages by DocumentId or document number."""
-    names = number_spellings(name)
+    names = list_number_spellings(name)
     return sa.or_(PACKAGE.c.document_id.in_(names), PACKAGE.c.sign.in_(names))
 
 
-def _concerns(office: str) -> sa.ColumnElement[bool]:
+def _build_party_filter(office: str) -> sa.ColumnElement[bool]:
     received = sa.exists().where(
         DELIVERY.c.package_id == PACKAGE.c.id,
         sa.or_(DELIVERY.c.address == office, DELIVERY.c.office_id == office),
@@ -279,7 +287,7 @@ def _concerns(office: str) -> sa.ColumnElement[bool]:
     return sa.or_(PACKAGE.c.sender == office, received)
 
 
-def packages_of_document(
+def list_document_packages(
     connection: sa.Connection, document_id: str, *, limit: int = 200
 ) -> list[Package]:
     """Return the packages with one DocumentId, including its changes and statuses."""
@@ -289,22 +297,22 @@ def packages_of_document(
         .order_by(PACKAGE.c.decided_at, PACKAGE.c.received_at, PACKAGE.c.id)
         .limit(limit)
     )
-    return [package_of(row) for row in connection.execute(query)]
+    return [row_to_package(row) for row in connection.execute(query)]
 
 
-def _values(package: Package) -> tuple[Any, ...]:
+def _to_insert_values(package: Package) -> tuple[Any, ...]:
     """Convert a package to column values for the driver, with the refusal last."""
     refusal = refusal_to_json(package.refusal)
-    return (*_PLAIN(package), None if refusal is None else json.dumps(refusal))
+    return (*_INSERT_VALUES_GETTER(package), None if refusal is None else json.dumps(refusal))
 
 
-def _row(package: Package) -> dict[str, Any]:
+def _package_to_row(package: Package) -> dict[str, Any]:
     row = {name: getattr(package, name) for name in Package.__slots__}
     row["refusal"] = refusal_to_json(package.refusal)
     return row
 
 
-def package_of(row: sa.Row[Any]) -> Package:
+def row_to_package(row: sa.Row[Any]) -> Package:
     """Convert a row of the package table to a package."""
     values = {name: getattr(row, name) for name in Package.__slots__}
     values["refusal"] = refusal_from_json(values["refusal"])
@@ -332,13 +340,13 @@ def refusal_from_json(value: Mapping[str, Any] | None) -> Refusal | None:
         return None
     return Refusal(
         code=value["code"],
-        fault=Fault(value["fault"]),
+        fault=FaultCategory(value["fault"]),
         facts=value["facts"],
-        place=Place(**value["place"]) if value["place"] else None,
+        place=ErrorLocation(**value["place"]) if value["place"] else None,
     )
 
 
-def answers_of(
+def find_answered_documents(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, tuple[str, ...]]:
     """Return the DocumentIds that each package replies to, omitting packages without any."""
@@ -350,7 +358,9 @@ def answers_of(
     return found
 
 
-def add_answers(connection: sa.Connection, answers: Mapping[UUID, Collection[str]]) -> None:
+def insert_answered_documents(
+    connection: sa.Connection, answers: Mapping[UUID, Collection[str]]
+) -> None:
     """Record the documents that accepted packages reply to.
 
     Args:
@@ -368,7 +378,7 @@ def add_answers(connection: sa.Connection, answers: Mapping[UUID, Collection[str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Context:
+class LedgerEntryContext:
     """The package and delivery details that a ledger entry refers to."""
 
     kind: str | None = None  #: the message type
@@ -380,7 +390,9 @@ class Context:
     state: str | None = None
 
 
-def contexts_of(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[object, Context]:
+def find_entry_contexts(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> dict[object, LedgerEntryContext]:
     """Return the ledger entry context of packages and their deliveries, keyed by ID."""
     packages = {
         row.id: row
@@ -394,8 +406,8 @@ def contexts_of(connection: sa.Connection, package_ids: Collection[UUID]) -> dic
             ).where(PACKAGE.c.id.in_(package_ids))
         )
     }
-    contexts: dict[object, Context] = {
-        package_id: Context(
+    contexts: dict[object, LedgerEntryContext] = {
+        package_id: LedgerEntryContext(
             kind=row.kind, document_id=row.document_id, sign=row.sign, sender=row.sender
         )
         for package_id, row in packages.items()
@@ -410,7 +422,7 @@ def contexts_of(connection: sa.Connection, package_ids: Collection[UUID]) -> dic
         ).where(DELIVERY.c.package_id.in_(package_ids))
     ):
         package = packages[row.package_id]
-        contexts[row.id] = Context(
+        contexts[row.id] = LedgerEntryContext(
             kind=package.kind,
             document_id=package.document_id,
             sign=package.sign,

@@ -14,17 +14,17 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import OPEN, State
-from axis.delivery.status_rules import STOPS, Outcome
+from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
 from axis.delivery.values import Delivery
-from axis.store.deliveries import OPEN_VALUES, has_come, record_of
+from axis.store.deliveries import OPEN_STATE_VALUES, build_due_filter, row_to_delivery
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Peer:
+class PeerRecord:
     """A peer axis, which is also a system with the same ID in the directory."""
 
     system_id: str
@@ -38,7 +38,7 @@ class Peer:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Bundle:
+class ForwardingBundle:
     """A package with its deliveries that are to be forwarded to one peer axis."""
 
     package_id: UUID
@@ -50,7 +50,7 @@ class Bundle:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Relayed:
+class ForwardedDelivery:
     """A delivery that a peer axis has accepted."""
 
     delivery_id: UUID
@@ -63,7 +63,7 @@ class Relayed:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RefusedThere:
+class PeerRefusalRecord:
     """The reason why a peer axis did not accept a package, and the time of the retry."""
 
     package_id: UUID
@@ -78,7 +78,7 @@ class RefusedThere:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Backlog:
+class PeerBacklog:
     """The counts of unfinished deliveries to one peer axis."""
 
     waiting: int  #: not yet accepted by the peer
@@ -87,7 +87,7 @@ class Backlog:
     under_way: int  #: accepted by the peer, but not yet confirmed or refused by an office
 
 
-def put_peer(connection: sa.Connection, peer: Peer) -> None:
+def save_peer(connection: sa.Connection, peer: PeerRecord) -> None:
     """Insert a peer axis or update its address, keeping its connection state."""
     values = {"url": peer.url, "token_file": peer.token_file, "ca_file": peer.ca_file}
     result = connection.execute(
@@ -98,19 +98,21 @@ def put_peer(connection: sa.Connection, peer: Peer) -> None:
         connection.execute(sa.insert(PEER).values(row))
 
 
-def peers(connection: sa.Connection) -> Sequence[Peer]:
+def select_peers(connection: sa.Connection) -> Sequence[PeerRecord]:
     """Return the peer axes, sorted by ID."""
     rows = connection.execute(sa.select(PEER).order_by(PEER.c.system_id))
-    return [Peer(**row._asdict()) for row in rows]
+    return [PeerRecord(**row._asdict()) for row in rows]
 
 
-def note_answer(connection: sa.Connection, system_id: str, *, at: datetime) -> None:
+def save_peer_response(connection: sa.Connection, system_id: str, *, at: datetime) -> None:
     """Record that a peer axis responded."""
     values = {"answered_at": at, "failed_at": None, "failure": None}
     connection.execute(sa.update(PEER).where(PEER.c.system_id == system_id).values(values))
 
 
-def note_failure(connection: sa.Connection, system_id: str, *, reason: str, at: datetime) -> None:
+def save_peer_failure(
+    connection: sa.Connection, system_id: str, *, reason: str, at: datetime
+) -> None:
     """Record that a peer axis did not respond, or responded with an error."""
     since = sa.func.coalesce(PEER.c.failed_at, sa.literal(at, PEER.c.failed_at.type))
     connection.execute(
@@ -118,9 +120,9 @@ def note_failure(connection: sa.Connection, system_id: str, *, reason: str, at: 
     )
 
 
-def bundles(
+def list_bundles_to_forward(
     connection: sa.Connection, system_id: str, *, now: datetime, limit: int
-) -> list[Bundle]:
+) -> list[ForwardingBundle]:
     """Return the packages to forward to a peer axis, urgent first and then oldest first.
 
     Packages that the peer did not accept wait for their retry time, unless the sender recalls them.
@@ -135,8 +137,8 @@ def bundles(
     refusal = PEER_REFUSAL.c
     is_recalled = sa.exists().where(
         CHANGE_REQUEST.c.delivery_id == DELIVERY.c.id,
-        CHANGE_REQUEST.c.outcome == Outcome.PENDING.value,
-        CHANGE_REQUEST.c.kind.in_(sorted(STOPS)),
+        CHANGE_REQUEST.c.outcome == ChangeOutcome.PENDING.value,
+        CHANGE_REQUEST.c.kind.in_(sorted(STOPPING_CHANGE_KINDS)),
     )
     withdrawn = sa.and_(refusal.absent, is_recalled)
     target, accepted = DELIVERY.alias(), PEER_RELAY.alias()
@@ -144,7 +146,7 @@ def bundles(
         CHANGE_REQUEST.c.package_id == DELIVERY.c.package_id,
         target.c.id == CHANGE_REQUEST.c.delivery_id,
         target.c.system_id == system_id,
-        target.c.state.in_(OPEN_VALUES),
+        target.c.state.in_(OPEN_STATE_VALUES),
         ~sa.exists().where(accepted.c.delivery_id == target.c.id),
     )
     query = (
@@ -154,9 +156,11 @@ def bundles(
             PACKAGE.c.size_bytes,
             withdrawn.label("withdrawn"),
         )
-        .select_from(_waiting(system_id, DELIVERY.join(PACKAGE)))
-        .where(*_waits(system_id), ~follows)
-        .where(sa.or_(refusal.again_at.is_(None), has_come(refusal.again_at, now), withdrawn))
+        .select_from(_join_peer_records(system_id, DELIVERY.join(PACKAGE)))
+        .where(*_build_pending_conditions(system_id), ~follows)
+        .where(
+            sa.or_(refusal.again_at.is_(None), build_due_filter(refusal.again_at, now), withdrawn)
+        )
         .order_by(DELIVERY.c.lane, DELIVERY.c.routed_at, DELIVERY.c.id)
         .limit(limit)
     )
@@ -164,31 +168,36 @@ def bundles(
     for row in connection.execute(query):
         found.setdefault(row.package_id, []).append(row)
     return [
-        Bundle(
+        ForwardingBundle(
             package_id=package_id,
             digest=rows[0].digest,
             size_bytes=rows[0].size_bytes,
-            deliveries=tuple(record_of(row) for row in rows),
+            deliveries=tuple(row_to_delivery(row) for row in rows),
             withdrawn=frozenset(row.id for row in rows if row.withdrawn),
         )
         for package_id, rows in found.items()
     ]
 
 
-def add_relayed(connection: sa.Connection, relayed: Sequence[Relayed]) -> None:
+def save_forwarded_deliveries(
+    connection: sa.Connection, relayed: Sequence[ForwardedDelivery]
+) -> None:
     """Record the deliveries that a peer axis has accepted, replacing earlier records."""
-    forget_relayed(connection, [delivery.delivery_id for delivery in relayed])
-    rows = [{name: getattr(delivery, name) for name in Relayed.__slots__} for delivery in relayed]
+    delete_forwarded_deliveries(connection, [delivery.delivery_id for delivery in relayed])
+    rows = [
+        {name: getattr(delivery, name) for name in ForwardedDelivery.__slots__}
+        for delivery in relayed
+    ]
     if rows:
         connection.execute(sa.insert(PEER_RELAY), rows)
 
 
-def forget_relayed(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
+def delete_forwarded_deliveries(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
     """Delete the forwarding records of deliveries, so that open deliveries are sent again."""
     connection.execute(sa.delete(PEER_RELAY).where(PEER_RELAY.c.delivery_id.in_(delivery_ids)))
 
 
-def times_refused(connection: sa.Connection, package_id: UUID, system_id: str) -> int:
+def count_peer_refusals(connection: sa.Connection, package_id: UUID, system_id: str) -> int:
     """Return the number of times that a peer axis did not accept a package."""
     query = sa.select(PEER_REFUSAL.c.tries).where(
         PEER_REFUSAL.c.package_id == package_id, PEER_REFUSAL.c.system_id == system_id
@@ -196,18 +205,18 @@ def times_refused(connection: sa.Connection, package_id: UUID, system_id: str) -
     return connection.scalar(query) or 0
 
 
-def save_refusal(connection: sa.Connection, refused: RefusedThere) -> None:
+def save_peer_refusal(connection: sa.Connection, refused: PeerRefusalRecord) -> None:
     """Record why a peer axis did not accept a package, replacing the previous reason."""
     where = (
         PEER_REFUSAL.c.package_id == refused.package_id,
         PEER_REFUSAL.c.system_id == refused.system_id,
     )
-    row = {name: getattr(refused, name) for name in RefusedThere.__slots__}
+    row = {name: getattr(refused, name) for name in PeerRefusalRecord.__slots__}
     if not connection.execute(sa.update(PEER_REFUSAL).where(*where).values(row)).rowcount:
         connection.execute(sa.insert(PEER_REFUSAL).values(row))
 
 
-def begin_again(connection: sa.Connection, package_id: UUID, system_id: str) -> None:
+def mark_package_resent(connection: sa.Connection, package_id: UUID, system_id: str) -> None:
     """Record that a package is being resent, so the peer axis may have it from now on."""
     connection.execute(
         sa.update(PEER_REFUSAL)
@@ -216,11 +225,11 @@ def begin_again(connection: sa.Connection, package_id: UUID, system_id: str) -> 
     )
 
 
-def refused_there(
+def find_peer_refusals(
     connection: sa.Connection, deliveries: Collection[Delivery]
-) -> Mapping[UUID, RefusedThere]:
+) -> Mapping[UUID, PeerRefusalRecord]:
     """Map each pending delivery that a peer axis did not accept to the peer's refusal."""
-    ids = [delivery.id for delivery in deliveries if delivery.state in OPEN]
+    ids = [delivery.id for delivery in deliveries if delivery.state in OPEN_STATES]
     query = (
         sa.select(DELIVERY.c.id, PEER_REFUSAL)
         .join(
@@ -233,28 +242,28 @@ def refused_there(
         .where(DELIVERY.c.id.in_(ids))
         .where(~sa.exists().where(PEER_RELAY.c.delivery_id == DELIVERY.c.id))
     )
-    names = RefusedThere.__slots__
+    names = PeerRefusalRecord.__slots__
     return {
-        row.id: RefusedThere(**{name: getattr(row, name) for name in names})
+        row.id: PeerRefusalRecord(**{name: getattr(row, name) for name in names})
         for row in connection.execute(query)
     }
 
 
-def relayed_due(
+def list_deliveries_to_poll(
     connection: sa.Connection, system_id: str, *, now: datetime, limit: int
-) -> list[Relayed]:
+) -> list[ForwardedDelivery]:
     """Return the forwarded deliveries that are due for a status poll, most overdue first."""
     c = PEER_RELAY.c
     query = (
         sa.select(PEER_RELAY)
-        .where(c.system_id == system_id, has_come(c.ask_at, now))
+        .where(c.system_id == system_id, build_due_filter(c.ask_at, now))
         .order_by(c.ask_at)
         .limit(limit)
     )
-    return [Relayed(**row._asdict()) for row in connection.execute(query)]
+    return [ForwardedDelivery(**row._asdict()) for row in connection.execute(query)]
 
 
-def note_asked(
+def mark_delivery_polled(
     connection: sa.Connection, delivery_id: UUID, *, at: datetime, again: datetime | None
 ) -> None:
     """Record that the peer axis was polled for the status of a delivery.
@@ -268,7 +277,7 @@ def note_asked(
     )
 
 
-def backlog(connection: sa.Connection, system_id: str) -> Backlog:
+def count_peer_backlog(connection: sa.Connection, system_id: str) -> PeerBacklog:
     """Return the counts of unfinished deliveries to a peer axis."""
     waiting = (
         sa.select(
@@ -276,8 +285,8 @@ def backlog(connection: sa.Connection, system_id: str) -> Backlog:
             sa.func.count(PEER_REFUSAL.c.package_id).label("refused"),
             sa.func.min(DELIVERY.c.routed_at).label("oldest"),
         )
-        .select_from(_waiting(system_id, DELIVERY))
-        .where(*_waits(system_id))
+        .select_from(_join_peer_records(system_id, DELIVERY))
+        .where(*_build_pending_conditions(system_id))
     )
     row = connection.execute(waiting).one()
     under_way = connection.scalar(
@@ -285,12 +294,12 @@ def backlog(connection: sa.Connection, system_id: str) -> Backlog:
             PEER_RELAY.c.system_id == system_id, PEER_RELAY.c.ask_at.is_not(None)
         )
     )
-    return Backlog(
+    return PeerBacklog(
         waiting=row.waiting, refused=row.refused, oldest=row.oldest, under_way=under_way or 0
     )
 
 
-def _waiting(system_id: str, deliveries: sa.FromClause) -> sa.FromClause:
+def _join_peer_records(system_id: str, deliveries: sa.FromClause) -> sa.FromClause:
     """Join deliveries with a peer axis's acceptance and refusal records."""
     return deliveries.outerjoin(PEER_RELAY, PEER_RELAY.c.delivery_id == DELIVERY.c.id).outerjoin(
         PEER_REFUSAL,
@@ -301,10 +310,10 @@ def _waiting(system_id: str, deliveries: sa.FromClause) -> sa.FromClause:
     )
 
 
-def _waits(system_id: str) -> tuple[sa.ColumnElement[bool], ...]:
+def _build_pending_conditions(system_id: str) -> tuple[sa.ColumnElement[bool], ...]:
     """Build the SQL conditions that a delivery is still to be forwarded to a peer axis."""
     return (
         DELIVERY.c.system_id == system_id,
-        DELIVERY.c.state.in_(OPEN_VALUES),
-        sa.or_(PEER_RELAY.c.delivery_id.is_(None), DELIVERY.c.state == State.ROUTED.value),
+        DELIVERY.c.state.in_(OPEN_STATE_VALUES),
+        sa.or_(PEER_RELAY.c.delivery_id.is_(None), DELIVERY.c.state == DeliveryState.ROUTED.value),
     )

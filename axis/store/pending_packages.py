@@ -12,30 +12,30 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.broker.notices import IntakeNotice
-from axis.store.bulk import upsert
+from axis.store.bulk import build_upsert
 from axis.store.tables.delivery import PACKAGE, UNJUDGED_PACKAGE
 
 #: After this time, the notice of a package without a verdict is published again. The wait doubles
 #: each time, so that a long queue does not grow longer.
-TOLD_AGAIN_AFTER: Final = timedelta(minutes=2)
-_DOUBLED_MOST: Final = 10
+REPUBLISH_AFTER: Final = timedelta(minutes=2)
+_MAX_BACKOFF_DOUBLINGS: Final = 10
 
 #: After the notice was republished this many times, an older verdict counts as the result.
-_TOLD_ENOUGH: Final = 2
+_RETRIES_BEFORE_OLD_VERDICT: Final = 2
 
 #: A refusal of an earlier submission is not the awaited verdict.
-_IS_JUDGED: Final = sa.exists().where(
+_HAS_VERDICT: Final = sa.exists().where(
     PACKAGE.c.id == UNJUDGED_PACKAGE.c.package_id,
     sa.or_(
         PACKAGE.c.accepted,
         PACKAGE.c.decided_at >= UNJUDGED_PACKAGE.c.received_at,
-        UNJUDGED_PACKAGE.c.tries >= _TOLD_ENOUGH,
+        UNJUDGED_PACKAGE.c.tries >= _RETRIES_BEFORE_OLD_VERDICT,
     ),
 )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class UnjudgedPackage:
+class PendingPackage:
     """A received package that has no verdict yet."""
 
     notice: IntakeNotice  #: the package's intake notice
@@ -47,14 +47,14 @@ class UnjudgedPackage:
 
     def is_due(self, now: datetime) -> bool:
         """Return whether the notice is due for republishing; never true if set aside."""
-        wait = TOLD_AGAIN_AFTER * 2 ** min(self.tries, _DOUBLED_MOST)
+        wait = REPUBLISH_AFTER * 2 ** min(self.tries, _MAX_BACKOFF_DOUBLINGS)
         is_too_soon = (
             timedelta(0) <= now - self.published_at < wait
         )  # a future time was written by a wrong clock
         return self.cause is None and not is_too_soon
 
 
-def add_unjudged(
+def insert_pending_packages(
     connection: sa.Connection, notices: Iterable[IntakeNotice], answers: Iterable[str] = ()
 ) -> None:
     """Insert pending packages whose senders await a verdict, skipping existing rows.
@@ -63,28 +63,30 @@ def add_unjudged(
         connection: the transaction.
         notices: the intake notices of the packages.
         answers: one string per package with the data that an API needs to send the verdict to the
-            sender. The API deletes the row afterwards (:func:`forget`).
+            sender. The API deletes the row afterwards (:func:`delete_pending_packages`).
     """
     rows = [
-        _row(notice) | {"answer": answer}
+        _notice_to_row(notice) | {"answer": answer}
         for notice, answer in zip_longest(notices, answers, fillvalue=None)
         if notice is not None
     ]
     if rows:
-        connection.execute(upsert(connection, UNJUDGED_PACKAGE).on_conflict_do_nothing(), rows)
+        connection.execute(
+            build_upsert(connection, UNJUDGED_PACKAGE).on_conflict_do_nothing(), rows
+        )
 
 
-def set_aside(
+def mark_packages_set_aside(
     connection: sa.Connection, causes: Iterable[tuple[IntakeNotice, str]], *, at: datetime
 ) -> None:
     """Record that the axis failed to process packages, with the causes."""
     rows = [
-        _row(notice) | {"cause": cause[:64], "set_aside_at": at, "times_set_aside": 1}
+        _notice_to_row(notice) | {"cause": cause[:64], "set_aside_at": at, "times_set_aside": 1}
         for notice, cause in causes
     ]
     if not rows:
         return
-    new = upsert(connection, UNJUDGED_PACKAGE)
+    new = build_upsert(connection, UNJUDGED_PACKAGE)
     connection.execute(
         new.on_conflict_do_update(
             index_elements=["package_id"],
@@ -98,43 +100,45 @@ def set_aside(
     )
 
 
-def forget_judged(connection: sa.Connection) -> None:
+def delete_validated_pending_rows(connection: sa.Connection) -> None:
     """Delete the pending rows of validated packages, unless a verdict must still be sent."""
     connection.execute(
-        sa.delete(UNJUDGED_PACKAGE).where(_IS_JUDGED, UNJUDGED_PACKAGE.c.answer.is_(None))
+        sa.delete(UNJUDGED_PACKAGE).where(_HAS_VERDICT, UNJUDGED_PACKAGE.c.answer.is_(None))
     )
 
 
-def forget(connection: sa.Connection, package_ids: Collection[UUID]) -> None:
+def delete_pending_packages(connection: sa.Connection, package_ids: Collection[UUID]) -> None:
     """Delete the pending rows of packages whose senders have received the verdict."""
     connection.execute(
         sa.delete(UNJUDGED_PACKAGE).where(UNJUDGED_PACKAGE.c.package_id.in_(package_ids))
     )
 
 
-def owed_answers(connection: sa.Connection) -> list[str]:
+def list_unsent_verdicts(connection: sa.Connection) -> list[str]:
     """Return the data that APIs stored for verdicts that they have not sent yet."""
     query = sa.select(UNJUDGED_PACKAGE.c.answer).where(UNJUDGED_PACKAGE.c.answer.is_not(None))
     return [row.answer for row in connection.execute(query)]
 
 
-def unjudged(
+def list_pending_packages(
     connection: sa.Connection,
     package_ids: Collection[UUID] | None = None,
     *,
     systems: Collection[str] | None = None,
-) -> list[UnjudgedPackage]:
+) -> list[PendingPackage]:
     """Return the pending packages, oldest first, optionally filtered by ID or system."""
-    query = sa.select(UNJUDGED_PACKAGE).where(~_IS_JUDGED).order_by(UNJUDGED_PACKAGE.c.received_at)
+    query = (
+        sa.select(UNJUDGED_PACKAGE).where(~_HAS_VERDICT).order_by(UNJUDGED_PACKAGE.c.received_at)
+    )
     if package_ids is not None:
         query = query.where(UNJUDGED_PACKAGE.c.package_id.in_(package_ids))
     if systems is not None:
         query = query.where(UNJUDGED_PACKAGE.c.system_id.in_(systems))
-    return [_package(row) for row in connection.execute(query)]
+    return [_row_to_pending_package(row) for row in connection.execute(query)]
 
 
-def mark_published(
-    connection: sa.Connection, packages: Iterable[UnjudgedPackage], *, at: datetime
+def mark_notices_republished(
+    connection: sa.Connection, packages: Iterable[PendingPackage], *, at: datetime
 ) -> None:
     """Record that the notices of pending packages were republished.
 
@@ -162,7 +166,7 @@ def mark_published(
         )
 
 
-def _row(notice: IntakeNotice) -> dict[str, Any]:
+def _notice_to_row(notice: IntakeNotice) -> dict[str, Any]:
     return {
         "package_id": notice.package_id,
         "system_id": notice.system_id,
@@ -181,8 +185,8 @@ def _row(notice: IntakeNotice) -> dict[str, Any]:
     }
 
 
-def _package(row: sa.Row[Any]) -> UnjudgedPackage:
-    return UnjudgedPackage(
+def _row_to_pending_package(row: sa.Row[Any]) -> PendingPackage:
+    return PendingPackage(
         notice=IntakeNotice(
             package_id=row.package_id,
             system_id=row.system_id,

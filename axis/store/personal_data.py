@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 import sqlalchemy as sa
 
-from axis.formats.spelling import fold
+from axis.formats.spelling import fold_diacritics
 from axis.store.tables import METADATA
 from axis.store.tables.administrators import ADMINISTRATOR, READING
 from axis.store.tables.console import CONSOLE_ACCOUNT, CONSOLE_SESSION
@@ -14,38 +14,39 @@ from axis.store.tables.delivery_tracking import REMINDER
 from axis.store.tables.directory import OFFICE_CONTACT
 from axis.store.tables.trust import CERTIFICATE
 
-#: The columns that define an account; :func:`_acts` yields the other columns that name one.
-_ACCOUNTS = (ADMINISTRATOR.c.account, CONSOLE_ACCOUNT.c.name, CONSOLE_SESSION.c.account)
+#: The columns that define an account; :func:`_list_actor_columns` yields the other columns that
+#: name one.
+_ACCOUNT_COLUMNS = (ADMINISTRATOR.c.account, CONSOLE_ACCOUNT.c.name, CONSOLE_SESSION.c.account)
 
 
-def count_account(connection: sa.Connection, account: str) -> int:
+def count_account_rows(connection: sa.Connection, account: str) -> int:
     """Return the number of roles, console accounts and sessions of an account."""
-    return _count(connection, _ACCOUNTS, account)
+    return _count_matches(connection, _ACCOUNT_COLUMNS, account)
 
 
-def count_looks(connection: sa.Connection, account: str) -> int:
+def count_account_accesses(connection: sa.Connection, account: str) -> int:
     """Return the number of access log entries of an account."""
-    return _count(connection, [READING.c.who], account)
+    return _count_matches(connection, [READING.c.who], account)
 
 
-def count_acts(connection: sa.Connection, account: str) -> int:
+def count_account_actions(connection: sa.Connection, account: str) -> int:
     """Return the number of times that records name an account as the author of an action."""
-    return _count(connection, list(_acts()), account)
+    return _count_matches(connection, list(_list_actor_columns()), account)
 
 
-def count_contacts(connection: sa.Connection, email: str) -> int:
+def count_email_references(connection: sa.Connection, email: str) -> int:
     """Return the number of office contacts and reminders with an email address."""
     columns = [sa.func.lower(column) for column in (OFFICE_CONTACT.c.email, REMINDER.c.contact)]
-    return _count(connection, columns, email.lower())
+    return _count_matches(connection, columns, email.lower())
 
 
-def count_certificates(connection: sa.Connection, words: Sequence[str]) -> int:
+def count_certificates_by_name(connection: sa.Connection, words: Sequence[str]) -> int:
     """Count the certificates whose subject contains all given words, ignoring diacritics."""
     subjects = connection.scalars(sa.select(CERTIFICATE.c.subject))
-    return sum(set(words) <= set(fold(subject).split()) for subject in subjects)
+    return sum(set(words) <= set(fold_diacritics(subject).split()) for subject in subjects)
 
 
-def _acts() -> Iterator[sa.Column[str]]:
+def _list_actor_columns() -> Iterator[sa.Column[str]]:
     """Yield the ``who`` and ``…_by`` columns that hold account names, except the access log's."""
     for table in METADATA.tables.values():
         for column in table.columns:
@@ -58,7 +59,9 @@ def _acts() -> Iterator[sa.Column[str]]:
                 yield column
 
 
-def _count(connection: sa.Connection, columns: Sequence[sa.ColumnElement[str]], value: str) -> int:
+def _count_matches(
+    connection: sa.Connection, columns: Sequence[sa.ColumnElement[str]], value: str
+) -> int:
     return sum(
         connection.scalar(sa.select(sa.func.count()).where(column == value)) or 0
         for column in columns

@@ -11,25 +11,30 @@ import sqlalchemy as sa
 from axis.delivery.values import Delivery, Package
 from axis.envelope.screening import ScreenedAttachment
 from axis.envelope.values import BusinessType
-from axis.ledger.entry import SealedEntry
-from axis.store.attachments import add_archive_members, add_attachments, build_attachment_rows
-from axis.store.bulk import insert_together, is_postgresql
-from axis.store.deliveries import add_deliveries, new_deliveries
-from axis.store.detached_attachments import PackagePart, add_package_parts
-from axis.store.ledger import append, new_entries
-from axis.store.messages import MessageRecord, add_messages, add_stories
-from axis.store.packages import add_answers, add_packages, new_packages, replace_verdicts
+from axis.ledger.entry import SealedLedgerEntry
+from axis.store.attachments import build_attachment_rows, insert_archive_members, insert_attachments
+from axis.store.bulk import insert_into_tables, is_postgresql
+from axis.store.deliveries import build_delivery_rows, insert_deliveries
+from axis.store.detached_attachments import PackageAttachmentRecord, insert_package_attachments
+from axis.store.ledger import append_ledger_entries, build_ledger_rows
+from axis.store.messages import MessageRecord, insert_messages, insert_package_cases
+from axis.store.packages import (
+    build_package_rows,
+    insert_answered_documents,
+    insert_packages,
+    replace_verdicts,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Records:
+class PackageRecords:
     """All database records of one package."""
 
     package: Package
     deliveries: tuple[Delivery, ...]
-    entries: tuple[SealedEntry, ...]
+    entries: tuple[SealedLedgerEntry, ...]
     about: tuple[UUID, UUID] | None  #: for a status, its delivery and its new ledger entry
-    parts: tuple[PackagePart, ...] = ()  #: attachments that were uploaded separately
+    parts: tuple[PackageAttachmentRecord, ...] = ()  #: attachments that were uploaded separately
     attachments: tuple[ScreenedAttachment, ...] = ()  #: inline and detached attachments
     answers: frozenset[str] = frozenset()  #: the DocumentIds that the document replies to
     message: MessageRecord | None = None  #: set for message types other than edXML's own
@@ -44,8 +49,8 @@ class Records:
         return package.document_id or "", package.sender_office or ""
 
 
-def save_batch(
-    connection: sa.Connection, batch: Sequence[Records], *, judged_again: Collection[UUID]
+def save_package_batch(
+    connection: sa.Connection, batch: Sequence[PackageRecords], *, judged_again: Collection[UUID]
 ) -> None:
     """Save the records of packages, in the caller's transaction.
 
@@ -66,16 +71,27 @@ def save_batch(
         (records.package.id, records.package.decided_at, records.attachments) for records in batch
     )
     if is_postgresql(connection):
-        new = [new_packages(first), new_deliveries(deliveries), new_entries(entries), attachments]
-        insert_together(connection, new)
+        new = [
+            build_package_rows(first),
+            build_delivery_rows(deliveries),
+            build_ledger_rows(entries),
+            attachments,
+        ]
+        insert_into_tables(connection, new)
     else:
-        add_packages(connection, first)
-        add_deliveries(connection, deliveries)
-        append(connection, entries)
-        add_attachments(connection, attachments)
-    add_archive_members(connection, (item for records in batch for item in records.attachments))
+        insert_packages(connection, first)
+        insert_deliveries(connection, deliveries)
+        append_ledger_entries(connection, entries)
+        insert_attachments(connection, attachments)
+    insert_archive_members(connection, (item for records in batch for item in records.attachments))
     replace_verdicts(connection, again)
-    add_package_parts(connection, [attachment for records in batch for attachment in records.parts])
-    add_messages(connection, [records.message for records in batch if records.message is not None])
-    add_stories(connection, {records.package.id: records.stories for records in batch})
-    add_answers(connection, {records.package.id: records.answers for records in batch})
+    insert_package_attachments(
+        connection, [attachment for records in batch for attachment in records.parts]
+    )
+    insert_messages(
+        connection, [records.message for records in batch if records.message is not None]
+    )
+    insert_package_cases(connection, {records.package.id: records.stories for records in batch})
+    insert_answered_documents(
+        connection, {records.package.id: records.answers for records in batch}
+    )

@@ -8,16 +8,16 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 from axis.delivery.values import Delivery
-from axis.store.bulk import upsert
-from axis.store.deliveries import UNFINISHED, is_registered, record_of
+from axis.store.bulk import build_upsert
+from axis.store.deliveries import UNFINISHED_STATE_VALUES, build_registered_filter, row_to_delivery
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.delivery_tracking import REMINDER
 
 
-def unreminded(
-    connection: sa.Connection, kind: str, lane: Lane, *, before: datetime, limit: int
+def lock_deliveries_to_remind(
+    connection: sa.Connection, kind: str, lane: PriorityLane, *, before: datetime, limit: int
 ) -> list[Delivery]:
     """Return unfinished deliveries routed before a time that have no reminder of this kind yet.
 
@@ -32,20 +32,20 @@ def unreminded(
     query = (
         sa.select(DELIVERY)
         .where(
-            DELIVERY.c.state.in_(UNFINISHED),
+            DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES),
             DELIVERY.c.lane == lane.value,
             DELIVERY.c.routed_at < before,
-            ~is_registered(),
+            ~build_registered_filter(),
             ~is_reminded,
         )
         .order_by(DELIVERY.c.routed_at, DELIVERY.c.id)
         .limit(limit)
         .with_for_update(skip_locked=True)
     )
-    return [record_of(row) for row in connection.execute(query)]
+    return [row_to_delivery(row) for row in connection.execute(query)]
 
 
-def reminders_of(
+def find_reminder_times(
     connection: sa.Connection, deliveries: Collection[UUID]
 ) -> dict[UUID, dict[str, datetime]]:
     """Return the time of each kind of reminder for each of the given deliveries."""
@@ -56,7 +56,7 @@ def reminders_of(
     return found
 
 
-def add_reminders(
+def save_reminders(
     connection: sa.Connection,
     reminders: Sequence[tuple[UUID, str]],
     *,
@@ -65,7 +65,7 @@ def add_reminders(
 ) -> None:
     """Save reminders as (delivery ID, contact) pairs, replacing any of the same kind."""
     if reminders:
-        new = upsert(connection, REMINDER)
+        new = build_upsert(connection, REMINDER)
         connection.execute(
             new.on_conflict_do_update(
                 index_elements=["delivery_id", "kind"],

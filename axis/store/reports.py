@@ -11,25 +11,25 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.delivery.status_rules import STOPS, Outcome
-from axis.store.bulk import upsert
-from axis.store.deliveries import UNFINISHED
-from axis.store.statistics import EDGES, SLOWEST
-from axis.store.tables.base import Instant
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
+from axis.store.bulk import build_upsert
+from axis.store.deliveries import UNFINISHED_STATE_VALUES
+from axis.store.statistics import BUCKET_BOUNDS_S, SLOWEST_BUCKET
+from axis.store.tables.base import UtcTimestamp
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.directory import DIRECTORY_CHANGE
 from axis.store.tables.reports import CLOSED_REPORT, DOCUMENT_ANSWER, REPORT_FILE
-from axis.store.types import roles
+from axis.store.types import select_type_roles
 
 #: Deliveries routed more than this long before a period are left out of its past backlog.
-_LONGEST: Final = timedelta(days=75)
+_MAX_BACKLOG_LOOKBACK: Final = timedelta(days=75)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Line:
+class ReportDeliveryRow:
     """A delivery with the fields that reports need."""
 
     office_id: str
@@ -39,8 +39,8 @@ class Line:
     sender: str
     document_id: str | None
     sign: str | None
-    lane: Lane
-    state: State
+    lane: PriorityLane
+    state: DeliveryState
     cause: str | None
     received_at: datetime
     routed_at: datetime
@@ -49,7 +49,7 @@ class Line:
     status_code: str | None
 
 
-def lines(
+def list_report_deliveries(
     connection: sa.Connection,
     *,
     since: datetime,
@@ -57,7 +57,7 @@ def lines(
     kinds: Collection[str],
     with_backlog: bool = False,
     as_of: datetime | None = None,
-) -> Iterator[Line]:
+) -> Iterator[ReportDeliveryRow]:
     """Yield the deliveries of the given message types that were routed in a period.
 
     Args:
@@ -72,10 +72,10 @@ def lines(
     c = DELIVERY.c
     period = sa.and_(c.routed_at >= since, c.routed_at < until)
     if with_backlog:
-        period = sa.or_(period, sa.and_(c.state.in_(UNFINISHED), c.routed_at < until))
+        period = sa.or_(period, sa.and_(c.state.in_(UNFINISHED_STATE_VALUES), c.routed_at < until))
         if as_of is not None:
             ended = sa.func.coalesce(c.confirmed_at, c.ended_at)
-            long_ago = since - _LONGEST
+            long_ago = since - _MAX_BACKLOG_LOOKBACK
             period = sa.or_(
                 period, sa.and_(ended > as_of, c.routed_at < until, c.routed_at >= long_ago)
             )
@@ -105,27 +105,27 @@ def lines(
     )
     for row in connection.execute(query):
         values = row._asdict()
-        values["lane"], values["state"] = Lane(row.lane), State(row.state)
+        values["lane"], values["state"] = PriorityLane(row.lane), DeliveryState(row.state)
         ended = row.confirmed_at or values.pop("ended_at")
         values.pop("ended_at", None)
         if as_of is not None and ended is not None and ended > as_of:
-            values |= {"state": State.ROUTED, "cause": None, "confirmed_at": None}
-        yield Line(**values)
+            values |= {"state": DeliveryState.ROUTED, "cause": None, "confirmed_at": None}
+        yield ReportDeliveryRow(**values)
 
 
 #: Outcomes of deliveries, in addition to the names of final states.
-IN_TIME: Final = "in_time"
-LATE: Final = "late"
-NOT_TAKEN: Final = "not_taken"
-UNDER_WAY: Final = "under_way"
+OUTCOME_ON_TIME: Final = "in_time"
+OUTCOME_LATE: Final = "late"
+OUTCOME_OVERDUE: Final = "not_taken"
+OUTCOME_IN_PROGRESS: Final = "under_way"
 
-RECALL: Final = 1  #: BussinessDocType
-_FINISHED, _RETURNED = "06", "02"
-_INSTANT = PACKAGE.c.decided_at.type
+RECALL_BUSINESS_TYPE: Final = 1  #: BussinessDocType
+_COMPLETED_STATUS, _RETURNED_STATUS = "06", "02"
+_TIMESTAMP_TYPE = PACKAGE.c.decided_at.type
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Written:
+class SentDocumentCount:
     """The number of documents from one sending office that share the same properties."""
 
     office_id: str
@@ -137,7 +137,7 @@ class Written:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Carried:
+class DeliveryOutcomeCount:
     """The number of deliveries to one office with the same lane, outcome and duration."""
 
     office_id: str
@@ -159,14 +159,14 @@ class DeadlineRow:
     finished_at: datetime | None  #: status 06
 
 
-def written(
+def count_sent_documents(
     connection: sa.Connection,
     *,
     begin: datetime,
     end: datetime,
     as_of: datetime,
     mornings: Mapping[str, datetime],
-) -> list[Written]:
+) -> list[SentDocumentCount]:
     """Count the documents accepted in a period, grouped by sending office.
 
     Args:
@@ -187,7 +187,7 @@ def written(
     known = sa.func.coalesce(signed, "")
     late = sa.case(
         *(
-            (known == day, c.received_at > sa.literal(morning, _INSTANT))
+            (known == day, c.received_at > sa.literal(morning, _TIMESTAMP_TYPE))
             for day, morning in mornings.items()
         ),
         else_=sa.null(),
@@ -201,12 +201,12 @@ def written(
     ]
     inner = (
         sa.select(*columns)
-        .where(c.decided_at >= begin, before_end, c.accepted, _letters(connection))
+        .where(c.decided_at >= begin, before_end, c.accepted, _build_document_filter(connection))
         .subquery()
     )
     query = sa.select(*inner.c, sa.func.count().label("documents")).group_by(*inner.c)
     return [
-        Written(
+        SentDocumentCount(
             office_id=row.office_id,
             weak=row.weak,
             changes=bool(row.changes),
@@ -218,20 +218,23 @@ def written(
     ]
 
 
-def sent(
+def count_sent_deliveries(
     connection: sa.Connection, *, begin: datetime, end: datetime, as_of: datetime
 ) -> dict[str, int]:
     """Count the deliveries of each sending office's documents, excluding redirects."""
     query = (
         sa.select(PACKAGE.c.sender_office, sa.func.count())
         .join(DELIVERY, DELIVERY.c.package_id == PACKAGE.c.id)
-        .where(_routed(connection, begin, end, as_of), sa.not_(_redirected(as_of)))
+        .where(
+            _build_routed_filter(connection, begin, end, as_of),
+            sa.not_(_build_redirected_filter(as_of)),
+        )
         .group_by(PACKAGE.c.sender_office)
     )
     return {row[0]: row[1] for row in connection.execute(query)}
 
 
-def carried(
+def count_delivery_outcomes(
     connection: sa.Connection,
     *,
     begin: datetime,
@@ -239,7 +242,7 @@ def carried(
     as_of: datetime,
     express: timedelta,
     due: Sequence[tuple[datetime, datetime]],
-) -> list[Carried]:
+) -> list[DeliveryOutcomeCount]:
     """Count the deliveries routed in a period, grouped by office, lane and outcome.
 
     Args:
@@ -251,13 +254,13 @@ def carried(
             normal delivery routed on that day must be confirmed.
     """
     c = DELIVERY.c
-    took = _seconds(connection, c.confirmed_at, c.routed_at)
-    waited = _seconds(connection, as_of, c.routed_at)
+    took = _build_seconds_between(connection, c.confirmed_at, c.routed_at)
+    waited = _build_seconds_between(connection, as_of, c.routed_at)
     until = sa.case(
-        *((c.routed_at < ends, sa.literal(due_at, _INSTANT)) for ends, due_at in due),
-        else_=sa.literal(due[-1][1], _INSTANT),
+        *((c.routed_at < ends, sa.literal(due_at, _TIMESTAMP_TYPE)) for ends, due_at in due),
+        else_=sa.literal(due[-1][1], _TIMESTAMP_TYPE),
     )
-    urgent = c.lane == Lane.EXPRESS.value
+    urgent = c.lane == PriorityLane.EXPRESS.value
     confirmed, ended = c.confirmed_at <= as_of, c.ended_at <= as_of
     express_limit_s = express.total_seconds()
     in_time = sa.or_(
@@ -265,31 +268,31 @@ def carried(
     )
     overdue = sa.or_(
         sa.and_(urgent, waited >= express_limit_s),
-        sa.and_(sa.not_(urgent), until <= sa.literal(as_of, _INSTANT)),
+        sa.and_(sa.not_(urgent), until <= sa.literal(as_of, _TIMESTAMP_TYPE)),
     )
     outcome = sa.case(
-        (sa.and_(confirmed, in_time), IN_TIME),
-        (confirmed, LATE),
+        (sa.and_(confirmed, in_time), OUTCOME_ON_TIME),
+        (confirmed, OUTCOME_LATE),
         (ended, c.state),
-        (overdue, NOT_TAKEN),
-        else_=UNDER_WAY,
+        (overdue, OUTCOME_OVERDUE),
+        else_=OUTCOME_IN_PROGRESS,
     )
     bucket = sa.case(
         (sa.not_(sa.func.coalesce(confirmed, sa.false())), sa.null()),
-        *((took <= edge, number) for number, edge in enumerate(EDGES)),
-        else_=SLOWEST,
+        *((took <= edge, number) for number, edge in enumerate(BUCKET_BOUNDS_S)),
+        else_=SLOWEST_BUCKET,
     )
     inner = (
         sa.select(c.office_id, c.lane, outcome.label("outcome"), bucket.label("bucket"))
         .join(PACKAGE, PACKAGE.c.id == c.package_id)
-        .where(_routed(connection, begin, end, as_of))
+        .where(_build_routed_filter(connection, begin, end, as_of))
         .subquery()
     )
     query = sa.select(*inner.c, sa.func.count().label("deliveries")).group_by(*inner.c)
-    return [Carried(**row._asdict()) for row in connection.execute(query)]
+    return [DeliveryOutcomeCount(**row._asdict()) for row in connection.execute(query)]
 
 
-def deadlines(
+def select_delivery_deadlines(
     connection: sa.Connection, *, first: date, last: date, as_of: datetime
 ) -> list[DeadlineRow]:
     """Return the deliveries with a DueDate in a period, unless recalled or redirected.
@@ -297,7 +300,7 @@ def deadlines(
     Recall packages themselves have no due date. A delivery that was recalled before it was fetched,
     or that the office agreed to give back (status 15), needs no answer any more.
     """
-    due, d = _due(connection, first, last, as_of), DELIVERY.c
+    due, d = _select_due_packages(connection, first, last, as_of), DELIVERY.c
     status = PACKAGE.alias("status")
 
     def at(code: str) -> sa.ColumnElement[Any]:
@@ -306,8 +309,8 @@ def deadlines(
     statuses = (
         sa.select(
             status.c.about_delivery_id,
-            at(_FINISHED).label("finished_at"),
-            at(_RETURNED).label("returned_at"),
+            at(_COMPLETED_STATUS).label("finished_at"),
+            at(_RETURNED_STATUS).label("returned_at"),
         )
         .where(
             status.c.about_package_id.in_(sa.select(due.c.id)),
@@ -318,18 +321,21 @@ def deadlines(
         .group_by(status.c.about_delivery_id)
         .subquery()
     )
-    gone = sa.and_(d.ended_at <= as_of, d.state.in_([State.REDIRECTED.value, State.RECALLED.value]))
-    refused = sa.and_(d.ended_at <= as_of, d.state == State.REFUSED.value)
+    gone = sa.and_(
+        d.ended_at <= as_of,
+        d.state.in_([DeliveryState.REDIRECTED.value, DeliveryState.RECALLED.value]),
+    )
+    refused = sa.and_(d.ended_at <= as_of, d.state == DeliveryState.REFUSED.value)
     query = (
         sa.select(
             d.id.label("delivery_id"),
             d.office_id,
             due.c.document_id,
             due.c.due_on,
-            sa.func.coalesce(sa.or_(refused, statuses.c.returned_at.is_not(None)), sa.false()).label(
-                "declined"
-            ),
-            sa.type_coerce(statuses.c.finished_at, _INSTANT).label("finished_at"),
+            sa.func.coalesce(
+                sa.or_(refused, statuses.c.returned_at.is_not(None)), sa.false()
+            ).label("declined"),
+            sa.type_coerce(statuses.c.finished_at, _TIMESTAMP_TYPE).label("finished_at"),
         )
         .select_from(due)
         .join(DELIVERY, d.package_id == due.c.id)
@@ -341,8 +347,8 @@ def deadlines(
             sa.select(CHANGE_REQUEST.c.delivery_id)
             .join(due, due.c.id == CHANGE_REQUEST.c.target_package_id)
             .where(
-                CHANGE_REQUEST.c.kind.in_([kind.value for kind in STOPS]),
-                CHANGE_REQUEST.c.outcome == Outcome.AGREED.value,
+                CHANGE_REQUEST.c.kind.in_([kind.value for kind in STOPPING_CHANGE_KINDS]),
+                CHANGE_REQUEST.c.outcome == ChangeOutcome.AGREED.value,
                 CHANGE_REQUEST.c.answered_at <= as_of,
             )
         )
@@ -354,7 +360,7 @@ def deadlines(
     ]
 
 
-def answers(
+def find_first_answer_times(
     connection: sa.Connection, *, first: date, last: date, as_of: datetime
 ) -> dict[tuple[str, str], datetime]:
     """Return when each document with a DueDate in a period was first answered by another document.
@@ -362,13 +368,13 @@ def answers(
     Returns:
         (DocumentId answered, answering office) → when the answer was accepted.
     """
-    due = _due(connection, first, last, as_of)
+    due = _select_due_packages(connection, first, last, as_of)
     reply = PACKAGE.alias("reply")
     query = (
         sa.select(
             DOCUMENT_ANSWER.c.document_id,
             reply.c.sender_office,
-            sa.type_coerce(sa.func.min(reply.c.decided_at), _INSTANT),
+            sa.type_coerce(sa.func.min(reply.c.decided_at), _TIMESTAMP_TYPE),
         )
         .join(reply, reply.c.id == DOCUMENT_ANSWER.c.package_id)
         .where(
@@ -381,20 +387,22 @@ def answers(
     return {(row[0], row[1]): row[2] for row in connection.execute(query)}
 
 
-def version_at(connection: sa.Connection, at: datetime) -> int:
+def find_directory_version_at(connection: sa.Connection, at: datetime) -> int:
     """Return the version of the directory at a given time."""
     c = DIRECTORY_CHANGE.c
     return connection.scalar(sa.select(sa.func.max(c.version)).where(c.recorded_at <= at)) or 0
 
 
-def first_judged(connection: sa.Connection) -> datetime | None:
+def find_first_verdict_time(connection: sa.Connection) -> datetime | None:
     """Return the time at which the first package was validated, or None."""
     query = sa.select(PACKAGE.c.decided_at).order_by(PACKAGE.c.decided_at).limit(1)
     found: datetime | None = connection.scalar(query)
     return found
 
 
-def _due(connection: sa.Connection, first: date, last: date, as_of: datetime) -> sa.CTE:
+def _select_due_packages(
+    connection: sa.Connection, first: date, last: date, as_of: datetime
+) -> sa.CTE:
     c = PACKAGE.c
     return (
         sa.select(c.id, c.document_id, c.due_on)
@@ -402,52 +410,54 @@ def _due(connection: sa.Connection, first: date, last: date, as_of: datetime) ->
             c.due_on >= first,
             c.due_on <= last,
             c.accepted,
-            _letters(connection),
+            _build_document_filter(connection),
             c.decided_at <= as_of,
-            sa.func.coalesce(c.business_type, 0) != RECALL,
+            sa.func.coalesce(c.business_type, 0) != RECALL_BUSINESS_TYPE,
         )
         .cte("due")
     )
 
 
-def _routed(
+def _build_routed_filter(
     connection: sa.Connection, begin: datetime, end: datetime, as_of: datetime
 ) -> sa.ColumnElement[bool]:
     c = DELIVERY.c
-    return sa.and_(c.routed_at >= begin, c.routed_at < min(end, as_of), _letters(connection))
+    return sa.and_(
+        c.routed_at >= begin, c.routed_at < min(end, as_of), _build_document_filter(connection)
+    )
 
 
-def _letters(connection: sa.Connection) -> sa.ColumnElement[bool]:
-    return PACKAGE.c.kind.in_(roles(connection).letters)
+def _build_document_filter(connection: sa.Connection) -> sa.ColumnElement[bool]:
+    return PACKAGE.c.kind.in_(select_type_roles(connection).letters)
 
 
-def _redirected(as_of: datetime) -> sa.ColumnElement[bool]:
+def _build_redirected_filter(as_of: datetime) -> sa.ColumnElement[bool]:
     c = DELIVERY.c
-    gone = sa.and_(c.state == State.REDIRECTED.value, c.ended_at <= as_of)
+    gone = sa.and_(c.state == DeliveryState.REDIRECTED.value, c.ended_at <= as_of)
     return sa.func.coalesce(gone, sa.false())
 
 
-def _seconds(
+def _build_seconds_between(
     connection: sa.Connection,
     later: sa.ColumnElement[Any] | datetime,
     earlier: sa.ColumnElement[Any] | datetime,
 ) -> sa.ColumnElement[Any]:
     """Build an SQL expression for the seconds between two timestamps."""
     if connection.dialect.name == "sqlite":
-        return (_whole(connection, later) - _whole(connection, earlier)) / 1e6
+        return (_to_microseconds(connection, later) - _to_microseconds(connection, earlier)) / 1e6
 
     def instant(at: sa.ColumnElement[Any] | datetime) -> sa.ColumnElement[Any]:
-        return sa.literal(at, _INSTANT) if isinstance(at, datetime) else at
+        return sa.literal(at, _TIMESTAMP_TYPE) if isinstance(at, datetime) else at
 
     return sa.cast(sa.func.extract("epoch", instant(later) - instant(earlier)), sa.Double)
 
 
-def _whole(
+def _to_microseconds(
     connection: sa.Connection, at: sa.ColumnElement[Any] | datetime
 ) -> sa.ColumnElement[Any]:
     """Build an SQL expression for a timestamp in microseconds, as SQLite stores it."""
     if isinstance(at, datetime):
-        micros = Instant().process_bind_param(at, connection.dialect)
+        micros = UtcTimestamp().process_bind_param(at, connection.dialect)
         return sa.literal(micros, sa.BigInteger)
     return sa.type_coerce(at, sa.BigInteger)
 
@@ -477,7 +487,7 @@ class ReportFile:
     mailed_at: datetime | None = None
 
 
-def closed_report(connection: sa.Connection, period: str) -> ClosedReport | None:
+def select_closed_report(connection: sa.Connection, period: str) -> ClosedReport | None:
     """Return the latest revision of a period's report, or None if it is not closed."""
     c = CLOSED_REPORT.c
     query = sa.select(CLOSED_REPORT).where(c.period == period).order_by(c.revision.desc()).limit(1)
@@ -487,7 +497,7 @@ def closed_report(connection: sa.Connection, period: str) -> ClosedReport | None
     return ClosedReport(**{**row._asdict(), "content": zlib.decompress(row.content)})
 
 
-def last_kept(connection: sa.Connection, *, like: str) -> str | None:
+def find_last_closed_period(connection: sa.Connection, *, like: str) -> str | None:
     """Return the last closed reporting period that matches a pattern, or None.
 
     Args:
@@ -501,7 +511,7 @@ def last_kept(connection: sa.Connection, *, like: str) -> str | None:
     return found
 
 
-def add_closed(connection: sa.Connection, report: ClosedReport) -> bool:
+def insert_closed_report(connection: sa.Connection, report: ClosedReport) -> bool:
     """Insert a revision of a closed report; return False if it already exists."""
     values = {
         "period": report.period,
@@ -511,11 +521,15 @@ def add_closed(connection: sa.Connection, report: ClosedReport) -> bool:
         "who": report.who,
         "why": report.why,
     }
-    kept = _insert(connection, CLOSED_REPORT, values).returning(CLOSED_REPORT.c.period)
+    kept = _build_insert_or_ignore(connection, CLOSED_REPORT, values).returning(
+        CLOSED_REPORT.c.period
+    )
     return connection.scalar(kept) is not None
 
 
-def last_written(connection: sa.Connection, name: str, form: str, *, like: str) -> str | None:
+def find_last_written_period(
+    connection: sa.Connection, name: str, form: str, *, like: str
+) -> str | None:
     """Return the last period for which a scheduled file was written, or None.
 
     Args:
@@ -531,13 +545,13 @@ def last_written(connection: sa.Connection, name: str, form: str, *, like: str) 
     return found
 
 
-def add_file(connection: sa.Connection, file: ReportFile) -> None:
+def insert_report_file(connection: sa.Connection, file: ReportFile) -> None:
     """Record that a report file was written, unless it is already recorded."""
     values = {name: getattr(file, name) for name in ReportFile.__slots__}
-    connection.execute(_insert(connection, REPORT_FILE, values))
+    connection.execute(_build_insert_or_ignore(connection, REPORT_FILE, values))
 
 
-def unmailed(
+def find_unmailed_report_file(
     connection: sa.Connection, names: Collection[str], *, since: datetime
 ) -> ReportFile | None:
     """Return the oldest unmailed report file of given schedule entries since a given time."""
@@ -552,7 +566,7 @@ def unmailed(
     return ReportFile(**row._asdict()) if row else None
 
 
-def mark_mailed(connection: sa.Connection, file: ReportFile, *, at: datetime) -> None:
+def mark_report_mailed(connection: sa.Connection, file: ReportFile, *, at: datetime) -> None:
     """Record that a report file was sent by mail."""
     c = REPORT_FILE.c
     connection.execute(
@@ -562,6 +576,8 @@ def mark_mailed(connection: sa.Connection, file: ReportFile, *, at: datetime) ->
     )
 
 
-def _insert(connection: sa.Connection, table: sa.Table, values: dict[str, object]) -> sa.Insert:
-    new: sa.Insert = upsert(connection, table).values(values).on_conflict_do_nothing()
+def _build_insert_or_ignore(
+    connection: sa.Connection, table: sa.Table, values: dict[str, object]
+) -> sa.Insert:
+    new: sa.Insert = build_upsert(connection, table).values(values).on_conflict_do_nothing()
     return new

@@ -10,30 +10,35 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.status_rules import STOPS, Kind, Outcome, Request
+from axis.delivery.status_rules import (
+    STOPPING_CHANGE_KINDS,
+    ChangeKind,
+    ChangeOutcome,
+    ChangeRequest,
+)
 from axis.delivery.values import Delivery, Package
 from axis.store.bulk import is_postgresql
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST, EARLY_RECALL
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RequestRecord:
+class ChangeRequestRecord:
     """A recall, update or replacement request for one delivery, with its outcome."""
 
     package_id: UUID  #: the change package or status
     delivery_id: UUID  #: the delivery that the request refers to
     target_package_id: UUID
     office_id: str  #: the office that must answer
-    kind: Kind
-    outcome: Outcome
+    kind: ChangeKind
+    outcome: ChangeOutcome
     asked_at: datetime
     answered_at: datetime | None = None
     answer_package_id: UUID | None = None
 
     @property
-    def request(self) -> Request:
+    def request(self) -> ChangeRequest:
         """The change request as the value that the business status rules use."""
-        return Request(
+        return ChangeRequest(
             package_id=self.package_id,
             target_package_id=self.target_package_id,
             delivery_id=self.delivery_id,
@@ -42,17 +47,21 @@ class RequestRecord:
         )
 
 
-def add_requests(connection: sa.Connection, requests: Sequence[RequestRecord]) -> None:
+def insert_change_requests(
+    connection: sa.Connection, requests: Sequence[ChangeRequestRecord]
+) -> None:
     """Insert recall, update and replacement requests."""
     if requests:
-        connection.execute(sa.insert(CHANGE_REQUEST), [_row(request) for request in requests])
+        connection.execute(
+            sa.insert(CHANGE_REQUEST), [_request_to_row(request) for request in requests]
+        )
 
 
-def answer_requests(
+def save_change_request_answers(
     connection: sa.Connection,
-    requests: Sequence[Request],
+    requests: Sequence[ChangeRequest],
     *,
-    outcome: Outcome,
+    outcome: ChangeOutcome,
     at: datetime,
     by_package: UUID,
 ) -> None:
@@ -68,7 +77,9 @@ def answer_requests(
         )
 
 
-def renew_requests(connection: sa.Connection, requests: Iterable[RequestRecord]) -> None:
+def reset_change_requests(
+    connection: sa.Connection, requests: Iterable[ChangeRequestRecord]
+) -> None:
     """Overwrite change requests that are made again, discarding earlier answers."""
     for request in requests:
         connection.execute(
@@ -77,24 +88,24 @@ def renew_requests(connection: sa.Connection, requests: Iterable[RequestRecord])
                 CHANGE_REQUEST.c.package_id == request.package_id,
                 CHANGE_REQUEST.c.delivery_id == request.delivery_id,
             )
-            .values(_row(request))
+            .values(_request_to_row(request))
         )
 
 
-def stop_requests(connection: sa.Connection, delivery_id: UUID) -> None:
+def mark_requests_stopped(connection: sa.Connection, delivery_id: UUID) -> None:
     """Close the open requests about a delivery that was stopped before its office received it."""
     connection.execute(
         sa.update(CHANGE_REQUEST)
         .where(
             CHANGE_REQUEST.c.delivery_id == delivery_id,
-            CHANGE_REQUEST.c.outcome == Outcome.PENDING.value,
-            CHANGE_REQUEST.c.kind.in_(sorted(STOPS)),
+            CHANGE_REQUEST.c.outcome == ChangeOutcome.PENDING.value,
+            CHANGE_REQUEST.c.kind.in_(sorted(STOPPING_CHANGE_KINDS)),
         )
-        .values(outcome=Outcome.STOPPED.value)
+        .values(outcome=ChangeOutcome.STOPPED.value)
     )
 
 
-def end_requests(connection: sa.Connection, stopped: Collection[Delivery]) -> None:
+def close_obsolete_requests(connection: sa.Connection, stopped: Collection[Delivery]) -> None:
     """Close the change requests that can no longer be answered after deliveries stop.
 
     These are updates of a document that its office will never get, and changes whose own delivery
@@ -107,12 +118,14 @@ def end_requests(connection: sa.Connection, stopped: Collection[Delivery]) -> No
     own = c.package_id.in_(packages) & c.office_id.in_({d.office_id for d in stopped})
     connection.execute(
         sa.update(CHANGE_REQUEST)
-        .where(sa.or_(of_document, own), c.outcome == Outcome.PENDING.value)
-        .values(outcome=Outcome.MOOT.value)
+        .where(sa.or_(of_document, own), c.outcome == ChangeOutcome.PENDING.value)
+        .values(outcome=ChangeOutcome.MOOT.value)
     )
 
 
-def hand_on_requests(connection: sa.Connection, moved: Collection[tuple[UUID, str, str]]) -> None:
+def transfer_change_requests(
+    connection: sa.Connection, moved: Collection[tuple[UUID, str, str]]
+) -> None:
     """Transfer open change requests to the offices that now receive their packages.
 
     Args:
@@ -125,15 +138,15 @@ def hand_on_requests(connection: sa.Connection, moved: Collection[tuple[UUID, st
             .where(
                 CHANGE_REQUEST.c.package_id == package_id,
                 CHANGE_REQUEST.c.office_id == before,
-                CHANGE_REQUEST.c.outcome == Outcome.PENDING.value,
+                CHANGE_REQUEST.c.outcome == ChangeOutcome.PENDING.value,
             )
             .values(office_id=office_id)
         )
 
 
-def requests_among(
+def list_change_requests(
     connection: sa.Connection, package_ids: Collection[UUID], *, lock: bool = False
-) -> list[RequestRecord]:
+) -> list[ChangeRequestRecord]:
     """Return the change requests made by or about the given packages, oldest first."""
     if not package_ids:
         return []
@@ -151,21 +164,23 @@ def requests_among(
     )
     if lock:
         query = query.with_for_update()
-    return [_record(row) for row in connection.execute(query)]
+    return [_row_to_request(row) for row in connection.execute(query)]
 
 
-def requests_to(
+def list_request_outcomes(
     connection: sa.Connection, package_ids: Collection[UUID]
-) -> list[tuple[UUID, Kind, Outcome]]:
+) -> list[tuple[UUID, ChangeKind, ChangeOutcome]]:
     """Return the delivery ID, kind and outcome of the change requests about packages."""
     if not package_ids:
         return []
     c = CHANGE_REQUEST.c
     query = sa.select(c.delivery_id, c.kind, c.outcome).where(c.target_package_id.in_(package_ids))
-    return [(row[0], Kind(row[1]), Outcome(row[2])) for row in connection.execute(query)]
+    return [
+        (row[0], ChangeKind(row[1]), ChangeOutcome(row[2])) for row in connection.execute(query)
+    ]
 
 
-_EARLY: Final = """
+_SELECT_EARLY_RECALLS_SQL: Final = """
 select package_id, document_id, sender_office, received_at from early_recall
 where document_id = any(%b::text[])
 """
@@ -189,7 +204,7 @@ class EarlyRecall(NamedTuple):
         )
 
 
-def add_early_recall(connection: sa.Connection, recall: Package, document_id: str) -> None:
+def insert_early_recall(connection: sa.Connection, recall: Package, document_id: str) -> None:
     """Record a recall of a document that has not arrived yet."""
     connection.execute(
         sa.insert(EARLY_RECALL).values(
@@ -201,10 +216,14 @@ def add_early_recall(connection: sa.Connection, recall: Package, document_id: st
     )
 
 
-def early_recalls(connection: sa.Connection, document_ids: Collection[str]) -> list[EarlyRecall]:
+def list_early_recalls(
+    connection: sa.Connection, document_ids: Collection[str]
+) -> list[EarlyRecall]:
     """Return the recalls that arrived before their documents, for the given DocumentIds."""
     if is_postgresql(connection):
-        rows = connection.exec_driver_sql(_EARLY, (list(document_ids),)).fetchall()
+        rows = connection.exec_driver_sql(
+            _SELECT_EARLY_RECALLS_SQL, (list(document_ids),)
+        ).fetchall()
         return [EarlyRecall(*row) for row in rows]
     c = EARLY_RECALL.c
     query = sa.select(c.package_id, c.document_id, c.sender_office, c.received_at)
@@ -212,12 +231,12 @@ def early_recalls(connection: sa.Connection, document_ids: Collection[str]) -> l
     return [EarlyRecall(*row) for row in found]
 
 
-def _row(request: RequestRecord) -> dict[str, Any]:
-    row = {name: getattr(request, name) for name in RequestRecord.__slots__}
+def _request_to_row(request: ChangeRequestRecord) -> dict[str, Any]:
+    row = {name: getattr(request, name) for name in ChangeRequestRecord.__slots__}
     return row | {"kind": request.kind.value, "outcome": request.outcome.value}
 
 
-def _record(row: sa.Row[Any]) -> RequestRecord:
+def _row_to_request(row: sa.Row[Any]) -> ChangeRequestRecord:
     values = row._asdict()
-    values["kind"], values["outcome"] = Kind(values["kind"]), Outcome(values["outcome"])
-    return RequestRecord(**values)
+    values["kind"], values["outcome"] = ChangeKind(values["kind"]), ChangeOutcome(values["outcome"])
+    return ChangeRequestRecord(**values)

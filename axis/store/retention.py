@@ -9,14 +9,14 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.store.deliveries import UNFINISHED
+from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE, LEGAL_HOLD
 from axis.store.tables.detached_attachments import PART
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Body:
+class PurgeableBody:
     """The digest and size of a package body that is to be purged."""
 
     package_id: UUID
@@ -25,12 +25,12 @@ class Body:
 
 
 #: Exactly the condition of the partial index, so that both databases use that index.
-_UNPURGED = sa.text("not package.purged")
+_NOT_PURGED_CONDITION = sa.text("not package.purged")
 
 
-def purgeable(
+def list_purgeable_bodies(
     connection: sa.Connection, *, kind: str | None, accepted: bool, before: datetime, limit: int
-) -> list[Body]:
+) -> list[PurgeableBody]:
     """Return packages whose bodies can be purged: old, finished and without legal hold.
 
     Args:
@@ -42,32 +42,32 @@ def purgeable(
     """
     query = (
         sa.select(PACKAGE.c.id, PACKAGE.c.digest, PACKAGE.c.size_bytes)
-        .where(*_may_go(kind, accepted=accepted, before=before))
+        .where(*_build_purgeable_conditions(kind, accepted=accepted, before=before))
         .order_by(PACKAGE.c.decided_at, PACKAGE.c.id)
         .limit(limit)
     )
     return [
-        Body(package_id=row.id, digest=row.digest, size_bytes=row.size_bytes)
+        PurgeableBody(package_id=row.id, digest=row.digest, size_bytes=row.size_bytes)
         for row in connection.execute(query)
     ]
 
 
-def count_purgeable(
+def count_purgeable_bodies(
     connection: sa.Connection, *, kind: str | None, accepted: bool, before: datetime
 ) -> tuple[int, int]:
-    """Return how many bodies can be purged (see :func:`purgeable`), and their total size."""
+    """Return the number and total size of the bodies that can be purged."""
     query = sa.select(
         sa.func.count(), sa.func.coalesce(sa.func.sum(PACKAGE.c.size_bytes), 0)
-    ).where(*_may_go(kind, accepted=accepted, before=before))
+    ).where(*_build_purgeable_conditions(kind, accepted=accepted, before=before))
     count, size_bytes = connection.execute(query).one()
     return int(count), int(size_bytes)
 
 
-def _may_go(
+def _build_purgeable_conditions(
     kind: str | None, *, accepted: bool, before: datetime
 ) -> tuple[sa.ColumnElement[bool], ...]:
     unfinished = sa.exists().where(
-        DELIVERY.c.package_id == PACKAGE.c.id, DELIVERY.c.state.in_(UNFINISHED)
+        DELIVERY.c.package_id == PACKAGE.c.id, DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES)
     )
     recently_ended = sa.exists().where(
         DELIVERY.c.package_id == PACKAGE.c.id,
@@ -80,15 +80,15 @@ def _may_go(
         PACKAGE.c.decided_at < before,
         PACKAGE.c.accepted.is_(accepted),
         PACKAGE.c.kind == kind if kind is not None else PACKAGE.c.kind.is_(None),
-        sa.literal_column(_UNPURGED.text, sa.Boolean),
+        sa.literal_column(_NOT_PURGED_CONDITION.text, sa.Boolean),
         ~unfinished,
         ~recently_ended,
         ~held,
     )
 
 
-def record_purge(
-    connection: sa.Connection, bodies: Sequence[Body], *, retention: str, at: datetime
+def mark_bodies_purged(
+    connection: sa.Connection, bodies: Sequence[PurgeableBody], *, retention: str, at: datetime
 ) -> None:
     """Record that bodies are purged, after which they are no longer served."""
     if bodies:
@@ -111,7 +111,7 @@ def record_purge(
         )
 
 
-def left_to_remove(
+def list_pending_removals(
     connection: sa.Connection, *, after: UUID | None, limit: int
 ) -> list[tuple[UUID, bytes, bool]]:
     """Return purged packages whose files may remain, each with whether its file is shared."""
@@ -136,7 +136,9 @@ def left_to_remove(
     return [(row.package_id, row.digest, row.needed) for row in connection.execute(query)]
 
 
-def mark_removed(connection: sa.Connection, package_ids: Sequence[UUID], *, at: datetime) -> None:
+def mark_bodies_removed(
+    connection: sa.Connection, package_ids: Sequence[UUID], *, at: datetime
+) -> None:
     """Record that the files of purged packages are deleted."""
     if package_ids:
         connection.execute(
@@ -146,30 +148,30 @@ def mark_removed(connection: sa.Connection, package_ids: Sequence[UUID], *, at: 
         )
 
 
-def is_purged(connection: sa.Connection, package_id: UUID) -> bool:
+def is_body_purged(connection: sa.Connection, package_id: UUID) -> bool:
     """Return whether the body of a package was purged."""
-    return bool(packages_purged(connection, [package_id]))
+    return bool(filter_purged_packages(connection, [package_id]))
 
 
-def packages_purged(connection: sa.Connection, package_ids: Collection[UUID]) -> set[UUID]:
+def filter_purged_packages(connection: sa.Connection, package_ids: Collection[UUID]) -> set[UUID]:
     """Return the IDs of the given packages whose bodies were purged."""
     query = sa.select(BODY_PURGE.c.package_id).where(BODY_PURGE.c.package_id.in_(package_ids))
     return set(connection.scalars(query))
 
 
-def bodies_came_again(connection: sa.Connection, package_ids: Collection[UUID]) -> None:
+def undo_body_purge(connection: sa.Connection, package_ids: Collection[UUID]) -> None:
     """Undo the purge of packages whose bytes were stored again."""
     connection.execute(sa.delete(BODY_PURGE).where(BODY_PURGE.c.package_id.in_(package_ids)))
     connection.execute(sa.update(PACKAGE).where(PACKAGE.c.id.in_(package_ids)).values(purged=False))
 
 
-def purged_among(connection: sa.Connection, digests: Collection[bytes]) -> set[bytes]:
+def filter_purged_digests(connection: sa.Connection, digests: Collection[bytes]) -> set[bytes]:
     """Return the given digests that were purged for at least one package."""
     query = sa.select(BODY_PURGE.c.digest).where(BODY_PURGE.c.digest.in_(digests))
     return {bytes(digest) for digest in connection.scalars(query)}
 
 
-def holds_on(connection: sa.Connection, package_ids: Sequence[UUID]) -> dict[UUID, UUID]:
+def find_legal_holds(connection: sa.Connection, package_ids: Sequence[UUID]) -> dict[UUID, UUID]:
     """Map the ID of each package under legal hold to the ID of the hold."""
     query = sa.select(LEGAL_HOLD.c.package_id, LEGAL_HOLD.c.id).where(
         LEGAL_HOLD.c.package_id.in_(package_ids), LEGAL_HOLD.c.lifted_at.is_(None)
@@ -177,7 +179,7 @@ def holds_on(connection: sa.Connection, package_ids: Sequence[UUID]) -> dict[UUI
     return {row.package_id: row.id for row in connection.execute(query)}
 
 
-def set_hold(
+def insert_legal_hold(
     connection: sa.Connection, *, hold_id: UUID, package_id: UUID, at: datetime, by: str, why: str
 ) -> None:
     """Set a legal hold on a package."""
@@ -188,7 +190,9 @@ def set_hold(
     )
 
 
-def lift_hold(connection: sa.Connection, hold_id: UUID, *, at: datetime, by: str) -> None:
+def mark_legal_hold_lifted(
+    connection: sa.Connection, hold_id: UUID, *, at: datetime, by: str
+) -> None:
     """Lift a legal hold."""
     connection.execute(
         sa.update(LEGAL_HOLD)

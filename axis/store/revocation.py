@@ -8,13 +8,13 @@ from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
-from axis.store.bulk import upsert
+from axis.store.bulk import build_upsert
 from axis.store.tables.trust import CERTIFICATE, OCSP_RESPONSE, REVOCATION_LIST, REVOCATION_VERSION
-from axis.trust.ocsp import VerifiedResponse
+from axis.trust.ocsp import VerifiedOcspResponse
 
 # These statements are built once, because a relay may run them for every batch.
-_VERSIONS: Final = sa.select(REVOCATION_VERSION.c.crls, REVOCATION_VERSION.c.responses)
-_NEW_RESPONSES: Final = sa.select(
+_SELECT_VERSIONS: Final = sa.select(REVOCATION_VERSION.c.crls, REVOCATION_VERSION.c.responses)
+_SELECT_NEW_RESPONSES: Final = sa.select(
     OCSP_RESPONSE.c.serial, OCSP_RESPONSE.c.certificate_sha256, OCSP_RESPONSE.c.der
 ).where(OCSP_RESPONSE.c.version > sa.bindparam("after"))
 
@@ -26,9 +26,9 @@ class RevocationVersions(NamedTuple):
     responses: int = 0
 
 
-def read_versions(connection: sa.Connection) -> RevocationVersions:
+def select_revocation_versions(connection: sa.Connection) -> RevocationVersions:
     """Return the current version counters of the stored CRLs and OCSP responses."""
-    return RevocationVersions(*connection.execute(_VERSIONS).first() or ())
+    return RevocationVersions(*connection.execute(_SELECT_VERSIONS).first() or ())
 
 
 def list_crl_versions(connection: sa.Connection) -> dict[str, int]:
@@ -47,8 +47,12 @@ def find_crl(connection: sa.Connection, url: str) -> bytes | None:
 
 def save_crl(connection: sa.Connection, url: str, der: bytes, *, next_update: datetime) -> None:
     """Store a CRL in place of the previous one from its URL."""
-    values = {"der": der, "next_update": next_update, "version": _raise_version(connection, "crls")}
-    new = upsert(connection, REVOCATION_LIST).values(url=url, **values)
+    values = {
+        "der": der,
+        "next_update": next_update,
+        "version": _increment_version(connection, "crls"),
+    }
+    new = build_upsert(connection, REVOCATION_LIST).values(url=url, **values)
     connection.execute(new.on_conflict_do_update(index_elements=["url"], set_=values))
 
 
@@ -56,45 +60,47 @@ def delete_expired_crls(connection: sa.Connection, keep: Collection[str], *, now
     """Delete the expired CRLs, except those from the URLs in ``keep``."""
     expired = sa.and_(REVOCATION_LIST.c.next_update < now, REVOCATION_LIST.c.url.not_in(keep))
     if connection.scalar(sa.select(sa.exists().where(expired))):
-        _raise_version(connection, "crls")
+        _increment_version(connection, "crls")
         connection.execute(sa.delete(REVOCATION_LIST).where(expired))
 
 
-def list_responses(connection: sa.Connection, *, after: int) -> Iterator[tuple[int, bytes, bytes]]:
+def list_ocsp_responses(
+    connection: sa.Connection, *, after: int
+) -> Iterator[tuple[int, bytes, bytes]]:
     """Yield the serial, certificate digest and DER of OCSP responses newer than a version."""
-    for serial, sha256, der in connection.execute(_NEW_RESPONSES, {"after": after}):
+    for serial, sha256, der in connection.execute(_SELECT_NEW_RESPONSES, {"after": after}):
         yield int(serial, 16), sha256, der
 
 
-def find_response(connection: sa.Connection, certificate_sha256: bytes) -> bytes | None:
+def find_ocsp_response(connection: sa.Connection, certificate_sha256: bytes) -> bytes | None:
     """Return the stored OCSP response for a certificate, in DER."""
     about = OCSP_RESPONSE.c.certificate_sha256 == certificate_sha256
     der: bytes | None = connection.scalar(sa.select(OCSP_RESPONSE.c.der).where(about))
     return der
 
 
-def list_answered(connection: sa.Connection, *, at: datetime) -> set[bytes]:
+def list_valid_ocsp_digests(connection: sa.Connection, *, at: datetime) -> set[bytes]:
     """Return the digests of the certificates with an OCSP response valid at a given time."""
     query = sa.select(OCSP_RESPONSE.c.certificate_sha256).where(OCSP_RESPONSE.c.next_update >= at)
     return set(connection.scalars(query))
 
 
-def list_fresh(connection: sa.Connection, *, at: datetime) -> set[bytes]:
+def list_fresh_ocsp_digests(connection: sa.Connection, *, at: datetime) -> set[bytes]:
     """Return the digests of the certificates whose OCSP response needs no refresh yet."""
     query = sa.select(OCSP_RESPONSE.c.certificate_sha256).where(OCSP_RESPONSE.c.refresh_at > at)
     return set(connection.scalars(query))
 
 
-def save_response(connection: sa.Connection, response: VerifiedResponse) -> None:
+def save_ocsp_response(connection: sa.Connection, response: VerifiedOcspResponse) -> None:
     """Store an OCSP response, unless a newer response for its certificate is stored."""
     values = {
         "der": response.der,
         "this_update": response.this_update,
         "next_update": response.next_update,
         "refresh_at": response.refresh_at,
-        "version": _raise_version(connection, "responses"),
+        "version": _increment_version(connection, "responses"),
     }
-    new = upsert(connection, OCSP_RESPONSE).values(
+    new = build_upsert(connection, OCSP_RESPONSE).values(
         certificate_sha256=response.link.fingerprint,
         serial=f"{response.link.certificate.serial_number:x}",
         **values,
@@ -108,7 +114,7 @@ def save_response(connection: sa.Connection, response: VerifiedResponse) -> None
     )
 
 
-def delete_expired_responses(connection: sa.Connection, *, before: datetime) -> None:
+def delete_expired_ocsp_responses(connection: sa.Connection, *, before: datetime) -> None:
     """Delete expired OCSP responses, except those for registered certificates.
 
     A receiver may still need the last response about a registered certificate for an old package.
@@ -121,10 +127,10 @@ def delete_expired_responses(connection: sa.Connection, *, before: datetime) -> 
     )
 
 
-def _raise_version(connection: sa.Connection, counter: str) -> int:
+def _increment_version(connection: sa.Connection, counter: str) -> int:
     """Increment and return a version counter, locking its row until the transaction ends."""
     column = REVOCATION_VERSION.c[counter]
-    first = upsert(connection, REVOCATION_VERSION).values(
+    first = build_upsert(connection, REVOCATION_VERSION).values(
         {"id": 1, "crls": 0, "responses": 0, counter: 1}
     )
     connection.execute(

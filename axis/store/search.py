@@ -18,100 +18,106 @@ from uuid import UUID
 import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
-from axis.delivery.states import State
-from axis.formats.spelling import fold, spellings
-from axis.store.deliveries import UNFINISHED
+from axis.delivery.states import DeliveryState
+from axis.formats.spelling import fold_diacritics, list_spelling_variants
+from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.console import DOCUMENT_SEARCH
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.types import roles
+from axis.store.types import select_type_roles
 
 #: How many of the newest documents are scanned before the index is used.
-NEWEST: Final = 10_000
+INITIAL_SCAN_DEPTH: Final = 10_000
 #: Limit of a second, deeper scan if the first found only part of a page; beyond it the index is
 #: faster.
-DEEPEST: Final = 120_000
+MAX_SCAN_DEPTH: Final = 120_000
 #: If the planner expects at most this many matches, the index is used at once.
-FEW: Final = 3000
+MAX_MATCHES_FOR_INDEX: Final = 3000
 #: Without words or offices, how many documents are scanned for one page.
-LOOKED_AT: Final = 20_000
+UNFILTERED_SCAN_DEPTH: Final = 20_000
 #: Time-out of each statement in milliseconds.
-PATIENCE_MS: Final = 4000
+STATEMENT_TIMEOUT_MS: Final = 4000
 
-_C: Final = DOCUMENT_SEARCH.c
-Place = tuple[datetime, UUID]
+_SEARCH_COLUMNS: Final = DOCUMENT_SEARCH.c
+SearchCursor = tuple[datetime, UUID]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Hits:
+class SearchHits:
     """A page of matching documents, newest first."""
 
     ids: tuple[UUID, ...]
-    after: Place | None  #: start of the next page; None if this is the last one
+    after: SearchCursor | None  #: start of the next page; None if this is the last one
     looked_back_to: datetime | None = None  #: set if the scan stopped here with the page not full
 
 
-def hits(
-    connection: sa.Connection, wanted: Wanted, *, after: Place | None = None, limit: int = 20
-) -> Hits:
+def find_matching_documents(
+    connection: sa.Connection,
+    wanted: SearchQuery,
+    *,
+    after: SearchCursor | None = None,
+    limit: int = 20,
+) -> SearchHits:
     """Return a page of matching documents.
 
     Raises:
         sqlalchemy.exc.OperationalError: the search exceeded its time-out.
     """
-    within = _within(wanted, after)
+    within = _build_time_conditions(wanted, after)
     narrowed = bool(wanted.words or wanted.office_ids or wanted.only_of)
-    depth = NEWEST if narrowed else LOOKED_AT
+    depth = INITIAL_SCAN_DEPTH if narrowed else UNFILTERED_SCAN_DEPTH
     if connection.dialect.name == "postgresql":
-        connection.execute(sa.text(f"set local statement_timeout = {PATIENCE_MS}"))
+        connection.execute(sa.text(f"set local statement_timeout = {STATEMENT_TIMEOUT_MS}"))
         connection.execute(sa.text("set local enable_seqscan = off"))
         connection.execute(sa.text("set local jit = off"))
-    if wanted.standing is Standing.STUCK:
-        return _of_stuck(connection, wanted, within, limit)
+    if wanted.standing is DocumentStatusFilter.STUCK:
+        return _search_stuck_documents(connection, wanted, within, limit)
     few = True
     if connection.dialect.name == "postgresql" and narrowed:
-        few = _expected(connection, wanted) <= FEW
+        few = _estimate_matches(connection, wanted) <= MAX_MATCHES_FOR_INDEX
         if few:
-            return _by_index(connection, wanted, within, limit)
-    found = _among_newest(connection, wanted, within, depth=depth, limit=limit)
+            return _search_by_index(connection, wanted, within, limit)
+    found = _scan_newest(connection, wanted, within, depth=depth, limit=limit)
     if narrowed and 0 < len(found) <= limit:
         # Extrapolate the depth of a full page from the share of matches, and double it for safety.
         deeper = depth * (limit + 1) * 2 // len(found)
-        if deeper <= DEEPEST:
+        if deeper <= MAX_SCAN_DEPTH:
             depth = deeper
-            found = _among_newest(connection, wanted, within, depth=depth, limit=limit)
+            found = _scan_newest(connection, wanted, within, depth=depth, limit=limit)
     if len(found) > limit:
-        return _page(found, limit)
+        return _build_page(found, limit)
     edge = connection.execute(
-        sa.select(_C.at, _C.package_id)
+        sa.select(_SEARCH_COLUMNS.at, _SEARCH_COLUMNS.package_id)
         .where(*within)
-        .order_by(_C.at.desc(), _C.package_id.desc())
+        .order_by(_SEARCH_COLUMNS.at.desc(), _SEARCH_COLUMNS.package_id.desc())
         .offset(depth - 1)
         .limit(1)
     ).first()
     if edge is None:  # all documents were scanned
-        return Hits(ids=tuple(row.package_id for row in found), after=None)
+        return SearchHits(ids=tuple(row.package_id for row in found), after=None)
     if not narrowed or (wanted.standing is not None and not few):
         # Very many documents contain these words, and the index does not contain their states.
-        return Hits(
+        return SearchHits(
             ids=tuple(row.package_id for row in found),
             after=(edge.at, edge.package_id),
             looked_back_to=edge.at,
         )
-    return _by_index(connection, wanted, within, limit)
+    return _search_by_index(connection, wanted, within, limit)
 
 
-def count_with_words(connection: sa.Connection, words: Sequence[str]) -> int:
+def count_documents_with_words(connection: sa.Connection, words: Sequence[str]) -> int:
     """Return the number of documents whose subject contains all the given words.
 
-    The words must be normalised by :func:`words_of`.
+    The words must be normalised by :func:`extract_search_words`.
     """
-    query = sa.select(sa.func.count()).where(_has_words(connection, _C.words, words))
+    query = sa.select(sa.func.count()).where(
+        _build_words_filter(connection, _SEARCH_COLUMNS.words, words)
+    )
     return connection.scalar(query.select_from(DOCUMENT_SEARCH)) or 0
 
 
-def _among_newest(
+def _scan_newest(
     connection: sa.Connection,
-    wanted: Wanted,
+    wanted: SearchQuery,
     within: Sequence[sa.ColumnElement[bool]],
     *,
     depth: int,
@@ -119,47 +125,60 @@ def _among_newest(
 ) -> Sequence[Any]:
     """Return the matches among the newest documents, up to one more than the page size."""
     newest = (
-        sa.select(_C.package_id, _C.at, _C.words, _C.offices)
+        sa.select(
+            _SEARCH_COLUMNS.package_id,
+            _SEARCH_COLUMNS.at,
+            _SEARCH_COLUMNS.words,
+            _SEARCH_COLUMNS.offices,
+        )
         .where(*within)
-        .order_by(_C.at.desc(), _C.package_id.desc())
+        .order_by(_SEARCH_COLUMNS.at.desc(), _SEARCH_COLUMNS.package_id.desc())
         .limit(depth)
         .subquery("newest")
     )
     query = (
         sa.select(newest.c.package_id, newest.c.at)
-        .where(*_fitting(connection, newest.c, wanted))
+        .where(*_build_match_conditions(connection, newest.c, wanted))
         .order_by(newest.c.at.desc(), newest.c.package_id.desc())
         .limit(limit + 1)
     )
     return connection.execute(query).all()
 
 
-def _of_stuck(
+def _search_stuck_documents(
     connection: sa.Connection,
-    wanted: Wanted,
+    wanted: SearchQuery,
     within: Sequence[sa.ColumnElement[bool]],
     limit: int,
-) -> Hits:
+) -> SearchHits:
     """Search the held and parked documents, starting from their few deliveries."""
     plain = replace(wanted, standing=None)
     stuck = sa.select(DELIVERY.c.package_id).where(
-        DELIVERY.c.state.in_((State.HELD.value, State.PARKED.value))
+        DELIVERY.c.state.in_((DeliveryState.HELD.value, DeliveryState.PARKED.value))
     )
     if wanted.only_of is not None:
-        stuck = stuck.where(_visible_to(wanted.only_of, PACKAGE.c.id == DELIVERY.c.package_id))
+        stuck = stuck.where(
+            _build_visibility_filter(wanted.only_of, PACKAGE.c.id == DELIVERY.c.package_id)
+        )
     query = (
-        sa.select(_C.package_id, _C.at)
-        .where(_C.package_id.in_(stuck), *within, *_fitting(connection, _C, plain))
-        .order_by(_C.at.desc(), _C.package_id.desc())
+        sa.select(_SEARCH_COLUMNS.package_id, _SEARCH_COLUMNS.at)
+        .where(
+            _SEARCH_COLUMNS.package_id.in_(stuck),
+            *within,
+            *_build_match_conditions(connection, _SEARCH_COLUMNS, plain),
+        )
+        .order_by(_SEARCH_COLUMNS.at.desc(), _SEARCH_COLUMNS.package_id.desc())
         .limit(limit + 1)
     )
-    return _page(connection.execute(query).all(), limit)
+    return _build_page(connection.execute(query).all(), limit)
 
 
-def _expected(connection: sa.Connection, wanted: Wanted) -> int:
+def _estimate_matches(connection: sa.Connection, wanted: SearchQuery) -> int:
     """Return the query planner's estimate of the number of matching documents."""
     plain = replace(wanted, standing=None)
-    query = sa.select(_C.package_id).where(*_fitting(connection, _C, plain))
+    query = sa.select(_SEARCH_COLUMNS.package_id).where(
+        *_build_match_conditions(connection, _SEARCH_COLUMNS, plain)
+    )
     compiled = query.compile(
         dialect=connection.dialect, compile_kwargs={"render_postcompile": True}
     )
@@ -168,19 +187,19 @@ def _expected(connection: sa.Connection, wanted: Wanted) -> int:
     return rows
 
 
-def _by_index(
+def _search_by_index(
     connection: sa.Connection,
-    wanted: Wanted,
+    wanted: SearchQuery,
     within: Sequence[sa.ColumnElement[bool]],
     limit: int,
-) -> Hits:
+) -> SearchHits:
     """Search with the index over words and offices, which is fast if few documents match."""
     if connection.dialect.name == "postgresql":
         # The planner knows the frequency of each word, but not of combinations; force this index.
         connection.execute(sa.text("set local enable_indexscan = off"))
     matching = (
-        sa.select(_C.package_id, _C.at)
-        .where(*within, *_fitting(connection, _C, wanted))
+        sa.select(_SEARCH_COLUMNS.package_id, _SEARCH_COLUMNS.at)
+        .where(*within, *_build_match_conditions(connection, _SEARCH_COLUMNS, wanted))
         .cte("fitting")
         .prefix_with("materialized", dialect="postgresql")
     )
@@ -192,57 +211,66 @@ def _by_index(
     found = connection.execute(query).all()
     if connection.dialect.name == "postgresql":
         connection.execute(sa.text("set local enable_indexscan = on"))
-    return _page(found, limit)
+    return _build_page(found, limit)
 
 
-def _page(rows: Sequence[Any], limit: int) -> Hits:
+def _build_page(rows: Sequence[Any], limit: int) -> SearchHits:
     page = rows[:limit]
     more = len(rows) > limit
-    return Hits(
+    return SearchHits(
         ids=tuple(row.package_id for row in page),
         after=(page[-1].at, page[-1].package_id) if more else None,
     )
 
 
-def _within(wanted: Wanted, after: Place | None) -> list[sa.ColumnElement[bool]]:
+def _build_time_conditions(
+    wanted: SearchQuery, after: SearchCursor | None
+) -> list[sa.ColumnElement[bool]]:
     within: list[sa.ColumnElement[bool]] = []
     if wanted.since is not None:
-        within.append(_C.at >= wanted.since)
+        within.append(_SEARCH_COLUMNS.at >= wanted.since)
     if wanted.until is not None:
-        within.append(_C.at < wanted.until)
+        within.append(_SEARCH_COLUMNS.at < wanted.until)
     if after is not None:
-        bounds = (sa.literal(after[0], _C.at.type), sa.literal(after[1], _C.package_id.type))
-        within.append(sa.tuple_(_C.at, _C.package_id) < sa.tuple_(*bounds))
+        bounds = (
+            sa.literal(after[0], _SEARCH_COLUMNS.at.type),
+            sa.literal(after[1], _SEARCH_COLUMNS.package_id.type),
+        )
+        within.append(
+            sa.tuple_(_SEARCH_COLUMNS.at, _SEARCH_COLUMNS.package_id) < sa.tuple_(*bounds)
+        )
     return within
 
 
-def _fitting(
+def _build_match_conditions(
     connection: sa.Connection,
     columns: sa.ColumnCollection[str, sa.ColumnElement[Any]],
-    wanted: Wanted,
+    wanted: SearchQuery,
 ) -> list[sa.ColumnElement[bool]]:
     """Build the SQL conditions of a search, except for the time range."""
     matching: list[sa.ColumnElement[bool]] = []
     if wanted.words:
-        matching.append(_has_words(connection, columns["words"], wanted.words))
+        matching.append(_build_words_filter(connection, columns["words"], wanted.words))
     if wanted.office_ids:
-        matching.append(_has_offices(connection, columns["offices"], wanted.office_ids))
+        matching.append(_build_offices_filter(connection, columns["offices"], wanted.office_ids))
     if wanted.only_of is not None:
-        matching.append(_has_offices(connection, columns["offices"], [wanted.only_of]))
+        matching.append(_build_offices_filter(connection, columns["offices"], [wanted.only_of]))
         if wanted.office_ids and wanted.only_of not in wanted.office_ids:
             # Only the sender of a document may see its other receivers.
             known = PACKAGE.c.sender_office.in_((wanted.only_of, *wanted.office_ids))
             matching.append(sa.exists().where(PACKAGE.c.id == columns["package_id"], known))
     if wanted.standing is not None:
-        matching.append(_stands(columns["package_id"], wanted.standing, only_of=wanted.only_of))
+        matching.append(
+            _build_status_filter(columns["package_id"], wanted.standing, only_of=wanted.only_of)
+        )
     return matching
 
 
-def _has_words(
+def _build_words_filter(
     connection: sa.Connection, column: sa.ColumnElement[Any], words: Sequence[str]
 ) -> sa.ColumnElement[bool]:
     # Rows written by earlier releases contain an eth where folding now produces a d.
-    kept = [spellings(word, "d\u00f0") for word in words]
+    kept = [list_spelling_variants(word, "d\u00f0") for word in words]
     if connection.dialect.name == "postgresql":
         # Folding leaves only letters and digits, so words cannot contain query operators.
         query = " & ".join("(" + " | ".join(f"'{word}'" for word in words) + ")" for words in kept)
@@ -255,7 +283,7 @@ def _has_words(
     )
 
 
-def _has_offices(
+def _build_offices_filter(
     connection: sa.Connection, column: sa.ColumnElement[Any], office_ids: Sequence[str]
 ) -> sa.ColumnElement[bool]:
     if connection.dialect.name == "postgresql":
@@ -264,23 +292,25 @@ def _has_offices(
     return sa.or_(*(column.contains(f" {office_id} ", autoescape=True) for office_id in office_ids))
 
 
-def _stands(
-    package_id: sa.ColumnElement[Any], standing: Standing, *, only_of: str | None
+def _build_status_filter(
+    package_id: sa.ColumnElement[Any], standing: DocumentStatusFilter, *, only_of: str | None
 ) -> sa.ColumnElement[bool]:
     def some(*conditions: sa.ColumnElement[bool]) -> sa.ColumnElement[bool]:
         if only_of is not None:
-            conditions += (_visible_to(only_of, PACKAGE.c.id == package_id),)
+            conditions += (_build_visibility_filter(only_of, PACKAGE.c.id == package_id),)
         return sa.exists().where(DELIVERY.c.package_id == package_id, *conditions)
 
-    unfinished = some(DELIVERY.c.state.in_(UNFINISHED))
-    if standing is Standing.UNDER_WAY:
+    unfinished = some(DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES))
+    if standing is DocumentStatusFilter.UNDER_WAY:
         return unfinished
-    if standing is Standing.DELIVERED:
-        return sa.and_(some(DELIVERY.c.state == State.CONFIRMED.value), ~unfinished)
+    if standing is DocumentStatusFilter.DELIVERED:
+        return sa.and_(some(DELIVERY.c.state == DeliveryState.CONFIRMED.value), ~unfinished)
     return sa.exists().where(PACKAGE.c.id == package_id, PACKAGE.c.accepted.is_(False))
 
 
-def _visible_to(office_id: str, among: sa.ColumnElement[bool]) -> sa.ColumnElement[bool]:
+def _build_visibility_filter(
+    office_id: str, among: sa.ColumnElement[bool]
+) -> sa.ColumnElement[bool]:
     """Build an SQL condition for the deliveries that an office sent or receives.
 
     ``among`` restricts the packages that are looked up.
@@ -289,28 +319,30 @@ def _visible_to(office_id: str, among: sa.ColumnElement[bool]) -> sa.ColumnEleme
     return sa.or_(DELIVERY.c.office_id == office_id, DELIVERY.c.package_id.in_(sent))
 
 
-def states_of(
+def count_delivery_states(
     connection: sa.Connection, package_ids: Collection[UUID], *, only_of: str | None = None
-) -> Mapping[UUID, Mapping[State, int]]:
+) -> Mapping[UUID, Mapping[DeliveryState, int]]:
     """Count the deliveries of each package by state, counting offered as routed.
 
     With ``only_of``, count only the deliveries that this office may see. For a package that it did
     not send, these are its own deliveries.
     """
-    found: dict[UUID, dict[State, int]] = {}
+    found: dict[UUID, dict[DeliveryState, int]] = {}
     query = (
         sa.select(DELIVERY.c.package_id, DELIVERY.c.state, sa.func.count())
         .where(DELIVERY.c.package_id.in_(package_ids))
         .group_by(DELIVERY.c.package_id, DELIVERY.c.state)
     )
     if only_of is not None:
-        query = query.where(_visible_to(only_of, PACKAGE.c.id.in_(package_ids)))
+        query = query.where(_build_visibility_filter(only_of, PACKAGE.c.id.in_(package_ids)))
     for package_id, state, count in connection.execute(query):
-        found.setdefault(package_id, {})[State(state)] = count
+        found.setdefault(package_id, {})[DeliveryState(state)] = count
     return found
 
 
-def concerns(connection: sa.Connection, package_ids: Collection[UUID], office_id: str) -> set[UUID]:
+def filter_office_packages(
+    connection: sa.Connection, package_ids: Collection[UUID], office_id: str
+) -> set[UUID]:
     """Return the IDs of the given packages that an office sent or receives."""
     sent = sa.select(PACKAGE.c.id).where(
         PACKAGE.c.id.in_(package_ids), PACKAGE.c.sender_office == office_id
@@ -321,11 +353,11 @@ def concerns(connection: sa.Connection, package_ids: Collection[UUID], office_id
     return set(connection.scalars(sa.union(sent, got)))
 
 
-_INDEX: Final = DOCUMENT_SEARCH.c
+_INDEX_COLUMNS: Final = DOCUMENT_SEARCH.c
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Indexed:
+class SearchIndexEntry:
     """The search index entry of a package."""
 
     package_id: UUID
@@ -334,22 +366,22 @@ class Indexed:
     offices: tuple[str, ...]
 
 
-def newest_indexed(connection: sa.Connection) -> datetime | None:
+def find_last_indexed_time(connection: sa.Connection) -> datetime | None:
     """Return the validation time of the newest package in the search index."""
-    query = sa.select(_INDEX.at).order_by(_INDEX.at.desc()).limit(1)
+    query = sa.select(_INDEX_COLUMNS.at).order_by(_INDEX_COLUMNS.at.desc()).limit(1)
     found: datetime | None = connection.scalar(query)
     return found
 
 
-def packages_not_indexed(
+def list_unindexed_packages(
     connection: sa.Connection, *, since: datetime | None, limit: int
 ) -> list[sa.Row[Any]]:
     """Return the packages validated since a given time that are not indexed, oldest first.
 
     Each row has ``id``, ``decided_at``, ``subject``, ``sign`` and ``sender_office``.
     """
-    known = sa.select(_INDEX.package_id).where(
-        _INDEX.package_id == PACKAGE.c.id, _INDEX.at == PACKAGE.c.decided_at
+    known = sa.select(_INDEX_COLUMNS.package_id).where(
+        _INDEX_COLUMNS.package_id == PACKAGE.c.id, _INDEX_COLUMNS.at == PACKAGE.c.decided_at
     )
     query = (
         sa.select(
@@ -360,7 +392,9 @@ def packages_not_indexed(
             PACKAGE.c.sender_office,
         )
         .where(
-            sa.or_(PACKAGE.c.kind.is_(None), PACKAGE.c.kind.in_(roles(connection).papers)),
+            sa.or_(
+                PACKAGE.c.kind.is_(None), PACKAGE.c.kind.in_(select_type_roles(connection).papers)
+            ),
             ~known.exists(),
         )
         .order_by(PACKAGE.c.decided_at)
@@ -371,14 +405,14 @@ def packages_not_indexed(
     return list(connection.execute(query))
 
 
-def redirected_packages(connection: sa.Connection, *, since: datetime) -> list[sa.Row[Any]]:
+def list_redirected_packages(connection: sa.Connection, *, since: datetime) -> list[sa.Row[Any]]:
     """Return the packages redirected since a given time, as rows for the search index.
 
-    The columns are those of :func:`packages_not_indexed`.
+    The columns are those of :func:`list_unindexed_packages`.
     """
     redirected = (
         sa.select(DELIVERY.c.package_id)
-        .where(DELIVERY.c.state.in_(UNFINISHED), DELIVERY.c.routed_at >= since)
+        .where(DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES), DELIVERY.c.routed_at >= since)
         .where(DELIVERY.c.redirect_of.is_not(None))
     )
     query = sa.select(
@@ -391,7 +425,9 @@ def redirected_packages(connection: sa.Connection, *, since: datetime) -> list[s
     return list(connection.execute(query))
 
 
-def offices_of(connection: sa.Connection, package_ids: Collection[UUID]) -> Mapping[UUID, set[str]]:
+def find_receiving_offices(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> Mapping[UUID, set[str]]:
     """Return the receiving offices of each of the given packages."""
     found: dict[UUID, set[str]] = {}
     query = sa.select(DELIVERY.c.package_id, DELIVERY.c.office_id).where(
@@ -402,13 +438,15 @@ def offices_of(connection: sa.Connection, package_ids: Collection[UUID]) -> Mapp
     return found
 
 
-def save_indexed(connection: sa.Connection, packages: Sequence[Indexed]) -> None:
+def save_search_index_entries(
+    connection: sa.Connection, packages: Sequence[SearchIndexEntry]
+) -> None:
     """Save the search index entries of packages, replacing existing entries."""
     if not packages:
         return
     connection.execute(
         sa.delete(DOCUMENT_SEARCH).where(
-            _INDEX.package_id.in_([package.package_id for package in packages])
+            _INDEX_COLUMNS.package_id.in_([package.package_id for package in packages])
         )
     )
     if connection.dialect.name == "postgresql":
@@ -442,12 +480,12 @@ def save_indexed(connection: sa.Connection, packages: Sequence[Indexed]) -> None
 
 
 #: The maximum number of words in a query; further words are ignored.
-MOST_WORDS: Final = 12
+MAX_QUERY_WORDS: Final = 12
 #: The maximum length of an indexed word; longer words are truncated.
-MOST_LETTERS: Final = 40
+MAX_WORD_LENGTH: Final = 40
 
 
-class Standing(StrEnum):
+class DocumentStatusFilter(StrEnum):
     """A search filter on the delivery status of a document."""
 
     UNDER_WAY = "under-way"  #: some receivers still have to fetch it
@@ -457,20 +495,20 @@ class Standing(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Wanted:
+class SearchQuery:
     """A search query; fields that are not set match everything."""
 
     text: str = ""  #: the text as typed
     office_ids: tuple[str, ...] = ()  #: sent by, or addressed to, one of these offices
     since: datetime | None = None
     until: datetime | None = None
-    standing: Standing | None = None
+    standing: DocumentStatusFilter | None = None
     only_of: str | None = None  #: restricts results to documents that this office sent or receives
 
     @property
     def words(self) -> tuple[str, ...]:
         """The distinct words of the search text, without diacritics."""
-        return words_of(self.text)[:MOST_WORDS]
+        return extract_search_words(self.text)[:MAX_QUERY_WORDS]
 
     @property
     def name(self) -> str:
@@ -486,12 +524,12 @@ class Wanted:
             return None
 
     @property
-    def says_nothing(self) -> bool:
+    def is_empty(self) -> bool:
         """Whether the query has no condition."""
         return not (self.words or self.office_ids or self.since or self.until or self.standing)
 
 
-def words_of(*texts: str | None) -> tuple[str, ...]:
+def extract_search_words(*texts: str | None) -> tuple[str, ...]:
     """Return the distinct words of texts, lower case and without diacritics, in order."""
-    words = (word for text in texts if text for word in fold(text).split())
-    return tuple(dict.fromkeys(word[:MOST_LETTERS] for word in words))
+    words = (word for text in texts if text for word in fold_diacritics(text).split())
+    return tuple(dict.fromkeys(word[:MAX_WORD_LENGTH] for word in words))

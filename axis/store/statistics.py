@@ -9,21 +9,21 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
-from axis.delivery.states import FINAL, State
-from axis.store.deliveries import UNFINISHED
-from axis.store.tables.base import Instant
+from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.store.deliveries import UNFINISHED_STATE_VALUES
+from axis.store.tables.base import UtcTimestamp
 from axis.store.tables.console import BACKLOG, TRAFFIC, TRAFFIC_HOUR
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.directory import OFFICE_STANDING
-from axis.store.types import roles
+from axis.store.types import select_type_roles
 
 HOUR: Final = timedelta(hours=1)
 #: The office id for the sum of all offices.
-ALL: Final = "*"
+ALL_OFFICES: Final = "*"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Traffic:
+class TrafficCount:
     """The number of deliveries in one hour with the same office levels, lane and duration."""
 
     hour: datetime
@@ -35,7 +35,7 @@ class Traffic:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Left:
+class BacklogSample:
     """Number of unfinished deliveries at the start of an hour."""
 
     hour: datetime
@@ -43,14 +43,14 @@ class Left:
     waiting: int
 
 
-def count_hour(connection: sa.Connection, hour: datetime, *, now: datetime) -> None:
+def save_hourly_traffic(connection: sa.Connection, hour: datetime, *, now: datetime) -> None:
     """Compute and store the traffic counts of one hour, replacing any earlier counts."""
     connection.execute(sa.delete(TRAFFIC).where(TRAFFIC.c.hour == hour))
     connection.execute(sa.delete(TRAFFIC_HOUR).where(TRAFFIC_HOUR.c.hour == hour))
     in_hour = sa.and_(
         PACKAGE.c.decided_at >= hour,
         PACKAGE.c.decided_at < hour + HOUR,
-        PACKAGE.c.kind.in_(roles(connection).letters),
+        PACKAGE.c.kind.in_(select_type_roles(connection).letters),
         PACKAGE.c.accepted,
     )
     # The current level of an office is used, even if its level was different in that hour.
@@ -61,7 +61,7 @@ def count_hour(connection: sa.Connection, hour: datetime, *, now: datetime) -> N
     )
     senders, receivers = levels.cte("senders"), levels.cte("receivers")
     at = sa.literal(hour, TRAFFIC.c.hour.type)
-    bucket = _bucket(connection).label("bucket")
+    bucket = _build_bucket_expression(connection).label("bucket")
     counted = (
         sa.select(
             sa.func.coalesce(senders.c.level, "").label("sender_level"),
@@ -73,7 +73,7 @@ def count_hour(connection: sa.Connection, hour: datetime, *, now: datetime) -> N
         .join(DELIVERY, DELIVERY.c.package_id == PACKAGE.c.id)
         .outerjoin(senders, senders.c.office_id == PACKAGE.c.sender_office)
         .outerjoin(receivers, receivers.c.office_id == DELIVERY.c.office_id)
-        .where(in_hour, DELIVERY.c.state != State.REDIRECTED.value)
+        .where(in_hour, DELIVERY.c.state != DeliveryState.REDIRECTED.value)
         .subquery()
     )
     columns = ["hour", "sender_level", "receiver_level", "lane", "bucket", "deliveries"]
@@ -97,7 +97,7 @@ def count_hour(connection: sa.Connection, hour: datetime, *, now: datetime) -> N
                 documents.c.sender_level,
                 sa.literal(""),
                 documents.c.lane,
-                sa.literal(DOCUMENTS),
+                sa.literal(DOCUMENTS_BUCKET),
                 sa.func.count(),
             ).group_by(documents.c.sender_level, documents.c.lane),
         )
@@ -105,20 +105,22 @@ def count_hour(connection: sa.Connection, hour: datetime, *, now: datetime) -> N
     connection.execute(sa.insert(TRAFFIC_HOUR).values(hour=hour, counted_at=now))
 
 
-def counted_hours(connection: sa.Connection, *, since: datetime) -> dict[datetime, datetime]:
+def list_counted_hours(connection: sa.Connection, *, since: datetime) -> dict[datetime, datetime]:
     """Map each hour that has traffic counts to the time at which they were computed."""
     query = sa.select(TRAFFIC_HOUR).where(TRAFFIC_HOUR.c.hour >= since)
     return {row.hour: row.counted_at for row in connection.execute(query)}
 
 
-def last_counted(connection: sa.Connection) -> datetime | None:
+def find_last_counted_hour(connection: sa.Connection) -> datetime | None:
     """Return the last hour for which traffic counts were computed."""
     query = sa.select(TRAFFIC_HOUR.c.hour).order_by(TRAFFIC_HOUR.c.hour.desc()).limit(1)
     found: datetime | None = connection.scalar(query)
     return found
 
 
-def first_judged(connection: sa.Connection, *, since: datetime | None) -> datetime | None:
+def find_first_verdict_since(
+    connection: sa.Connection, *, since: datetime | None
+) -> datetime | None:
     """Return the time of the first verdict, optionally since a given time."""
     query = sa.select(PACKAGE.c.decided_at).order_by(PACKAGE.c.decided_at).limit(1)
     if since is not None:
@@ -127,22 +129,26 @@ def first_judged(connection: sa.Connection, *, since: datetime | None) -> dateti
     return found
 
 
-def traffic(connection: sa.Connection, *, since: datetime, until: datetime) -> list[Traffic]:
+def list_hourly_traffic(
+    connection: sa.Connection, *, since: datetime, until: datetime
+) -> list[TrafficCount]:
     """Return the hourly traffic counts of a period, sorted by hour."""
     query = (
         sa.select(TRAFFIC)
         .where(TRAFFIC.c.hour >= since, TRAFFIC.c.hour < until)
         .order_by(TRAFFIC.c.hour)
     )
-    return [Traffic(**row._asdict()) for row in connection.execute(query)]
+    return [TrafficCount(**row._asdict()) for row in connection.execute(query)]
 
 
-def daily_traffic(connection: sa.Connection, *, since: datetime, until: datetime) -> list[Traffic]:
+def list_daily_traffic(
+    connection: sa.Connection, *, since: datetime, until: datetime
+) -> list[TrafficCount]:
     """Return the traffic counts of a period, summed by day in Vietnamese time.
 
     ``hour`` is the first hour of each day.
     """
-    day = _day(connection, TRAFFIC.c.hour).label("hour")
+    day = _truncate_to_day(connection, TRAFFIC.c.hour).label("hour")
     by = (TRAFFIC.c.sender_level, TRAFFIC.c.receiver_level, TRAFFIC.c.lane, TRAFFIC.c.bucket)
     query = (
         sa.select(day, *by, sa.func.sum(TRAFFIC.c.deliveries).label("deliveries"))
@@ -151,12 +157,12 @@ def daily_traffic(connection: sa.Connection, *, since: datetime, until: datetime
         .order_by(day)
     )
     return [
-        Traffic(**row._asdict() | {"deliveries": int(row.deliveries)})
+        TrafficCount(**row._asdict() | {"deliveries": int(row.deliveries)})
         for row in connection.execute(query)
     ]
 
 
-def hourly_sums(
+def list_hourly_totals(
     connection: sa.Connection, *, since: datetime, until: datetime
 ) -> list[tuple[datetime, int, int]]:
     """Return the total and confirmed number of deliveries for each hour of a period."""
@@ -164,14 +170,14 @@ def hourly_sums(
     confirmed = sa.func.sum(sa.case((TRAFFIC.c.bucket >= 0, TRAFFIC.c.deliveries), else_=0))
     query = (
         sa.select(TRAFFIC.c.hour, total, confirmed)
-        .where(TRAFFIC.c.hour >= since, TRAFFIC.c.hour < until, TRAFFIC.c.bucket > DOCUMENTS)
+        .where(TRAFFIC.c.hour >= since, TRAFFIC.c.hour < until, TRAFFIC.c.bucket > DOCUMENTS_BUCKET)
         .group_by(TRAFFIC.c.hour)
         .order_by(TRAFFIC.c.hour)
     )
     return [(hour, int(all_), int(done)) for hour, all_, done in connection.execute(query)]
 
 
-def refusals(connection: sa.Connection, *, since: datetime) -> list[tuple[str, int]]:
+def count_refusals_by_code(connection: sa.Connection, *, since: datetime) -> list[tuple[str, int]]:
     """Count the packages refused since a given time by error code, most frequent first."""
     code = PACKAGE.c.refusal["code"].as_string()
     count = sa.func.count()
@@ -184,9 +190,9 @@ def refusals(connection: sa.Connection, *, since: datetime) -> list[tuple[str, i
     return [(found or "", int(number)) for found, number in connection.execute(query)]
 
 
-def backlog_of_now(connection: sa.Connection, *, limit: int) -> tuple[int, Sequence[Any]]:
+def count_current_backlog(connection: sa.Connection, *, limit: int) -> tuple[int, Sequence[Any]]:
     """Return the number of unfinished deliveries and the offices with the largest backlog."""
-    unfinished = DELIVERY.c.state.in_(UNFINISHED)
+    unfinished = DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES)
     count = sa.func.count().label("waiting")
     rows = connection.execute(
         sa.select(DELIVERY.c.office_id, count)
@@ -202,7 +208,7 @@ def save_backlog(
 ) -> None:
     """Record the number of unfinished deliveries at the start of an hour."""
     connection.execute(sa.delete(BACKLOG).where(BACKLOG.c.hour == hour))
-    rows = [{"hour": hour, "office_id": ALL, "waiting": total}]
+    rows = [{"hour": hour, "office_id": ALL_OFFICES, "waiting": total}]
     rows += [
         {"hour": hour, "office_id": office.office_id, "waiting": office.waiting}
         for office in offices
@@ -210,31 +216,35 @@ def save_backlog(
     connection.execute(sa.insert(BACKLOG), rows)
 
 
-def has_backlog(connection: sa.Connection, hour: datetime) -> bool:
+def has_backlog_sample(connection: sa.Connection, hour: datetime) -> bool:
     """Return whether the backlog of an hour has been recorded."""
-    query = sa.select(BACKLOG.c.waiting).where(BACKLOG.c.hour == hour, BACKLOG.c.office_id == ALL)
+    query = sa.select(BACKLOG.c.waiting).where(
+        BACKLOG.c.hour == hour, BACKLOG.c.office_id == ALL_OFFICES
+    )
     return connection.scalar(query) is not None
 
 
-def forget_backlog(connection: sa.Connection, *, before: datetime) -> None:
+def delete_old_backlog(connection: sa.Connection, *, before: datetime) -> None:
     """Delete the backlog samples recorded before a given time."""
     connection.execute(sa.delete(BACKLOG).where(BACKLOG.c.hour < before))
 
 
-def backlog(
+def list_backlog_samples(
     connection: sa.Connection, *, since: datetime, until: datetime, total: bool = False
-) -> list[Left]:
+) -> list[BacklogSample]:
     """Return the backlog samples of a period by office, or with ``total`` for all offices."""
-    is_total = BACKLOG.c.office_id == sa.literal_column(f"'{ALL}'")  # as in the index of the sums
+    is_total = BACKLOG.c.office_id == sa.literal_column(
+        f"'{ALL_OFFICES}'"
+    )  # as in the index of the sums
     query = (
         sa.select(BACKLOG)
         .where(BACKLOG.c.hour >= since, BACKLOG.c.hour < until, is_total if total else ~is_total)
         .order_by(BACKLOG.c.hour)
     )
-    return [Left(**row._asdict()) for row in connection.execute(query)]
+    return [BacklogSample(**row._asdict()) for row in connection.execute(query)]
 
 
-def highest_backlog(
+def find_peak_backlog(
     connection: sa.Connection, *, since: datetime, until: datetime, limit: int
 ) -> dict[str, dict[int, int]]:
     """Return each office's peak backlog for each hour of the day, in Vietnamese time.
@@ -242,7 +252,7 @@ def highest_backlog(
     Only the offices with the highest backlog in the period are included, highest first.
     """
     c = BACKLOG.c
-    recorded = sa.and_(c.hour >= since, c.hour < until, c.office_id != ALL)
+    recorded = sa.and_(c.hour >= since, c.hour < until, c.office_id != ALL_OFFICES)
     peak = sa.func.max(c.waiting)
     offices = connection.scalars(
         sa.select(c.office_id)
@@ -252,7 +262,7 @@ def highest_backlog(
         .limit(limit)
     ).all()
     hours: dict[str, dict[int, int]] = {office_id: {} for office_id in offices}
-    hour = _hour_of_day(connection, c.hour)
+    hour = _extract_local_hour(connection, c.hour)
     query = (
         sa.select(c.office_id, hour, peak)
         .where(recorded, c.office_id.in_(offices))
@@ -263,7 +273,7 @@ def highest_backlog(
     return hours
 
 
-def _bucket(connection: sa.Connection) -> sa.ColumnElement[int]:
+def _build_bucket_expression(connection: sa.Connection) -> sa.ColumnElement[int]:
     """Build an SQL expression for the histogram bucket of a delivery's confirmation time.
 
     The time is measured from the verdict. Ended and unfinished deliveries have their own buckets.
@@ -276,32 +286,32 @@ def _bucket(connection: sa.Connection) -> sa.ColumnElement[int]:
         ) / 1e6
     else:
         took = sa.func.extract("epoch", DELIVERY.c.confirmed_at - PACKAGE.c.decided_at)
-    ended_states = [state.value for state in FINAL if state is not State.CONFIRMED]
-    steps = [(took <= edge, number) for number, edge in enumerate(EDGES)]
+    ended_states = [state.value for state in FINAL_STATES if state is not DeliveryState.CONFIRMED]
+    steps = [(took <= edge, number) for number, edge in enumerate(BUCKET_BOUNDS_S)]
     return sa.case(
-        (DELIVERY.c.state.in_(ended_states), ENDED),
-        (DELIVERY.c.confirmed_at.is_(None), IN_PROGRESS),
+        (DELIVERY.c.state.in_(ended_states), ENDED_BUCKET),
+        (DELIVERY.c.confirmed_at.is_(None), IN_PROGRESS_BUCKET),
         *steps,
-        else_=SLOWEST,
+        else_=SLOWEST_BUCKET,
     )
 
 
 #: Upper bounds in seconds. The last bucket is unbounded.
-EDGES: Final = (
+BUCKET_BOUNDS_S: Final = (
     0.5, 1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 14400, 28800, 86400, 259200, 604800,
 )  # fmt: skip
 
-DOCUMENTS: Final = -3  #: counts packages, not deliveries
-ENDED: Final = -2  #: ended without confirmation
-IN_PROGRESS: Final = -1
-SLOWEST: Final = len(EDGES)
+DOCUMENTS_BUCKET: Final = -3  #: counts packages, not deliveries
+ENDED_BUCKET: Final = -2  #: ended without confirmation
+IN_PROGRESS_BUCKET: Final = -1
+SLOWEST_BUCKET: Final = len(BUCKET_BOUNDS_S)
 
 
 #: 100 * (1 - 0.99) is a little less than 1.
-_ROUNDING: Final = 1e-9
+_ROUNDING_TOLERANCE: Final = 1e-9
 
 
-def percentile(buckets: Mapping[int, int], share: float) -> float | None:
+def estimate_percentile(buckets: Mapping[int, int], share: float) -> float | None:
     """Estimate a percentile of the delivery time in seconds, or None if data is too sparse.
 
     The median needs at least 2 confirmed deliveries, and the 99th percentile at least 100.
@@ -311,29 +321,29 @@ def percentile(buckets: Mapping[int, int], share: float) -> float | None:
         share: the percentile as a fraction, such as 0.5.
     """
     total = sum(count for bucket, count in buckets.items() if bucket >= 0)
-    if total * (1 - share) < 1 - _ROUNDING:
+    if total * (1 - share) < 1 - _ROUNDING_TOLERANCE:
         return None
     wanted, seen = share * total, 0
-    for bucket in range(SLOWEST + 1):
+    for bucket in range(SLOWEST_BUCKET + 1):
         count = buckets.get(bucket, 0)
         if count and seen + count >= wanted:
-            low = EDGES[bucket - 1] if bucket else 0.0
-            high = EDGES[bucket] if bucket < SLOWEST else EDGES[-1] * 2
+            low = BUCKET_BOUNDS_S[bucket - 1] if bucket else 0.0
+            high = BUCKET_BOUNDS_S[bucket] if bucket < SLOWEST_BUCKET else BUCKET_BOUNDS_S[-1] * 2
             return low + (high - low) * (wanted - seen) / count
         seen += count
     return None
 
 
 #: The longest period of one query by level or for one office, and of one for every office.
-LONGEST: Final = timedelta(days=31)
-LONGEST_OF_ALL: Final = timedelta(days=2)
+MAX_PERIOD: Final = timedelta(days=31)
+MAX_PERIOD_ALL_OFFICES: Final = timedelta(days=2)
 
 #: A period in which no office changed its level.
-Span = tuple[datetime, datetime]
+TimeSpan = tuple[datetime, datetime]
 
 
 @dataclass(slots=True, kw_only=True)
-class Count:
+class HourlyCount:
     """The package and delivery counts of one office or level, message type and hour."""
 
     hour: datetime
@@ -349,7 +359,7 @@ class Count:
     waiting: int = 0  #: of these, not yet confirmed
 
 
-def counts(
+def count_hourly_by_office(
     connection: sa.Connection,
     *,
     since: datetime,
@@ -357,7 +367,7 @@ def counts(
     kind: str | None = None,
     office_id: str | None = None,
     code: str | None = None,
-) -> list[Count]:
+) -> list[HourlyCount]:
     """Return hourly package and delivery counts, sorted by hour, office and message type.
 
     Args:
@@ -368,16 +378,18 @@ def counts(
         office_id: only this office.
         code: the code of that office, by which its refused packages are found.
     """
-    found: dict[tuple[datetime, str, str], Count] = {}
+    found: dict[tuple[datetime, str, str], HourlyCount] = {}
 
-    def of(row: sa.Row[Any]) -> Count:
+    def of(row: sa.Row[Any]) -> HourlyCount:
         key = (row.hour, row.office_id, row.type)
-        return found.setdefault(key, Count(hour=row.hour, office_id=row.office_id, type=row.type))
+        return found.setdefault(
+            key, HourlyCount(hour=row.hour, office_id=row.office_id, type=row.type)
+        )
 
-    for row in _sent(connection, since, until, kind, office_id, code):
+    for row in _count_sent_packages(connection, since, until, kind, office_id, code):
         count = of(row)
         count.sent, count.refused = int(row.sent), int(row.refused)
-    for row in _came(connection, since, until, kind, office_id):
+    for row in _count_incoming_deliveries(connection, since, until, kind, office_id):
         count = of(row)
         count.came, count.express = int(row.came), int(row.express)
         count.confirmed, count.waiting = int(row.confirmed), int(row.waiting)
@@ -385,9 +397,9 @@ def counts(
     return [found[key] for key in sorted(found)]
 
 
-def counts_by_level(
-    connection: sa.Connection, *, spans: Sequence[Span], kind: str | None = None
-) -> list[Count]:
+def count_hourly_by_level(
+    connection: sa.Connection, *, spans: Sequence[TimeSpan], kind: str | None = None
+) -> list[HourlyCount]:
     """Return hourly package and delivery counts, sorted by hour, level and message type.
 
     Refused packages have no verified sender; they are counted by the sender code that they name.
@@ -397,31 +409,35 @@ def counts_by_level(
         spans: the hours, divided into periods in which no office changed its level.
         kind: only this message type.
     """
-    found: dict[tuple[datetime, str, str], Count] = {}
-    refused: list[Count] = []
+    found: dict[tuple[datetime, str, str], HourlyCount] = {}
+    refused: list[HourlyCount] = []
 
-    def of(row: sa.Row[Any]) -> Count:
+    def of(row: sa.Row[Any]) -> HourlyCount:
         key = (row.hour, row.office_id, row.type)
-        new = Count(hour=row.hour, office_id="", level=row.office_id, type=row.type)
+        new = HourlyCount(hour=row.hour, office_id="", level=row.office_id, type=row.type)
         return found.setdefault(key, new)
 
     for since, until in spans:
-        levels = _levels(until)
-        for row in _sent(connection, since, until, kind, None, None, levels=levels):
+        levels = _select_office_levels(until)
+        for row in _count_sent_packages(connection, since, until, kind, None, None, levels=levels):
             of(row).sent = int(row.sent)
-        for row in _came(connection, since, until, kind, None, levels=levels):
+        for row in _count_incoming_deliveries(connection, since, until, kind, None, levels=levels):
             count = of(row)
             count.came, count.express = int(row.came), int(row.express)
             count.confirmed, count.waiting = int(row.confirmed), int(row.waiting)
             count.ended = count.came - count.confirmed - count.waiting
         refused += [
-            Count(hour=row.hour, office_id=row.office_id, type=row.type, refused=int(row.refused))
-            for row in _sent(connection, since, until, kind, None, None, only_refused=True)
+            HourlyCount(
+                hour=row.hour, office_id=row.office_id, type=row.type, refused=int(row.refused)
+            )
+            for row in _count_sent_packages(
+                connection, since, until, kind, None, None, only_refused=True
+            )
         ]
     return [*(found[key] for key in sorted(found)), *refused]
 
 
-def _levels(at: datetime) -> sa.Subquery:
+def _select_office_levels(at: datetime) -> sa.Subquery:
     """Build a subquery for the level of each office just before a given time."""
     c = OFFICE_STANDING.c
     before = sa.literal(at, c.valid_from.type)
@@ -435,7 +451,7 @@ def _levels(at: datetime) -> sa.Subquery:
     )
 
 
-def _sent(
+def _count_sent_packages(
     connection: sa.Connection,
     since: datetime,
     until: datetime,
@@ -447,7 +463,7 @@ def _sent(
     only_refused: bool = False,
 ) -> Iterator[sa.Row[Any]]:
     at = PACKAGE.c.decided_at
-    hour = _hour(connection, at).label("hour")
+    hour = _truncate_to_hour(connection, at).label("hour")
     # The sender of a refused package may be unknown; then only its code as written is available.
     office = sa.func.coalesce(PACKAGE.c.sender_office, PACKAGE.c.sender, "").label("office_id")
     if levels is not None:
@@ -458,8 +474,8 @@ def _sent(
             hour,
             office,
             message_type,
-            _number(PACKAGE.c.accepted).label("sent"),
-            _number(~PACKAGE.c.accepted).label("refused"),
+            _count_where(PACKAGE.c.accepted).label("sent"),
+            _count_where(~PACKAGE.c.accepted).label("refused"),
         )
         .where(at >= sa.literal(since, at.type), at < sa.literal(until, at.type))
         .group_by(hour, office, message_type)
@@ -477,7 +493,7 @@ def _sent(
     yield from connection.execute(query)
 
 
-def _came(
+def _count_incoming_deliveries(
     connection: sa.Connection,
     since: datetime,
     until: datetime,
@@ -487,7 +503,7 @@ def _came(
     levels: sa.Subquery | None = None,
 ) -> Iterator[sa.Row[Any]]:
     at = DELIVERY.c.routed_at
-    hour = _hour(connection, at).label("hour")
+    hour = _truncate_to_hour(connection, at).label("hour")
     office: sa.ColumnElement[str] = DELIVERY.c.office_id
     if levels is not None:
         office = sa.func.coalesce(levels.c.level, "")
@@ -497,9 +513,9 @@ def _came(
             office.label("office_id"),
             PACKAGE.c.kind.label("type"),
             sa.func.count().label("came"),
-            _number(DELIVERY.c.lane == "express").label("express"),
-            _number(DELIVERY.c.state == State.CONFIRMED.value).label("confirmed"),
-            _number(DELIVERY.c.state.in_(UNFINISHED)).label("waiting"),
+            _count_where(DELIVERY.c.lane == "express").label("express"),
+            _count_where(DELIVERY.c.state == DeliveryState.CONFIRMED.value).label("confirmed"),
+            _count_where(DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES)).label("waiting"),
         )
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .where(at >= sa.literal(since, at.type), at < sa.literal(until, at.type))
@@ -514,32 +530,38 @@ def _came(
     yield from connection.execute(query)
 
 
-def _hour(connection: sa.Connection, at: sa.Column[datetime]) -> sa.ColumnElement[datetime]:
+def _truncate_to_hour(
+    connection: sa.Connection, at: sa.Column[datetime]
+) -> sa.ColumnElement[datetime]:
     """Build an SQL expression that truncates a timestamp to the hour.
 
     SQLite stores timestamps as microseconds.
     """
     if connection.dialect.name == "sqlite":
         number = sa.type_coerce(at, sa.BigInteger)
-        return sa.type_coerce(number - number % 3_600_000_000, Instant)
-    return sa.type_coerce(sa.func.date_trunc("hour", at, "UTC"), Instant)
+        return sa.type_coerce(number - number % 3_600_000_000, UtcTimestamp)
+    return sa.type_coerce(sa.func.date_trunc("hour", at, "UTC"), UtcTimestamp)
 
 
-def _day(connection: sa.Connection, at: sa.Column[datetime]) -> sa.ColumnElement[datetime]:
+def _truncate_to_day(
+    connection: sa.Connection, at: sa.Column[datetime]
+) -> sa.ColumnElement[datetime]:
     """Build an SQL expression that truncates a timestamp to midnight in Vietnam (UTC+7)."""
     if connection.dialect.name == "sqlite":
         number = sa.type_coerce(at, sa.BigInteger)
         since_midnight = (number + 7 * 3_600_000_000) % 86_400_000_000
-        return sa.type_coerce(number - since_midnight, Instant)
-    return sa.type_coerce(sa.func.date_trunc("day", at, "Asia/Ho_Chi_Minh"), Instant)
+        return sa.type_coerce(number - since_midnight, UtcTimestamp)
+    return sa.type_coerce(sa.func.date_trunc("day", at, "Asia/Ho_Chi_Minh"), UtcTimestamp)
 
 
-def _hour_of_day(connection: sa.Connection, at: sa.Column[datetime]) -> sa.ColumnElement[int]:
+def _extract_local_hour(
+    connection: sa.Connection, at: sa.Column[datetime]
+) -> sa.ColumnElement[int]:
     """Build an SQL expression for the hour of a timestamp (0 to 23) in Vietnamese time."""
     if connection.dialect.name == "sqlite":
         return (sa.type_coerce(at, sa.BigInteger) // 3_600_000_000 + 7) % 24
     return sa.func.extract("hour", sa.func.timezone("Asia/Ho_Chi_Minh", at))
 
 
-def _number(condition: sa.ColumnElement[bool]) -> sa.ColumnElement[int]:
+def _count_where(condition: sa.ColumnElement[bool]) -> sa.ColumnElement[int]:
     return sa.func.coalesce(sa.func.sum(sa.case((condition, 1), else_=0)), 0)

@@ -17,38 +17,40 @@ from axis.store.tables.trust import (
     TRUST_VERSION,
 )
 from axis.trust.certificates import Certificate
-from axis.trust.material import Material
+from axis.trust.material import TrustMaterial
 from axis.trust.names import hide_identity_numbers
 from axis.trust.registry import (
-    Binding,
+    CertificateBinding,
+    CertificateRegistry,
     RegisteredCertificate,
-    Registry,
     SignaturePolicy,
-    SystemPolicy,
+    SystemSignaturePolicy,
 )
-from axis.trust.values import Weakness
+from axis.trust.values import SignatureWeakness
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class WeakCount:
+class WeakSignatureCount:
     """Number of packages of a system that were accepted with a weak signature."""
 
     system_id: str
-    weak: Weakness
+    weak: SignatureWeakness
     packages: int
     last_at: datetime
 
 
-def registry_version(connection: sa.Connection) -> int:
+def select_registry_version(connection: sa.Connection) -> int:
     """Return the version of the certificate registry, or 0 while it is empty."""
     return connection.scalar(sa.select(TRUST_VERSION.c.version)) or 0
 
 
-def load_registry(connection: sa.Connection, material: Material | None = None) -> Registry:
+def load_certificate_registry(
+    connection: sa.Connection, material: TrustMaterial | None = None
+) -> CertificateRegistry:
     """Load the certificate registry, with ``material`` as the trust files for path checks."""
-    version = registry_version(connection)
+    version = select_registry_version(connection)
     policies = [
-        SystemPolicy(
+        SystemSignaturePolicy(
             system_id=row.system_id,
             policy=SignaturePolicy(row.policy),
             until=row.until,
@@ -56,22 +58,26 @@ def load_registry(connection: sa.Connection, material: Material | None = None) -
         )
         for row in connection.execute(sa.select(SIGNATURE_POLICY))
     ]
-    return Registry(version, list_certificates(connection), policies, material)
+    return CertificateRegistry(
+        version, select_registered_certificates(connection), policies, material
+    )
 
 
-def list_certificates(
+def select_registered_certificates(
     connection: sa.Connection,
     *,
     office_id: str | None = None,
     expiring_before: datetime | None = None,
 ) -> list[RegisteredCertificate]:
     """Return the registered certificates with their office bindings, sorted by expiry."""
-    bindings: dict[bytes, list[Binding]] = defaultdict(list)
+    bindings: dict[bytes, list[CertificateBinding]] = defaultdict(list)
     for row in connection.execute(
         sa.select(CERTIFICATE_BINDING).order_by(CERTIFICATE_BINDING.c.valid_from)
     ):
         bindings[row.certificate_sha256].append(
-            Binding(office_id=row.office_id, valid_from=row.valid_from, valid_to=row.valid_to)
+            CertificateBinding(
+                office_id=row.office_id, valid_from=row.valid_from, valid_to=row.valid_to
+            )
         )
     query = sa.select(CERTIFICATE).order_by(CERTIFICATE.c.not_after, CERTIFICATE.c.sha256)
     if office_id is not None:
@@ -92,7 +98,7 @@ def list_certificates(
     ]
 
 
-def find_certificate(connection: sa.Connection, digest: str) -> RegisteredCertificate:
+def find_certificate_by_prefix(connection: sa.Connection, digest: str) -> RegisteredCertificate:
     """Return the certificate whose SHA-256 starts with these hexadecimal digits.
 
     Raises:
@@ -100,7 +106,7 @@ def find_certificate(connection: sa.Connection, digest: str) -> RegisteredCertif
     """
     found = [
         certificate
-        for certificate in list_certificates(connection)
+        for certificate in select_registered_certificates(connection)
         if digest and certificate.sha256.hex().startswith(digest.lower())
     ]
     if len(found) != 1:
@@ -116,7 +122,7 @@ def find_certificate_der(connection: sa.Connection, sha256: bytes) -> bytes | No
     return der
 
 
-def register_certificate(
+def insert_certificate(
     connection: sa.Connection, certificate: Certificate, *, at: datetime
 ) -> bool:
     """Add a certificate to the registry; return False if it is registered already."""
@@ -125,7 +131,7 @@ def register_certificate(
     )
     if known is not None:
         return False
-    raise_registry_version(connection)
+    increment_registry_version(connection)
     connection.execute(
         sa.insert(CERTIFICATE).values(
             sha256=certificate.sha256,
@@ -142,7 +148,7 @@ def register_certificate(
     return True
 
 
-def bind_certificate(
+def insert_certificate_binding(
     connection: sa.Connection,
     certificate_sha256: bytes,
     office_id: str,
@@ -164,7 +170,7 @@ def bind_certificate(
     for since, until in rows:
         if since <= valid_from and (until is None or (valid_to is not None and valid_to <= until)):
             return False
-    raise_registry_version(connection)
+    increment_registry_version(connection)
     connection.execute(
         sa.insert(CERTIFICATE_BINDING).values(
             certificate_sha256=certificate_sha256,
@@ -176,11 +182,11 @@ def bind_certificate(
     return True
 
 
-def revoke_certificate(
+def mark_certificate_revoked(
     connection: sa.Connection, certificate_sha256: bytes, *, at: datetime, reason: str
 ) -> bool:
     """Revoke a certificate as of ``at``; return False if it is already revoked."""
-    raise_registry_version(connection)
+    increment_registry_version(connection)
     result = connection.execute(
         sa.update(CERTIFICATE)
         .where(CERTIFICATE.c.sha256 == certificate_sha256, CERTIFICATE.c.revoked_at.is_(None))
@@ -189,7 +195,7 @@ def revoke_certificate(
     return result.rowcount > 0
 
 
-def set_signature_policy(
+def save_signature_policy(
     connection: sa.Connection,
     system_id: str,
     policy: SignaturePolicy,
@@ -199,7 +205,7 @@ def set_signature_policy(
     at: datetime,
 ) -> None:
     """Allow a system to send weakly signed packages until the given time."""
-    raise_registry_version(connection)
+    increment_registry_version(connection)
     connection.execute(sa.delete(SIGNATURE_POLICY).where(SIGNATURE_POLICY.c.system_id == system_id))
     connection.execute(
         sa.insert(SIGNATURE_POLICY).values(
@@ -208,11 +214,11 @@ def set_signature_policy(
     )
 
 
-def list_signature_policies(connection: sa.Connection) -> list[SystemPolicy]:
+def select_signature_policies(connection: sa.Connection) -> list[SystemSignaturePolicy]:
     """Return the signature policies of all systems, including expired policies."""
     rows = connection.execute(sa.select(SIGNATURE_POLICY).order_by(SIGNATURE_POLICY.c.system_id))
     return [
-        SystemPolicy(
+        SystemSignaturePolicy(
             system_id=row.system_id,
             policy=SignaturePolicy(row.policy),
             until=row.until,
@@ -222,16 +228,18 @@ def list_signature_policies(connection: sa.Connection) -> list[SystemPolicy]:
     ]
 
 
-def raise_registry_version(connection: sa.Connection) -> None:
+def increment_registry_version(connection: sa.Connection) -> None:
     """Increment the certificate registry's version; the row lock serialises changes."""
-    result = connection.execute(sa.update(TRUST_VERSION).values(version=TRUST_VERSION.c.version + 1))
+    result = connection.execute(
+        sa.update(TRUST_VERSION).values(version=TRUST_VERSION.c.version + 1)
+    )
     if result.rowcount == 0:
         connection.execute(sa.insert(TRUST_VERSION).values(id=1, version=1))
 
 
 def count_weak_signatures(
     connection: sa.Connection, *, since: datetime, until: datetime
-) -> list[WeakCount]:
+) -> list[WeakSignatureCount]:
     """Return the numbers of weakly signed packages accepted in a period, by system."""
     accepted = sa.and_(
         PACKAGE.c.weak.is_not(None),
@@ -251,9 +259,9 @@ def count_weak_signatures(
         .order_by(PACKAGE.c.system_id, PACKAGE.c.weak)
     )
     return [
-        WeakCount(
+        WeakSignatureCount(
             system_id=row.system_id,
-            weak=Weakness(row.weak),
+            weak=SignatureWeakness(row.weak),
             packages=row.packages,
             last_at=row.last_at,
         )

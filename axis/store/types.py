@@ -10,32 +10,40 @@ from datetime import datetime
 import msgspec
 import sqlalchemy as sa
 
-from axis.envelope.types.registry import Entry, State, Takes, TypeRegistry, built_in
-from axis.envelope.types.roles import Roles, roles_of
-from axis.envelope.types.rules import FILE, Rules, parse_rules
+from axis.envelope.types.registry import (
+    AcceptedTypeMap,
+    TypeRegistry,
+    TypeRegistryEntry,
+    TypeVersionState,
+    load_built_in_rules,
+)
+from axis.envelope.types.roles import MessageTypeRoles, collect_type_roles
+from axis.envelope.types.rules import RULES_FILENAME, MessageTypeRules, parse_type_rules
 from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.types import MESSAGE, MESSAGE_TYPE, TYPE_CHANGE, TYPE_TAKER
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class TypeRecord:
+class MessageTypeRecord:
     """A version of a message type."""
 
     type: str
     version: str
-    state: State
+    state: TypeVersionState
     digest: bytes
     added_at: datetime
     activated_at: datetime | None
     retired_at: datetime | None
 
 
-def types_version(connection: sa.Connection) -> int:
+def select_types_version(connection: sa.Connection) -> int:
     """Return the version of the message type registry, which every change increments."""
     return connection.scalar(sa.select(TYPE_CHANGE.c.version)) or 0
 
 
-def load_types(connection: sa.Connection, *, only: Collection[str] | None = None) -> TypeRegistry:
+def load_type_registry(
+    connection: sa.Connection, *, only: Collection[str] | None = None
+) -> TypeRegistry:
     """Load the message types and their subscribers; type rules are parsed on first use.
 
     Args:
@@ -48,45 +56,49 @@ def load_types(connection: sa.Connection, *, only: Collection[str] | None = None
     if only is not None:
         query = query.where(MESSAGE_TYPE.c.type.in_(only))
     entries = {
-        (row.type, row.version): Entry(State(row.state), _unpack(row.files))
+        (row.type, row.version): TypeRegistryEntry(
+            TypeVersionState(row.state), _unpack_files(row.files)
+        )
         for row in connection.execute(query)
     }
-    return TypeRegistry(entries, _takes(connection))
+    return TypeRegistry(entries, _select_subscriptions(connection))
 
 
-def roles(connection: sa.Connection) -> Roles:
+def select_type_roles(connection: sa.Connection) -> MessageTypeRoles:
     """Return the message types grouped by role, such as letters and documents.
 
     This costs one query of a small table.
     """
     c = MESSAGE_TYPE.c
     digests = set(connection.scalars(sa.select(c.digest)))
-    new = digests - _RULES.keys()
+    new = digests - _RULES_CACHE.keys()
     if new:
         for row in connection.execute(sa.select(c.digest, c.files).where(c.digest.in_(new))):
-            _RULES[row.digest] = parse_rules(_unpack(row.files)[FILE])
-    return roles_of((*built_in().values(), *(_RULES[digest] for digest in digests)))
+            _RULES_CACHE[row.digest] = parse_type_rules(_unpack_files(row.files)[RULES_FILENAME])
+    return collect_type_roles(
+        (*load_built_in_rules().values(), *(_RULES_CACHE[digest] for digest in digests))
+    )
 
 
 #: Cache: digest of a type's files → its rules.
-_RULES: dict[bytes, Rules] = {}
+_RULES_CACHE: dict[bytes, MessageTypeRules] = {}
 
 
-def type_records(connection: sa.Connection) -> list[TypeRecord]:
+def list_type_records(connection: sa.Connection) -> list[MessageTypeRecord]:
     """Return all message types that were added, without their files."""
-    columns = [MESSAGE_TYPE.c[name] for name in TypeRecord.__slots__]
+    columns = [MESSAGE_TYPE.c[name] for name in MessageTypeRecord.__slots__]
     query = sa.select(*columns).order_by(MESSAGE_TYPE.c.type, MESSAGE_TYPE.c.added_at)
     return [
-        TypeRecord(**{**row._asdict(), "state": State(row.state)})
+        MessageTypeRecord(**{**row._asdict(), "state": TypeVersionState(row.state)})
         for row in connection.execute(query)
     ]
 
 
-def save_type(
+def save_message_type(
     connection: sa.Connection, name: str, version: str, files: Mapping[str, bytes], *, at: datetime
 ) -> bool:
     """Insert a message type version or replace its files; return whether it is new."""
-    _next(connection)
+    _increment_version(connection)
     packed = msgspec.msgpack.encode(dict(sorted(files.items())))
     values = {"files": packed, "digest": hashlib.sha256(packed).digest()}
     result = connection.execute(
@@ -98,19 +110,19 @@ def save_type(
         return False
     connection.execute(
         sa.insert(MESSAGE_TYPE).values(
-            type=name, version=version, state=State.ADDED.value, added_at=at, **values
+            type=name, version=version, state=TypeVersionState.ADDED.value, added_at=at, **values
         )
     )
     return True
 
 
-def set_state(
-    connection: sa.Connection, name: str, version: str, state: State, *, at: datetime
+def update_type_state(
+    connection: sa.Connection, name: str, version: str, state: TypeVersionState, *, at: datetime
 ) -> None:
     """Activate or retire a version of a message type."""
-    _next(connection)
+    _increment_version(connection)
     stamp = {"activated_at": at, "retired_at": None}
-    if state is State.RETIRED:
+    if state is TypeVersionState.RETIRED:
         stamp = {"retired_at": at}
     connection.execute(
         sa.update(MESSAGE_TYPE)
@@ -119,19 +131,21 @@ def set_state(
     )
 
 
-def take(
+def save_type_subscription(
     connection: sa.Connection, kind: str, taker: str, name: str, version: str, *, at: datetime
 ) -> None:
     """Subscribe an office or system to a message type version, idempotently."""
-    drop(connection, kind, taker, name, version)
+    delete_type_subscription(connection, kind, taker, name, version)
     connection.execute(
         sa.insert(TYPE_TAKER).values(kind=kind, taker=taker, type=name, version=version, since=at)
     )
 
 
-def drop(connection: sa.Connection, kind: str, taker: str, name: str, version: str) -> bool:
+def delete_type_subscription(
+    connection: sa.Connection, kind: str, taker: str, name: str, version: str
+) -> bool:
     """Unsubscribe an office or system from a type version; return whether it was subscribed."""
-    _next(connection)
+    _increment_version(connection)
     c = TYPE_TAKER.c
     result = connection.execute(
         sa.delete(TYPE_TAKER).where(
@@ -141,7 +155,9 @@ def drop(connection: sa.Connection, kind: str, taker: str, name: str, version: s
     return result.rowcount > 0
 
 
-def is_taken(connection: sa.Connection, kind: str, taker: str, name: str, version: str) -> bool:
+def has_type_subscription(
+    connection: sa.Connection, kind: str, taker: str, name: str, version: str
+) -> bool:
     """Return whether an office or system subscribes to a message type version."""
     c = TYPE_TAKER.c
     query = sa.select(sa.func.count()).where(
@@ -150,14 +166,16 @@ def is_taken(connection: sa.Connection, kind: str, taker: str, name: str, versio
     return bool(connection.scalar(query))
 
 
-def takers(connection: sa.Connection, name: str, version: str) -> list[tuple[str, str]]:
+def list_type_subscribers(
+    connection: sa.Connection, name: str, version: str
+) -> list[tuple[str, str]]:
     """Return the subscribers of a message type version as (kind, ID) pairs."""
     c = TYPE_TAKER.c
     query = sa.select(c.kind, c.taker).where(c.type == name, c.version == version)
     return [(row.kind, row.taker) for row in connection.execute(query.order_by(c.kind, c.taker))]
 
 
-def stored_of(
+def list_stored_messages(
     connection: sa.Connection, name: str, version: str, *, most: int
 ) -> Iterator[tuple[str, bytes]]:
     """Yield the ID and digest of the newest unpurged packages of a message type version."""
@@ -172,7 +190,7 @@ def stored_of(
         yield str(row.id), row.digest
 
 
-def count_stored(connection: sa.Connection, name: str, version: str) -> int:
+def count_stored_messages(connection: sa.Connection, name: str, version: str) -> int:
     """Return the number of accepted messages of a message type version."""
     query = (
         sa.select(sa.func.count())
@@ -182,17 +200,17 @@ def count_stored(connection: sa.Connection, name: str, version: str) -> int:
     return int(connection.scalar(query) or 0)
 
 
-def _takes(connection: sa.Connection) -> Takes:
+def _select_subscriptions(connection: sa.Connection) -> AcceptedTypeMap:
     found: dict[tuple[str, str], set[str]] = {}
     for row in connection.execute(sa.select(TYPE_TAKER)):
         found.setdefault((row.kind, row.taker), set()).add(f"{row.type}/{row.version}")
     return {key: frozenset(ids) for key, ids in found.items()}
 
 
-def _next(connection: sa.Connection) -> None:
+def _increment_version(connection: sa.Connection) -> None:
     """Increment the message type registry's version; the row lock serialises changes."""
     connection.execute(sa.update(TYPE_CHANGE).values(version=TYPE_CHANGE.c.version + 1))
 
 
-def _unpack(files: bytes) -> dict[str, bytes]:
+def _unpack_files(files: bytes) -> dict[str, bytes]:
     return msgspec.msgpack.decode(files, type=dict[str, bytes])

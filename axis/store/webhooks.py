@@ -10,19 +10,19 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import Health
+from axis.delivery.backoff import NotificationHealth
 from axis.delivery.values import ListedDelivery
-from axis.store.bulk import upsert
-from axis.store.deliveries import OPEN_VALUES, has_come
-from axis.store.notifications import still_waiting
+from axis.store.bulk import build_upsert
+from axis.store.deliveries import OPEN_STATE_VALUES, build_due_filter
+from axis.store.notifications import filter_open_deliveries
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.webhooks import WEBHOOK, WEBHOOK_HEALTH, WEBHOOK_PUSH
 
-TOLD_LATELY: Final = timedelta(minutes=5)
+MIN_RENOTIFY_INTERVAL: Final = timedelta(minutes=5)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Webhook:
+class WebhookRecord:
     """The endpoint at which a system is notified of deliveries."""
 
     system_id: str
@@ -32,7 +32,7 @@ class Webhook:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Pushes:
+class WebhookPushSummary:
     """The counts and latest results of a system's webhook notifications."""
 
     waiting: int
@@ -41,7 +41,7 @@ class Pushes:
     answer: str | None  #: the last response for a pending notification
 
 
-def set_webhook(connection: sa.Connection, webhook: Webhook) -> None:
+def save_webhook(connection: sa.Connection, webhook: WebhookRecord) -> None:
     """Set or replace the webhook of a system; its health is reset."""
     connection.execute(sa.delete(WEBHOOK).where(WEBHOOK.c.system_id == webhook.system_id))
     connection.execute(
@@ -52,37 +52,38 @@ def set_webhook(connection: sa.Connection, webhook: Webhook) -> None:
             set_by=webhook.set_by,
         )
     )
-    recover_webhook(connection, webhook.system_id)
+    delete_webhook_health(connection, webhook.system_id)
 
 
-def remove_webhook(connection: sa.Connection, system_id: str) -> bool:
+def delete_webhook(connection: sa.Connection, system_id: str) -> bool:
     """Delete a system's webhook and its notifications; return False if there is none."""
     connection.execute(sa.delete(WEBHOOK_PUSH).where(WEBHOOK_PUSH.c.system_id == system_id))
-    recover_webhook(connection, system_id)
+    delete_webhook_health(connection, system_id)
     query = sa.delete(WEBHOOK).where(WEBHOOK.c.system_id == system_id)
     return bool(connection.execute(query).rowcount)
 
 
-def list_webhooks(connection: sa.Connection) -> list[Webhook]:
+def list_webhooks(connection: sa.Connection) -> list[WebhookRecord]:
     """Return all webhooks."""
     query = sa.select(WEBHOOK).order_by(WEBHOOK.c.system_id)
     return [
-        Webhook(system_id=row.system_id, url=row.url, set_at=row.set_at, set_by=row.set_by)
+        WebhookRecord(system_id=row.system_id, url=row.url, set_at=row.set_at, set_by=row.set_by)
         for row in connection.execute(query)
     ]
 
 
-def note_pushes(
+def save_webhook_pushes(
     connection: sa.Connection, system_id: str, delivery_ids: Collection[UUID], *, at: datetime
 ) -> None:
     """Queue webhook notifications for deliveries of a system.
 
-    A notification that was already sent is repeated only if it is older than :data:`TOLD_LATELY`.
+    A notification that was already sent is repeated only if it is older than
+    :data:`MIN_RENOTIFY_INTERVAL`.
     """
     if not delivery_ids:
         return
-    rows = [_row(delivery_id, system_id, at) for delivery_id in delivery_ids]
-    connection.execute(_insert(connection, rows))
+    rows = [_build_push_row(delivery_id, system_id, at) for delivery_id in delivery_ids]
+    connection.execute(_build_push_insert(connection, rows))
     connection.execute(
         sa.update(WEBHOOK_PUSH)
         .where(
@@ -92,36 +93,38 @@ def note_pushes(
             # A late queue message must not repeat a notification; the scheduler repeats it later.
             sa.or_(
                 WEBHOOK_PUSH.c.told_at.is_(None),  # it was parked before the endpoint was notified
-                WEBHOOK_PUSH.c.told_at < at - TOLD_LATELY,
+                WEBHOOK_PUSH.c.told_at < at - MIN_RENOTIFY_INTERVAL,
             ),
         )
         .values(due_at=at, asked_at=at)
     )
 
 
-def note_missed(connection: sa.Connection, system_id: str, *, at: datetime, limit: int) -> int:
+def insert_missed_pushes(
+    connection: sa.Connection, system_id: str, *, at: datetime, limit: int
+) -> int:
     """Queue notifications for open deliveries that have none yet, and return the count."""
     known = sa.select(WEBHOOK_PUSH.c.delivery_id).where(WEBHOOK_PUSH.c.delivery_id == DELIVERY.c.id)
     query = (
         sa.select(DELIVERY.c.id)
-        .where(DELIVERY.c.system_id == system_id, DELIVERY.c.state.in_(OPEN_VALUES))
+        .where(DELIVERY.c.system_id == system_id, DELIVERY.c.state.in_(OPEN_STATE_VALUES))
         .where(~known.exists())
         .order_by(DELIVERY.c.lane, DELIVERY.c.routed_at)
         .limit(limit)
     )
     missed = list(connection.scalars(query))
     if missed:
-        rows = [_row(delivery_id, system_id, at) for delivery_id in missed]
-        connection.execute(_insert(connection, rows))
+        rows = [_build_push_row(delivery_id, system_id, at) for delivery_id in missed]
+        connection.execute(_build_push_insert(connection, rows))
     return len(missed)
 
 
-def forget_pushes(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
+def delete_webhook_pushes(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
     """Delete the webhook notifications of deliveries, so that they are treated as new."""
     connection.execute(sa.delete(WEBHOOK_PUSH).where(WEBHOOK_PUSH.c.delivery_id.in_(delivery_ids)))
 
 
-def claim_pushes(
+def claim_webhook_pushes(
     connection: sa.Connection, system_id: str, *, now: datetime, until: datetime, limit: int
 ) -> Sequence[ListedDelivery]:
     """Claim due notifications, so that other webhook senders skip them until ``until``.
@@ -134,35 +137,37 @@ def claim_pushes(
     )
     query = (
         sa.select(WEBHOOK_PUSH.c.delivery_id)
-        .where(WEBHOOK_PUSH.c.system_id == system_id, has_come(WEBHOOK_PUSH.c.due_at, now))
+        .where(WEBHOOK_PUSH.c.system_id == system_id, build_due_filter(WEBHOOK_PUSH.c.due_at, now))
         .order_by(WEBHOOK_PUSH.c.due_at, WEBHOOK_PUSH.c.delivery_id)
         .limit(limit)
     )
     ids = list(connection.scalars(query))
-    pending = still_waiting(connection, system_id, ids) if ids else {}
+    pending = filter_open_deliveries(connection, system_id, ids) if ids else {}
     ended = [delivery_id for delivery_id in ids if delivery_id not in pending]
     if ended:
         matches = WEBHOOK_PUSH.c.delivery_id.in_(ended)
-        connection.execute(sa.update(WEBHOOK_PUSH).where(matches).values(due_at=None, answer="over"))
+        connection.execute(
+            sa.update(WEBHOOK_PUSH).where(matches).values(due_at=None, answer="over")
+        )
     if pending:
         matches = WEBHOOK_PUSH.c.delivery_id.in_(pending)
         connection.execute(sa.update(WEBHOOK_PUSH).where(matches).values(due_at=until))
     return [pending[delivery_id] for delivery_id in ids if delivery_id in pending]
 
 
-def due_systems(connection: sa.Connection, *, now: datetime) -> list[str]:
+def list_systems_with_due_pushes(connection: sa.Connection, *, now: datetime) -> list[str]:
     """Return the systems whose webhook has due notifications."""
     query = (
         sa.select(WEBHOOK_PUSH.c.system_id)
         .distinct()
         .join(WEBHOOK, WEBHOOK.c.system_id == WEBHOOK_PUSH.c.system_id)
-        .where(has_come(WEBHOOK_PUSH.c.due_at, now))
+        .where(build_due_filter(WEBHOOK_PUSH.c.due_at, now))
         .order_by(WEBHOOK_PUSH.c.system_id)
     )
     return list(connection.scalars(query))
 
 
-def mark_told(
+def mark_pushes_delivered(
     connection: sa.Connection,
     delivery_ids: Collection[UUID],
     *,
@@ -187,7 +192,7 @@ def mark_told(
     )
 
 
-def mark_failed(
+def mark_pushes_failed(
     connection: sa.Connection, delivery_ids: Collection[UUID], *, due: datetime, answer: str
 ) -> None:
     """Record that a webhook did not accept a notification, and schedule a retry at ``due``."""
@@ -198,7 +203,7 @@ def mark_failed(
     )
 
 
-def replay_pushes(
+def requeue_webhook_pushes(
     connection: sa.Connection,
     system_id: str,
     *,
@@ -207,9 +212,9 @@ def replay_pushes(
     delivery_ids: Collection[UUID] = (),
 ) -> int:
     """Requeue the notifications of a system's unconfirmed deliveries and return the count."""
-    note_missed(connection, system_id, at=at, limit=1_000_000)
+    insert_missed_pushes(connection, system_id, at=at, limit=1_000_000)
     open_ = sa.select(DELIVERY.c.id).where(
-        DELIVERY.c.system_id == system_id, DELIVERY.c.state.in_(OPEN_VALUES)
+        DELIVERY.c.system_id == system_id, DELIVERY.c.state.in_(OPEN_STATE_VALUES)
     )
     if since is not None:
         open_ = open_.where(DELIVERY.c.routed_at >= since)
@@ -223,7 +228,7 @@ def replay_pushes(
     return connection.execute(query).rowcount
 
 
-def pushes_of(connection: sa.Connection, system_id: str) -> Pushes:
+def select_push_summary(connection: sa.Connection, system_id: str) -> WebhookPushSummary:
     """Return the counts and latest results of a system's webhook notifications."""
     matches = WEBHOOK_PUSH.c.system_id == system_id
     row = connection.execute(
@@ -243,13 +248,13 @@ def pushes_of(connection: sa.Connection, system_id: str) -> Pushes:
         .where(matches, WEBHOOK_PUSH.c.due_at.is_not(None), WEBHOOK_PUSH.c.answer.is_not(None))
         .limit(1)
     )
-    return Pushes(waiting=row[0], told=row[1], last_told_at=last, answer=answer)
+    return WebhookPushSummary(waiting=row[0], told=row[1], last_told_at=last, answer=answer)
 
 
-def webhook_healths(connection: sa.Connection) -> Mapping[str, Health]:
+def list_webhook_health(connection: sa.Connection) -> Mapping[str, NotificationHealth]:
     """Return the health record of every failing webhook, by system ID."""
     return {
-        row.system_id: Health(
+        row.system_id: NotificationHealth(
             failures=row.failures, next_try_at=row.next_try_at, opened_at=row.opened_at
         )
         for row in connection.execute(sa.select(WEBHOOK_HEALTH))
@@ -257,10 +262,10 @@ def webhook_healths(connection: sa.Connection) -> Mapping[str, Health]:
 
 
 def save_webhook_health(
-    connection: sa.Connection, system_id: str, health: Health, reason: str
+    connection: sa.Connection, system_id: str, health: NotificationHealth, reason: str
 ) -> None:
     """Record that a system's webhook endpoint failed."""
-    recover_webhook(connection, system_id)
+    delete_webhook_health(connection, system_id)
     connection.execute(
         sa.insert(WEBHOOK_HEALTH).values(
             system_id=system_id,
@@ -272,13 +277,13 @@ def save_webhook_health(
     )
 
 
-def recover_webhook(connection: sa.Connection, system_id: str) -> None:
+def delete_webhook_health(connection: sa.Connection, system_id: str) -> None:
     """Record that a system's webhook endpoint works again."""
     query = sa.delete(WEBHOOK_HEALTH).where(WEBHOOK_HEALTH.c.system_id == system_id)
     connection.execute(query)
 
 
-def _row(delivery_id: UUID, system_id: str, at: datetime) -> dict[str, Any]:
+def _build_push_row(delivery_id: UUID, system_id: str, at: datetime) -> dict[str, Any]:
     return {
         "delivery_id": delivery_id,
         "system_id": system_id,
@@ -288,7 +293,7 @@ def _row(delivery_id: UUID, system_id: str, at: datetime) -> dict[str, Any]:
     }
 
 
-def _insert(connection: sa.Connection, rows: Sequence[Mapping[str, Any]]) -> sa.Insert:
+def _build_push_insert(connection: sa.Connection, rows: Sequence[Mapping[str, Any]]) -> sa.Insert:
     """Build an INSERT of notifications that skips rows added by another webhook sender."""
-    new: sa.Insert = upsert(connection, WEBHOOK_PUSH).values(rows).on_conflict_do_nothing()
+    new: sa.Insert = build_upsert(connection, WEBHOOK_PUSH).values(rows).on_conflict_do_nothing()
     return new

@@ -19,12 +19,12 @@ from cryptography.hazmat.primitives.asymmetric.utils import encode_dss_signature
 
 PublicKey: TypeAlias = rsa.RSAPublicKey | ec.EllipticCurvePublicKey | ed25519.Ed25519PublicKey
 
-DS: Final = "http://www.w3.org/2000/09/xmldsig#"
-ENVELOPED: Final = "http://www.w3.org/2000/09/xmldsig#enveloped-signature"
+XMLDSIG_NAMESPACE: Final = "http://www.w3.org/2000/09/xmldsig#"
+ENVELOPED_TRANSFORM: Final = "http://www.w3.org/2000/09/xmldsig#enveloped-signature"
 EXCLUSIVE_C14N: Final = "http://www.w3.org/2001/10/xml-exc-c14n#"
 
 
-class Family(StrEnum):
+class KeyFamily(StrEnum):
     """The kind of key that a signature method needs."""
 
     RSA = "rsa"
@@ -34,17 +34,17 @@ class Family(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Method:
+class SignatureMethod:
     """A signature method, consisting of a key family and a hash algorithm."""
 
-    family: Family
+    family: KeyFamily
     hash: hashes.HashAlgorithm | None  #: None for Ed25519, which has a built-in digest
 
 
-_MORE_2001: Final = "http://www.w3.org/2001/04/xmldsig-more#"
-_MORE_2007: Final = "http://www.w3.org/2007/05/xmldsig-more#"
+_XMLDSIG_MORE_2001: Final = "http://www.w3.org/2001/04/xmldsig-more#"
+_XMLDSIG_MORE_2007: Final = "http://www.w3.org/2007/05/xmldsig-more#"
 
-DIGESTS: Final[Mapping[str, str]] = {
+DIGEST_METHODS: Final[Mapping[str, str]] = {
     "http://www.w3.org/2001/04/xmlenc#sha256": "sha256",
     "http://www.w3.org/2001/04/xmldsig-more#sha384": "sha384",
     "http://www.w3.org/2001/04/xmlenc#sha512": "sha512",
@@ -53,34 +53,36 @@ DIGESTS: Final[Mapping[str, str]] = {
 #: The length of each digest in bytes, by its name.
 DIGEST_BYTES: Final = {"sha256": 32, "sha384": 48, "sha512": 64}
 
-METHODS: Final[Mapping[str, Method]] = {
-    f"{_MORE_2001}rsa-sha256": Method(Family.RSA, hashes.SHA256()),
-    f"{_MORE_2001}rsa-sha384": Method(Family.RSA, hashes.SHA384()),
-    f"{_MORE_2001}rsa-sha512": Method(Family.RSA, hashes.SHA512()),
-    f"{_MORE_2007}sha256-rsa-MGF1": Method(Family.RSA_PSS, hashes.SHA256()),
-    f"{_MORE_2007}sha384-rsa-MGF1": Method(Family.RSA_PSS, hashes.SHA384()),
-    f"{_MORE_2007}sha512-rsa-MGF1": Method(Family.RSA_PSS, hashes.SHA512()),
-    f"{_MORE_2001}ecdsa-sha256": Method(Family.ECDSA, hashes.SHA256()),
-    f"{_MORE_2001}ecdsa-sha384": Method(Family.ECDSA, hashes.SHA384()),
-    f"{_MORE_2001}ecdsa-sha512": Method(Family.ECDSA, hashes.SHA512()),
-    "http://www.w3.org/2021/04/xmldsig-more#eddsa-ed25519": Method(Family.ED25519, None),
+SIGNATURE_METHODS: Final[Mapping[str, SignatureMethod]] = {
+    f"{_XMLDSIG_MORE_2001}rsa-sha256": SignatureMethod(KeyFamily.RSA, hashes.SHA256()),
+    f"{_XMLDSIG_MORE_2001}rsa-sha384": SignatureMethod(KeyFamily.RSA, hashes.SHA384()),
+    f"{_XMLDSIG_MORE_2001}rsa-sha512": SignatureMethod(KeyFamily.RSA, hashes.SHA512()),
+    f"{_XMLDSIG_MORE_2007}sha256-rsa-MGF1": SignatureMethod(KeyFamily.RSA_PSS, hashes.SHA256()),
+    f"{_XMLDSIG_MORE_2007}sha384-rsa-MGF1": SignatureMethod(KeyFamily.RSA_PSS, hashes.SHA384()),
+    f"{_XMLDSIG_MORE_2007}sha512-rsa-MGF1": SignatureMethod(KeyFamily.RSA_PSS, hashes.SHA512()),
+    f"{_XMLDSIG_MORE_2001}ecdsa-sha256": SignatureMethod(KeyFamily.ECDSA, hashes.SHA256()),
+    f"{_XMLDSIG_MORE_2001}ecdsa-sha384": SignatureMethod(KeyFamily.ECDSA, hashes.SHA384()),
+    f"{_XMLDSIG_MORE_2001}ecdsa-sha512": SignatureMethod(KeyFamily.ECDSA, hashes.SHA512()),
+    "http://www.w3.org/2021/04/xmldsig-more#eddsa-ed25519": SignatureMethod(
+        KeyFamily.ED25519, None
+    ),
 }
 
 SHA256: Final = "http://www.w3.org/2001/04/xmlenc#sha256"
-RSA_SHA256: Final = f"{_MORE_2001}rsa-sha256"
-RSA_PSS_SHA256: Final = f"{_MORE_2007}sha256-rsa-MGF1"
-ECDSA_SHA256: Final = f"{_MORE_2001}ecdsa-sha256"
-ECDSA_SHA384: Final = f"{_MORE_2001}ecdsa-sha384"
+RSA_SHA256: Final = f"{_XMLDSIG_MORE_2001}rsa-sha256"
+RSA_PSS_SHA256: Final = f"{_XMLDSIG_MORE_2007}sha256-rsa-MGF1"
+ECDSA_SHA256: Final = f"{_XMLDSIG_MORE_2001}ecdsa-sha256"
+ECDSA_SHA384: Final = f"{_XMLDSIG_MORE_2001}ecdsa-sha384"
 ED25519: Final = "http://www.w3.org/2021/04/xmldsig-more#eddsa-ed25519"
 
 RSA_BITS: Final = range(2048, 8192 + 1)
 _CURVES: Final = ("secp256r1", "secp384r1")
 
 
-def digest(name: str, parts: Iterable[bytes | memoryview]) -> bytes:
+def compute_digest(name: str, parts: Iterable[bytes | memoryview]) -> bytes:
     """Return the digest of a sequence of byte chunks.
 
-    ``name`` is a value of :data:`DIGESTS`.
+    ``name`` is a value of :data:`DIGEST_METHODS`.
     """
     hasher = hashlib.new(name, usedforsecurity=True)
     for part in parts:
@@ -101,7 +103,7 @@ def describe_key(key: object) -> str:
             return type(key).__name__.removeprefix("_")
 
 
-def is_strong(key: object) -> bool:
+def is_strong_key(key: object) -> bool:
     """Return whether a key is strong enough to sign for an office.
 
     Accepted are P-256, P-384, Ed25519, and RSA of 2048 to 8192 bits with an exponent of at least
@@ -117,23 +119,23 @@ def is_strong(key: object) -> bool:
             return isinstance(key, ed25519.Ed25519PublicKey)
 
 
-def fits(method: Method, key: PublicKey) -> bool:
+def is_key_compatible(method: SignatureMethod, key: PublicKey) -> bool:
     """Return whether a key has the type that a signature method requires."""
     match method.family:
-        case Family.RSA | Family.RSA_PSS:
+        case KeyFamily.RSA | KeyFamily.RSA_PSS:
             return isinstance(key, rsa.RSAPublicKey)
-        case Family.ECDSA:
+        case KeyFamily.ECDSA:
             return isinstance(key, ec.EllipticCurvePublicKey)
-        case Family.ED25519:
+        case KeyFamily.ED25519:
             return isinstance(key, ed25519.Ed25519PublicKey)
 
 
-def is_signature(method: Method, key: PublicKey, value: bytes, data: bytes) -> bool:
+def is_valid_signature(method: SignatureMethod, key: PublicKey, value: bytes, data: bytes) -> bool:
     """Return whether ``value`` is the key's signature over ``data``.
 
     RSA values are as long as the modulus, ECDSA values are r and s of fixed length (P1363, never
     DER), Ed25519 values 64 bytes. A PSS salt is as long as the digest (RFC 9231 §2.3.10). The
-    caller must have checked that the method :func:`fits` the key.
+    caller must have checked that the method :func:`is_key_compatible` the key.
     """
     try:
         match key:
@@ -141,7 +143,7 @@ def is_signature(method: Method, key: PublicKey, value: bytes, data: bytes) -> b
                 if len(value) != (key.key_size + 7) // 8:
                     return False
                 scheme: padding.AsymmetricPadding = padding.PKCS1v15()
-                if method.family is Family.RSA_PSS:
+                if method.family is KeyFamily.RSA_PSS:
                     scheme = padding.PSS(padding.MGF1(method.hash), method.hash.digest_size)
                 key.verify(value, data, scheme, method.hash)
             case ec.EllipticCurvePublicKey() if method.hash:

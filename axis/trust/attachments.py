@@ -10,13 +10,13 @@ from typing import Final
 import msgspec
 
 from axis.envelope.screening import AttachmentFinding
-from axis.errors import Fault, Lang, Refusal, in_vietnam
+from axis.errors import FaultCategory, Lang, Refusal, format_vietnam_time
 from axis.trust.pdf.values import PdfSignature, SignatureReport
 
-PENDING: Final = "pending"  #: the status of a PDF file that has not been checked yet
+PENDING_STATUS: Final = "pending"  #: the status of a PDF file that has not been checked yet
 
-_WORDS: Final[Mapping[str, tuple[str, str]]] = {
-    PENDING: ("the signatures are being checked", "đang kiểm tra chữ ký số"),
+_TRANSLATIONS: Final[Mapping[str, tuple[str, str]]] = {
+    PENDING_STATUS: ("the signatures are being checked", "đang kiểm tra chữ ký số"),
     "valid": ("valid", "hợp lệ"),
     "invalid": ("invalid", "không hợp lệ"),
     "unsigned": ("unsigned", "chưa ký số"),
@@ -79,16 +79,16 @@ class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
         if self.finding is None:
             return None
         facts = {"name": self.label, "detail": self.finding_detail or "–"}
-        return Refusal(code=self.finding, fault=Fault.INPUT, facts=facts)
+        return Refusal(code=self.finding, fault=FaultCategory.INPUT, facts=facts)
 
     def explain_reason(self) -> Refusal | None:
         """Return the explanation of the signature status, if the file has been checked."""
-        return None if self.reason is None else Refusal(code=self.reason, fault=Fault.INPUT)
+        return None if self.reason is None else Refusal(code=self.reason, fault=FaultCategory.INPUT)
 
 
 def translate_status(status: str, lang: Lang) -> str:
     """Translate a signature status into the given language."""
-    return _WORDS.get(status, (status, status))[lang == "vi"]
+    return _TRANSLATIONS.get(status, (status, status))[lang == "vi"]
 
 
 def describe_status(report: AttachmentReport, lang: Lang) -> str | None:
@@ -116,7 +116,7 @@ def describe_signature(signature: PdfSignature, lang: Lang) -> str:
         signer += f", {signature.organization}"
     if signature.time is not None:
         source = translate_status(signature.time_source or "signer", lang)
-        signer += f", {in_vietnam(signature.time.isoformat(), lang)} ({source})"
+        signer += f", {format_vietnam_time(signature.time.isoformat(), lang)} ({source})"
     text = f"{signer}: {translate_status(signature.status, lang)}"
     return f"{text} ({translate_status('weak', lang)})" if signature.weak else text
 

@@ -15,66 +15,74 @@ from contextlib import suppress
 from cryptography import x509
 
 from axis.errors import AxisError
-from axis.trust.certificates import issuer_of
-from axis.trust.errors import NoPathError
-from axis.trust.links import Link, has_weak_hash, is_issued_by, is_signed_by, link_of
-from axis.trust.material import Material
-from axis.trust.names import NormalName, normal
+from axis.trust.certificates import format_issuer
+from axis.trust.errors import NoCertificatePathError
+from axis.trust.links import (
+    PathCertificate,
+    has_weak_hash,
+    is_issued_by,
+    is_signed_by,
+    parse_path_certificate,
+)
+from axis.trust.material import TrustMaterial
+from axis.trust.names import NormalizedName, normalize_x509_name
 
 
 class AuthorityIndex:
     """An index of trust anchors and intermediate certificates by subject."""
 
-    def __init__(self, material: Material) -> None:
-        self._unreadable: dict[NormalName, NoPathError] = {}
-        self.anchors = self._read_links(material.anchors)
-        installed = [*self._read_links(material.intermediates), *self.anchors]
+    def __init__(self, material: TrustMaterial) -> None:
+        self._unreadable: dict[NormalizedName, NoCertificatePathError] = {}
+        self.anchors = self._parse_certificates(material.anchors)
+        installed = [*self._parse_certificates(material.intermediates), *self.anchors]
         self._installed = frozenset(link.fingerprint for link in installed)
-        self._legacy = _find_legacy(installed, material.legacy_pins)
-        intermediates = self._read_links(dict.fromkeys((*material.intermediates, *material.carried)))
-        self._intermediates: dict[NormalName, list[Link]] = {}
+        self._legacy = _find_legacy_authorities(installed, material.legacy_pins)
+        intermediates = self._parse_certificates(
+            dict.fromkeys((*material.intermediates, *material.carried))
+        )
+        self._intermediates: dict[NormalizedName, list[PathCertificate]] = {}
         for link in intermediates:
             self._intermediates.setdefault(link.subject, []).append(link)
 
-    def list_intermediates(self, subject: NormalName) -> Sequence[Link]:
+    def list_intermediates(self, subject: NormalizedName) -> Sequence[PathCertificate]:
         """Return the installed and document-supplied intermediates with the given subject."""
         return self._intermediates.get(subject, ())
 
-    def list_named(self, subject: NormalName) -> list[Link]:
+    def list_named(self, subject: NormalizedName) -> list[PathCertificate]:
         """Return the anchors and then the intermediates that have this subject."""
         anchors = [anchor for anchor in self.anchors if anchor.subject == subject]
         return [*anchors, *self.list_intermediates(subject)]
 
-    def is_legacy(self, link: Link) -> bool:
+    def is_legacy(self, link: PathCertificate) -> bool:
         """Return whether a certificate belongs to a legacy authority that may use SHA-1."""
         return link.fingerprint in self._legacy
 
-    def has_issued(self, issuer: Link, link: Link) -> bool:
+    def has_issued(self, issuer: PathCertificate, link: PathCertificate) -> bool:
         """Return whether an authority signed a certificate with a hash that is allowed for it."""
         sha1 = self.is_legacy(issuer) and (
             not link.is_authority or link.fingerprint in self._installed
         )
         return is_issued_by(link, issuer, allow_sha1=sha1)
 
-    def has_signed_crl(self, signer: Link, crl: x509.CertificateRevocationList) -> bool:
+    def has_signed_crl(self, signer: PathCertificate, crl: x509.CertificateRevocationList) -> bool:
         """Return whether a certificate may sign CRLs and has signed the given CRL."""
         return signer.may_sign_crls and is_signed_by(
             crl, signer.key, allow_sha1=self.is_legacy(signer)
         )
 
-    def find_issuer(self, link: Link) -> Link | None:
+    def find_issuer(self, link: PathCertificate) -> PathCertificate | None:
         """Return the authority that signed a certificate; its own path is not validated."""
         named = self.list_named(link.issuer)
         return next((issuer for issuer in named if self.has_issued(issuer, link)), None)
 
-    def list_chain(self, link: Link) -> list[Link]:
+    def list_chain(self, link: PathCertificate) -> list[PathCertificate]:
         """Return a certificate and its issuers up to, but excluding, the trust anchor.
 
         Only names and signatures are checked. The list is empty if no anchor is reached.
         """
         anchors = {anchor.fingerprint for anchor in self.anchors}
-        chain: dict[bytes, Link] = {}
-        current: Link | None = link
+        chain: dict[bytes, PathCertificate] = {}
+        current: PathCertificate | None = link
         while current is not None and current.fingerprint not in chain:
             if current.fingerprint in anchors:
                 return list(chain.values())
@@ -85,14 +93,14 @@ class AuthorityIndex:
     def knows_signer(self, crl: x509.CertificateRevocationList) -> bool:
         """Return whether an indexed authority signed a CRL, without validating its path."""
         try:
-            named = self.list_named(normal(crl.issuer))
+            named = self.list_named(normalize_x509_name(crl.issuer))
         except ValueError:
             return False
         return any(self.has_signed_crl(signer, crl) for signer in named)
 
-    def explain_missing_issuer(self, link: Link) -> AxisError:
+    def explain_missing_issuer(self, link: PathCertificate) -> AxisError:
         """Return the error that explains why no issuer was found for a certificate."""
-        issuer = issuer_of(link.certificate)
+        issuer = format_issuer(link.certificate)
         named = [] if link.is_self_issued else self.list_named(link.issuer)
         weak = next((candidate for candidate in named if candidate.key is None), None)
         if weak is not None:
@@ -108,21 +116,27 @@ class AuthorityIndex:
             problem, reason = "certificate.weak-hash", "it is signed with a weak hash function"
         else:
             problem, reason = "certificate.other-issuer-key", "its issuer's key did not sign it"
-        return NoPathError(problem=problem, subject=link.name, issuer=issuer, reason=reason)
+        return NoCertificatePathError(
+            problem=problem, subject=link.name, issuer=issuer, reason=reason
+        )
 
-    def _read_links(self, certificates: Iterable[x509.Certificate]) -> list[Link]:
+    def _parse_certificates(
+        self, certificates: Iterable[x509.Certificate]
+    ) -> list[PathCertificate]:
         """Parse certificates, recording the error for each one that cannot be parsed."""
         links = []
         for certificate in certificates:
             try:
-                links.append(link_of(certificate))
-            except NoPathError as error:
+                links.append(parse_path_certificate(certificate))
+            except NoCertificatePathError as error:
                 with suppress(ValueError):
-                    self._unreadable[normal(certificate.subject)] = error
+                    self._unreadable[normalize_x509_name(certificate.subject)] = error
         return links
 
 
-def _find_legacy(installed: Sequence[Link], pins: frozenset[bytes]) -> frozenset[bytes]:
+def _find_legacy_authorities(
+    installed: Sequence[PathCertificate], pins: frozenset[bytes]
+) -> frozenset[bytes]:
     """Return the fingerprints of the legacy authorities among the installed certificates."""
     pinned = [link for link in installed if link.fingerprint in pins]
     below = [

@@ -14,23 +14,23 @@ from lxml import etree
 from axis.errors import AxisError
 
 
-def canonical(element: etree._Element) -> bytes:
+def canonicalize_element(element: etree._Element) -> bytes:
     """Return the exclusive canonical form of an element, without comments."""
     return etree.tostring(element, method="c14n", exclusive=True, with_comments=False)
 
 
-def without_signature(
+def canonicalize_unsigned(
     element: etree._Element, signature: etree._Element
 ) -> tuple[memoryview, memoryview]:
     """Canonicalise an element and return the bytes before and after its signature.
 
     Raises:
-        AxisError: ``signature.more-than-one``, as for :func:`cut_out`.
+        AxisError: ``signature.more-than-one``, as for :func:`split_around_signature`.
     """
-    return cut_out(canonical(element), element, signature)
+    return split_around_signature(canonicalize_element(element), element, signature)
 
 
-def cut_out(
+def split_around_signature(
     whole: bytes, element: etree._Element, signature: etree._Element
 ) -> tuple[memoryview, memoryview]:
     """Return the bytes before and after the signature in an element's canonical form.
@@ -41,7 +41,9 @@ def cut_out(
         AxisError: ``signature.more-than-one``: another element has the same prefixed name.
     """
     name = etree.QName(signature).localname
-    same_prefix_count = sum(candidate.prefix == signature.prefix for candidate in element.iter(f"{{*}}{name}"))
+    same_prefix_count = sum(
+        candidate.prefix == signature.prefix for candidate in element.iter(f"{{*}}{name}")
+    )
     if same_prefix_count != 1:
         raise AxisError("signature.more-than-one", got=same_prefix_count - 1)
     tag = (f"{signature.prefix}:{name}" if signature.prefix else name).encode()

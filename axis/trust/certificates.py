@@ -18,14 +18,14 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat,
 
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
-from axis.trust.algorithms import PublicKey, describe_key, is_strong
+from axis.trust.algorithms import PublicKey, describe_key, is_strong_key
 from axis.trust.extensions import read_extensions
 from axis.trust.names import hide_identity_numbers
-from axis.trust.pem import name_of, read_blocks
+from axis.trust.pem import describe_file_content, read_pem_blocks
 
-DER_BYTES: Final = 16_384  #: maximum size of a certificate
+MAX_CERTIFICATE_BYTES: Final = 16_384  #: maximum size of a certificate
 #: The labels of PEM blocks that contain certificates. Plain DER and base64 have no label.
-_LABELS: Final = frozenset(
+_CERTIFICATE_LABELS: Final = frozenset(
     {"", "CERTIFICATE", "TRUSTED CERTIFICATE", "X509 CERTIFICATE", "PKCS7", "CMS"}
 )
 
@@ -43,12 +43,12 @@ class Certificate:
     @property
     def subject(self) -> str:
         """The subject for display (RFC 4514), which is never used for decisions."""
-        return subject_of(self.x509)
+        return format_subject(self.x509)
 
     @property
     def issuer(self) -> str:
         """The issuer for display (RFC 4514), which is never used for decisions."""
-        return issuer_of(self.x509)
+        return format_issuer(self.x509)
 
     @property
     def serial(self) -> str:
@@ -67,16 +67,18 @@ class Certificate:
 
 
 @lru_cache(maxsize=8192)
-def read_der(der: bytes) -> Certificate:
+def parse_der_certificate(der: bytes) -> Certificate:
     """Parse a DER certificate, caching the result by its bytes.
 
     Raises:
         AxisError: ``certificate.unreadable``: the bytes are not a certificate.
         AxisError: ``certificate.weak-key``: the key is too small or of a kind that may not sign.
     """
-    if len(der) > DER_BYTES:
+    if len(der) > MAX_CERTIFICATE_BYTES:
         raise AxisError(
-            "certificate.unreadable", source="X509Certificate", reason=f"over {DER_BYTES} bytes"
+            "certificate.unreadable",
+            source="X509Certificate",
+            reason=f"over {MAX_CERTIFICATE_BYTES} bytes",
         )
     try:
         parsed = x509.load_der_x509_certificate(der)
@@ -85,9 +87,9 @@ def read_der(der: bytes) -> Certificate:
         _ = parsed.not_valid_before_utc, parsed.not_valid_after_utc, parsed.serial_number
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
         raise AxisError(
-            "certificate.unreadable", source="X509Certificate", reason=_first(error)
+            "certificate.unreadable", source="X509Certificate", reason=_get_first_error_line(error)
         ) from error
-    if not is_strong(key):
+    if not is_strong_key(key):
         raise AxisError("certificate.weak-key", got=describe_key(key))
     return Certificate(
         der=der,
@@ -98,7 +100,7 @@ def read_der(der: bytes) -> Certificate:
     )
 
 
-def subject_of(certificate: x509.Certificate) -> str:
+def format_subject(certificate: x509.Certificate) -> str:
     """Return the subject for display, without identity numbers; ``?`` if it cannot be read."""
     try:
         return hide_identity_numbers(certificate.subject.rfc4514_string())
@@ -106,7 +108,7 @@ def subject_of(certificate: x509.Certificate) -> str:
         return "?"
 
 
-def issuer_of(signed: x509.Certificate | x509.CertificateRevocationList) -> str:
+def format_issuer(signed: x509.Certificate | x509.CertificateRevocationList) -> str:
     """Return the issuer for display, without identity numbers; ``?`` if it cannot be read."""
     try:
         return hide_identity_numbers(signed.issuer.rfc4514_string())
@@ -114,7 +116,7 @@ def issuer_of(signed: x509.Certificate | x509.CertificateRevocationList) -> str:
         return "?"
 
 
-def holder_of(subject: str) -> str:
+def get_common_name(subject: str) -> str:
     """Return the common name of an RFC 4514 name, or the whole name if it has none."""
     try:
         names = x509.Name.from_rfc4514_string(subject).get_attributes_for_oid(
@@ -125,7 +127,9 @@ def holder_of(subject: str) -> str:
     return str(names[0].value) if names else subject
 
 
-def read_all(data: bytes, *, source: str, password: bytes | None = None) -> list[x509.Certificate]:
+def parse_certificates(
+    data: bytes, *, source: str, password: bytes | None = None
+) -> list[x509.Certificate]:
     """Return all certificates of a PEM, DER, P7B or P12 file.
 
     For a P12 file, the owner's certificate comes first.
@@ -136,29 +140,29 @@ def read_all(data: bytes, *, source: str, password: bytes | None = None) -> list
     """
     problem = "no certificate found"
     try:
-        blocks = [block for block in read_blocks(data) if block.label in _LABELS]
+        blocks = [block for block in read_pem_blocks(data) if block.label in _CERTIFICATE_LABELS]
         if certificates := [found for block in blocks for found in _read_block(block.der)]:
             return certificates
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
-        problem = _first(error)
+        problem = _get_first_error_line(error)
     try:
         bundle = pkcs12.load_pkcs12(data, password)
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
         if data[:1] == b"\x30" and "password" in str(error).lower():
             exact = "certificate.password"
             raise AxisError("certificate.unreadable", source=source, problem=exact) from error
-        raise _no_certificate(data, source, problem) from error
+        raise _build_no_certificate_error(data, source, problem) from error
     owner = [bundle.cert.certificate] if bundle.cert else []
     certificates = owner + [additional.certificate for additional in bundle.additional_certs]
     if not certificates:
-        raise _no_certificate(data, source, problem)
+        raise _build_no_certificate_error(data, source, problem)
     return certificates
 
 
-def _no_certificate(data: bytes, source: str, reason: str) -> AxisError:
+def _build_no_certificate_error(data: bytes, source: str, reason: str) -> AxisError:
     """Return the error for a file without a certificate, naming the file's type if known."""
-    kind = name_of(data)
-    is_known = kind is not None and kind not in _LABELS
+    kind = describe_file_content(data)
+    is_known = kind is not None and kind not in _CERTIFICATE_LABELS
     exact = "certificate.other-file" if is_known else "certificate.damaged"
     return AxisError(
         "certificate.unreadable", source=source, problem=exact, kind=kind, reason=reason
@@ -180,24 +184,27 @@ def load_certificate(path: Path, *, password: bytes | None = None) -> Certificat
     """Return the end-entity certificate of a file.
 
     Raises:
-        AxisError: ``certificate.unreadable`` or ``certificate.weak-key``, as for :func:`read_one`.
+        AxisError: ``certificate.unreadable`` or ``certificate.weak-key``, as for
+            :func:`parse_leaf_certificate`.
     """
     try:
         data = read_file(path)
     except OSError as error:
         reason = error.strerror or "unreadable"
         raise AxisError("certificate.unreadable", source=str(path), reason=reason) from error
-    return read_one(data, source=str(path), password=password)
+    return parse_leaf_certificate(data, source=str(path), password=password)
 
 
-def read_one(data: bytes, *, source: str, password: bytes | None = None) -> Certificate:
+def parse_leaf_certificate(
+    data: bytes, *, source: str, password: bytes | None = None
+) -> Certificate:
     """Return the end-entity certificate of a file, ignoring CA certificates.
 
     Raises:
         AxisError: ``certificate.unreadable``: there is not exactly one end-entity certificate.
         AxisError: ``certificate.weak-key``: its key is too weak.
     """
-    certificates = read_all(data, source=source, password=password)
+    certificates = parse_certificates(data, source=source, password=password)
     own_certificates = [
         certificate for certificate in certificates if not _is_authority(certificate)
     ] or certificates
@@ -208,29 +215,29 @@ def read_one(data: bytes, *, source: str, password: bytes | None = None) -> Cert
             problem="certificate.several",
             count=len(own_certificates),
         )
-    return read_der(own_certificates[0].public_bytes(Encoding.DER))
+    return parse_der_certificate(own_certificates[0].public_bytes(Encoding.DER))
 
 
-def read_each(
+def parse_leaf_certificates(
     data: bytes, *, source: str, password: bytes | None = None
 ) -> list[Certificate | AxisError]:
     """Return all end-entity certificates of a file, with an error for each unusable one.
 
     In a PEM file, one damaged certificate does not hide the others.
     """
-    blocks = [block.der for block in read_blocks(data) if block.label in _LABELS]
+    blocks = [block.der for block in read_pem_blocks(data) if block.label in _CERTIFICATE_LABELS]
     found: list[Certificate | AxisError] = []
     authorities: list[Certificate | AxisError] = []
     for block in blocks if len(blocks) > 1 else [data]:
         try:
-            parsed = read_all(block, source=source, password=password)
+            parsed = parse_certificates(block, source=source, password=password)
         except AxisError as error:
             found.append(error)
             continue
         for certificate in parsed:
             kind = authorities if _is_authority(certificate) else found
             try:
-                kind.append(read_der(certificate.public_bytes(Encoding.DER)))
+                kind.append(parse_der_certificate(certificate.public_bytes(Encoding.DER)))
             except AxisError as error:
                 kind.append(error)
     return found or authorities
@@ -244,6 +251,6 @@ def _is_authority(certificate: x509.Certificate) -> bool:
         return False
 
 
-def _first(error: Exception) -> str:
+def _get_first_error_line(error: Exception) -> str:
     lines = str(error).splitlines()
     return lines[0][:120] if lines else type(error).__name__

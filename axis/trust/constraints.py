@@ -10,8 +10,8 @@ from urllib.parse import urlsplit
 from cryptography import x509
 from cryptography.x509.oid import NameOID
 
-from axis.trust.links import Link
-from axis.trust.names import hide_identity_numbers, is_within, normal
+from axis.trust.links import PathCertificate
+from axis.trust.names import hide_identity_numbers, is_within_subtree, normalize_x509_name
 
 
 class NameConstraintState:
@@ -29,26 +29,28 @@ class NameConstraintState:
             self._permitted.append(list(constraints.permitted_subtrees))
         self._excluded += constraints.excluded_subtrees or ()
 
-    def refusal(self, link: Link) -> str | None:
+    def refusal(self, link: PathCertificate) -> str | None:
         """Return why a certificate's names violate the constraints, or None."""
         if not self._permitted and not self._excluded:
             return None
         if link.has_malformed_names:
             return "its alternative names are malformed, so name constraints cannot be checked"
         try:
-            for kind, value in _names(link):
-                if any(_matches(kind, value, excluded) for excluded in self._excluded):
-                    return f"the name {_shown(value)} is excluded"
+            for kind, value in _iter_certificate_names(link):
+                if any(_matches_constraint(kind, value, excluded) for excluded in self._excluded):
+                    return f"the name {_format_name(value)} is excluded"
                 for permitted in self._permitted:
                     same_type = [subtree for subtree in permitted if type(subtree) is kind]
-                    if same_type and not any(_matches(kind, value, subtree) for subtree in same_type):
-                        return f"the name {_shown(value)} is not permitted"
+                    if same_type and not any(
+                        _matches_constraint(kind, value, subtree) for subtree in same_type
+                    ):
+                        return f"the name {_format_name(value)} is not permitted"
         except UnknownConstraintError as error:
             return f"a constraint cannot be judged: {error}"
         return None
 
 
-def _names(link: Link) -> Iterator[tuple[type, Any]]:
+def _iter_certificate_names(link: PathCertificate) -> Iterator[tuple[type, Any]]:
     subject = link.certificate.subject
     if subject.rdns:
         yield x509.DirectoryName, subject
@@ -59,7 +61,7 @@ def _names(link: Link) -> Iterator[tuple[type, Any]]:
             yield x509.RFC822Name, address.value
 
 
-def _matches(kind: type, value: Any, constraint: x509.GeneralName) -> bool:
+def _matches_constraint(kind: type, value: Any, constraint: x509.GeneralName) -> bool:
     """Return whether a name matches a constraint.
 
     Raises:
@@ -67,7 +69,7 @@ def _matches(kind: type, value: Any, constraint: x509.GeneralName) -> bool:
     """
     if type(constraint) is not kind:
         return False
-    check = _CHECKS.get(kind)
+    check = _MATCHERS.get(kind)
     if check is None:
         raise UnknownConstraintError(kind.__name__)
     return check(value, constraint.value)
@@ -77,54 +79,54 @@ class UnknownConstraintError(ValueError):
     """A constraint of an unsupported kind applies to a name."""
 
 
-def _directory(name: x509.Name, base: x509.Name) -> bool:
-    return is_within(normal(name), normal(base))
+def _matches_directory_name(name: x509.Name, base: x509.Name) -> bool:
+    return is_within_subtree(normalize_x509_name(name), normalize_x509_name(base))
 
 
-def _mail(address: str, constraint: str) -> bool:
+def _matches_email(address: str, constraint: str) -> bool:
     local, _, host = address.rpartition("@")
     if "@" in constraint:
         wanted, _, wanted_host = constraint.rpartition("@")
         return local == wanted and host.lower() == wanted_host.lower()
-    return _host(host, constraint)
+    return _matches_host(host, constraint)
 
 
-def _dns(name: str, constraint: str) -> bool:
+def _matches_dns_name(name: str, constraint: str) -> bool:
     name, constraint = name.lower().rstrip("."), constraint.lower().rstrip(".")
     if constraint.startswith("."):
         return name.endswith(constraint)
     return not constraint or name == constraint or name.endswith(f".{constraint}")
 
 
-def _uri(uri: str, constraint: str) -> bool:
+def _matches_uri(uri: str, constraint: str) -> bool:
     host = urlsplit(uri).hostname
     if not host:
         raise UnknownConstraintError("a URI without a host")
-    return _host(host, constraint)
+    return _matches_host(host, constraint)
 
 
-def _host(host: str, constraint: str) -> bool:
+def _matches_host(host: str, constraint: str) -> bool:
     host, constraint = host.lower(), constraint.lower()
     return host.endswith(constraint) if constraint.startswith(".") else host == constraint
 
 
-def _address(
+def _matches_ip_address(
     address: ipaddress.IPv4Address | ipaddress.IPv6Address,
     network: ipaddress.IPv4Network | ipaddress.IPv6Network,
 ) -> bool:
     return address in network
 
 
-_CHECKS: Final[Mapping[type, Callable[[Any, Any], bool]]] = {
-    x509.DirectoryName: _directory,
-    x509.RFC822Name: _mail,
-    x509.DNSName: _dns,
-    x509.UniformResourceIdentifier: _uri,
-    x509.IPAddress: _address,
+_MATCHERS: Final[Mapping[type, Callable[[Any, Any], bool]]] = {
+    x509.DirectoryName: _matches_directory_name,
+    x509.RFC822Name: _matches_email,
+    x509.DNSName: _matches_dns_name,
+    x509.UniformResourceIdentifier: _matches_uri,
+    x509.IPAddress: _matches_ip_address,
 }
 
 
-def _shown(value: object) -> str:
+def _format_name(value: object) -> str:
     return hide_identity_numbers(
         value.rfc4514_string() if isinstance(value, x509.Name) else str(value)
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from axis.errors import AxisError
 
 
-class UnsignedError(AxisError):
+class UnsignedPackageError(AxisError):
     """The package carries no XML signature."""
 
     code = "signature.missing"
@@ -17,13 +17,13 @@ class CertificateRevokedError(AxisError):
     code = "certificate.revoked"
 
 
-class NoPathError(AxisError):
+class NoCertificatePathError(AxisError):
     """No path leads from the certificate to a trust anchor (ETSI NO_CERTIFICATE_CHAIN_FOUND)."""
 
     code = "certificate.no-path"
 
 
-class NotForOfficeError(AxisError):
+class CertificateNotBoundError(AxisError):
     """The certificate is not authorised to sign for the sending office."""
 
     code = "certificate.not-for-office"

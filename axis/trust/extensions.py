@@ -57,10 +57,10 @@ def read_extensions(
     is_certificate = isinstance(signed, x509.Certificate)
     load = x509.load_der_x509_certificate if is_certificate else x509.load_der_x509_crl
     der = signed.public_bytes(Encoding.DER)
-    encoded = _list_encoded(der)
+    encoded = _list_encoded_extensions(der)
     if len(encoded) > _MAX_EXTENSIONS:
         raise MalformedExtensionError(f"it has more than {_MAX_EXTENSIONS} extensions")
-    oids = [_read_id(element) for element in encoded]
+    oids = [_read_extension_oid(element) for element in encoded]
     counts = Counter(oids)
     readable: list[x509.Extension[x509.ExtensionType]] = []
     skipped = set()
@@ -90,16 +90,18 @@ def strip_malformed_extensions(der: bytes) -> bytes:
     skipped = read_extensions(certificate, required=()).skipped
     if not skipped:
         return der
-    return _replace_extensions(der, [e for e in _list_encoded(der) if _read_id(e) not in skipped])
+    return _replace_extensions(
+        der, [e for e in _list_encoded_extensions(der) if _read_extension_oid(e) not in skipped]
+    )
 
 
-def _list_encoded(der: bytes) -> list[bytes]:
+def _list_encoded_extensions(der: bytes) -> list[bytes]:
     """Return the encoded extensions of a certificate or CRL, which must have at least one."""
     tagged = read_children(read_children(der)[0])[-1]
     return read_children(read_children(tagged)[0])
 
 
-def _read_id(extension: bytes) -> x509.ObjectIdentifier:
+def _read_extension_oid(extension: bytes) -> x509.ObjectIdentifier:
     return x509.ObjectIdentifier(read_oid(read_children(extension)[0]))
 
 

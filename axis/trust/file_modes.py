@@ -9,25 +9,25 @@ from pathlib import Path
 from typing import Final
 
 #: Windows has access lists instead of modes; Python reports 0666 there for every file.
-_HAS_MODES: Final = find_spec("pwd") is not None
+_HAS_POSIX_MODES: Final = find_spec("pwd") is not None
 
 
-def others_may_open(mode: int) -> bool:
+def is_accessible_by_others(mode: int) -> bool:
     """Return whether a file mode grants any permission to the group or other users."""
-    return _HAS_MODES and bool(mode & 0o077)
+    return _HAS_POSIX_MODES and bool(mode & 0o077)
 
 
-def close_to_others(path: Path) -> None:
+def restrict_to_owner(path: Path) -> None:
     """Remove all group and other permissions from a path, if it exists and we own it."""
     with suppress(FileNotFoundError, PermissionError):
         mode = stat.S_IMODE(path.stat().st_mode)
-        if others_may_open(mode):
+        if is_accessible_by_others(mode):
             path.chmod(mode & 0o700)
 
 
-def close_to_all_but_group(folder: Path) -> None:
+def restrict_to_owner_and_group(folder: Path) -> None:
     """Remove other users' permissions from a folder that we own, unless it is world-writable."""
     with suppress(PermissionError):
         mode = stat.S_IMODE(folder.stat().st_mode)
-        if _HAS_MODES and mode & 0o007 and not mode & 0o002:
+        if _HAS_POSIX_MODES and mode & 0o007 and not mode & 0o002:
             folder.chmod(mode & ~0o007)

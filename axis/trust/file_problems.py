@@ -9,41 +9,45 @@ from pathlib import Path
 
 from cryptography import x509
 
-from axis.errors import AxisError, error_of
-from axis.trust.certificates import read_all
-from axis.trust.links import link_of
-from axis.trust.material import LoadedFolders, TrustFile, read_crl, read_trust_file
-from axis.trust.ocsp import read_answers
-from axis.trust.path import PathJudge, check_link
+from axis.errors import AxisError, refusal_to_error
+from axis.trust.certificates import parse_certificates
+from axis.trust.links import parse_path_certificate
+from axis.trust.material import LoadedTrustFolders, TrustFile, read_crl, read_trust_file
+from axis.trust.ocsp import parse_ocsp_response
+from axis.trust.path import PathValidator, check_path_certificate
 from axis.trust.policies import PathRules
-from axis.trust.revocation import is_supported
+from axis.trust.revocation import is_supported_crl
 
 
-def find_file_problems(loaded: LoadedFolders, *, now: datetime) -> Iterator[AxisError]:
+def find_file_problems(loaded: LoadedTrustFolders, *, now: datetime) -> Iterator[AxisError]:
     """Yield an error for each unreadable file, and for each unusable item in the other files.
 
     The freshness of revocation data is not checked.
     """
-    validator = PathJudge(loaded.material)
+    validator = PathValidator(loaded.material)
     for file in loaded.files:
         if file.error is not None:
-            yield _name_file("certificate.file-unreadable", file.path, error_of(file.error))
-        for cause in _find_causes(file, validator, now):
-            yield _name_file("certificate.file-unusable", file.path, cause)
+            yield _build_file_error(
+                "certificate.file-unreadable", file.path, refusal_to_error(file.error)
+            )
+        for cause in _find_unusable_items(file, validator, now):
+            yield _build_file_error("certificate.file-unusable", file.path, cause)
 
 
-def _name_file(code: str, path: Path, cause: AxisError) -> AxisError:
+def _build_file_error(code: str, path: Path, cause: AxisError) -> AxisError:
     return AxisError(code, path=str(path), **cause.describe_cause())
 
 
-def _find_causes(file: TrustFile, validator: PathJudge, now: datetime) -> Iterator[AxisError]:
+def _find_unusable_items(
+    file: TrustFile, validator: PathValidator, now: datetime
+) -> Iterator[AxisError]:
     for certificate in file.certificates:
         try:
             _check_authority(certificate, validator, now)
         except AxisError as error:
             yield error
     for crl in file.crls:
-        if not is_supported(crl):
+        if not is_supported_crl(crl):
             yield AxisError("certificate.list-unsupported")
         elif not validator.authorities.knows_signer(crl):
             yield AxisError("certificate.list-signer-unknown")
@@ -52,9 +56,11 @@ def _find_causes(file: TrustFile, validator: PathJudge, now: datetime) -> Iterat
         yield AxisError("certificate.file-ignored")
 
 
-def _check_authority(certificate: x509.Certificate, validator: PathJudge, now: datetime) -> None:
-    link = link_of(certificate)
-    check_link(link, now)
+def _check_authority(
+    certificate: x509.Certificate, validator: PathValidator, now: datetime
+) -> None:
+    link = parse_path_certificate(certificate)
+    check_path_certificate(link, now)
     if certificate in validator.material.anchors:
         return
     if not link.is_authority and not (link.usage and link.usage.crl_sign):
@@ -66,7 +72,7 @@ def _contains_material(path: Path) -> bool:
     """Return whether a file that was not loaded has a certificate, a CRL or an OCSP response."""
     if path.name.startswith(".") or path.suffix == ".part":
         return False  # the file is still being written
-    for read in (read_all, read_crl, read_answers):
+    for read in (parse_certificates, read_crl, parse_ocsp_response):
         with suppress(AxisError):
             read(read_trust_file(path), source=str(path))
             return True

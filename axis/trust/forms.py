@@ -16,55 +16,61 @@ from typing import Final
 
 from lxml import etree
 
-from axis.trust.algorithms import DIGEST_BYTES, Method
-from axis.trust.canonical import canonical
-from axis.trust.profile import Claim, ReferenceClaim, find_signature, read_claim, refuse_other_ids
-from axis.trust.values import Shape
+from axis.trust.algorithms import DIGEST_BYTES, SignatureMethod
+from axis.trust.canonical import canonicalize_element
+from axis.trust.profile import (
+    ParsedReference,
+    ParsedSignature,
+    find_signature,
+    parse_signature_element,
+    refuse_extra_id_attributes,
+)
+from axis.trust.values import SignatureShape
 
-_VALUE: Final = re.compile(
+_VALUE_ELEMENT: Final = re.compile(
     rb"<((?:[\w.-]+:)?(?:DigestValue|SignatureValue|X509Certificate))>([^<]*)"
 )
 _URI: Final = re.compile(rb' URI="([^"]*)"')
-_FORMS: Final = 256  #: maximum number of cached forms
-_FORM_BYTES: Final = 16 * 1024  #: bytes above which a form is not cached
-_VALUE_BYTES: Final = 16_384
+_MAX_CACHED_FORMS: Final = 256  #: maximum number of cached forms
+_MAX_FORM_BYTES: Final = 16 * 1024  #: bytes above which a form is not cached
+_MAX_VALUE_BYTES: Final = 16_384
 
 
 @dataclass(frozen=True, slots=True)
-class _Form:
+class _SignatureForm:
     """The cached properties that all XML signatures with the same structure share."""
 
-    shape: Shape
+    shape: SignatureShape
     algorithm: str
-    method: Method
+    method: SignatureMethod
     #: (URI, digest name) of the references, the content first
     references: tuple[tuple[str, str], ...]
 
 
-_KNOWN: Final[dict[bytes, _Form]] = {}
+_FORM_CACHE: Final[dict[bytes, _SignatureForm]] = {}
 
 
-def claim_of(root: etree._Element) -> Claim:
+def parse_signature_cached(root: etree._Element) -> ParsedSignature:
     """Parse a package's signature and check it against the profile, using a structure cache.
 
-    The result is the same as that of :func:`axis.trust.profile.check_profile`.
+    The result is the same as that of :func:`axis.trust.profile.check_signature_profile`.
 
     Raises:
-        AxisError: as raised by :func:`axis.trust.profile.check_profile`.
+        AxisError: as raised by :func:`axis.trust.profile.check_signature_profile`.
     """
     envelope, signature = find_signature(root)
-    form, values = _split_form(canonical(signature))
-    known = _KNOWN.get(form)
+    form, values = _split_form(canonicalize_element(signature))
+    known = _FORM_CACHE.get(form)
     if known is not None:
-        claim = _read(known, values, root, envelope, signature)
+        claim = _parse_known_form(known, values, root, envelope, signature)
         if claim is not None:
             return claim
-    claim = read_claim(root, envelope, signature)
-    if len(form) <= _FORM_BYTES and _is_ordered(form, values, claim):
-        if len(_KNOWN) >= _FORMS:
-            _KNOWN.clear()
+    claim = parse_signature_element(root, envelope, signature)
+    if len(form) <= _MAX_FORM_BYTES and _has_expected_order(form, values, claim):
+        if len(_FORM_CACHE) >= _MAX_CACHED_FORMS:
+            _FORM_CACHE.clear()
         references = (claim.content, *claim.attachments)
-        _KNOWN[form] = _Form(
+        _FORM_CACHE[form] = _SignatureForm(
             claim.shape,
             claim.algorithm,
             claim.method,
@@ -75,11 +81,11 @@ def claim_of(root: etree._Element) -> Claim:
 
 def _split_form(written: bytes) -> tuple[bytes, list[bytes]]:
     """Split a canonical signature into its structure and its list of values."""
-    pieces = _VALUE.split(written)
+    pieces = _VALUE_ELEMENT.split(written)
     return b"\0".join(pieces[0::3] + pieces[1::3]), pieces[2::3]
 
 
-def _is_ordered(form: bytes, values: list[bytes], claim: Claim) -> bool:
+def _has_expected_order(form: bytes, values: list[bytes], claim: ParsedSignature) -> bool:
     """Return whether the values match the parsed signature, with the content digest first."""
     uris = _URI.findall(form)
     return (
@@ -89,15 +95,15 @@ def _is_ordered(form: bytes, values: list[bytes], claim: Claim) -> bool:
     )
 
 
-def _read(
-    form: _Form,
+def _parse_known_form(
+    form: _SignatureForm,
     values: list[bytes],
     root: etree._Element,
     envelope: etree._Element,
     signature: etree._Element,
-) -> Claim | None:
+) -> ParsedSignature | None:
     """Parse a signature with a cached structure, or return None if its values are invalid."""
-    decoded = [_decoded(value) for value in values]
+    decoded = [_decode_strict_base64(value) for value in values]
     digests, value, certificate = decoded[:-2], decoded[-2], decoded[-1]
     if value is None or certificate is None or len(value) > 1024:
         return None
@@ -105,12 +111,12 @@ def _read(
     for (uri, digest_name), digest in zip(form.references, digests, strict=True):
         if digest is None or len(digest) != DIGEST_BYTES[digest_name]:
             return None
-        references.append(ReferenceClaim(uri=uri, digest_name=digest_name, digest=digest))
-    if form.shape is Shape.MANIFEST:
+        references.append(ParsedReference(uri=uri, digest_name=digest_name, digest=digest))
+    if form.shape is SignatureShape.MANIFEST:
         if form.references[0][0] != f"#{envelope.get('Id')}":
             return None
-        refuse_other_ids(root)
-    return Claim(
+        refuse_extra_id_attributes(root)
+    return ParsedSignature(
         shape=form.shape,
         signature=signature,
         signed_info=signature[0],
@@ -124,13 +130,13 @@ def _read(
     )
 
 
-def _decoded(text: bytes) -> bytes | None:
+def _decode_strict_base64(text: bytes) -> bytes | None:
     """Decode a strict Base64 value, ignoring white space; None if it is not canonical."""
     packed = b"".join(text.split())
     try:
         value = binascii.a2b_base64(packed, strict_mode=True)
     except binascii.Error:
         return None
-    if not value or len(value) > _VALUE_BYTES:
+    if not value or len(value) > _MAX_VALUE_BYTES:
         return None
     return value if binascii.b2a_base64(value, newline=False) == packed else None

@@ -20,8 +20,8 @@ from cryptography.hazmat.primitives.serialization import (
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.trust.algorithms import describe_key
-from axis.trust.file_modes import others_may_open
-from axis.trust.pem import name_of, read_armor
+from axis.trust.file_modes import is_accessible_by_others
+from axis.trust.pem import decode_pem_text, describe_file_content
 
 PrivateKey: TypeAlias = rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey | ed25519.Ed25519PrivateKey
 
@@ -37,7 +37,7 @@ def load_key(path: Path, *, password: bytes | None = None) -> PrivateKey:
     """
     try:
         mode = stat.S_IMODE(path.stat().st_mode)
-        if others_may_open(mode):
+        if is_accessible_by_others(mode):
             raise AxisError("key.permissions", path=str(path), mode=f"{mode:04o}")
         key = _read_key(read_file(path), password)
     except OSError as error:
@@ -45,7 +45,7 @@ def load_key(path: Path, *, password: bytes | None = None) -> PrivateKey:
             "key.unreadable", path=str(path), reason=error.strerror or "unreadable"
         ) from error
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
-        raise _no_key(path, str(error)) from error
+        raise _build_key_error(path, str(error)) from error
     if not isinstance(
         key, rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey | ed25519.Ed25519PrivateKey
     ):
@@ -56,7 +56,7 @@ def load_key(path: Path, *, password: bytes | None = None) -> PrivateKey:
 
 
 def _read_key(data: bytes, password: bytes | None) -> object:
-    text = read_armor(data)
+    text = decode_pem_text(data)
     load = load_der_private_key if text is None else load_pem_private_key
     content = data if text is None else text.encode()
     try:
@@ -71,9 +71,9 @@ def _read_key(data: bytes, password: bytes | None) -> object:
         return pkcs12.load_key_and_certificates(data, password)[0]
 
 
-def _no_key(path: Path, reason: str) -> AxisError:
+def _build_key_error(path: Path, reason: str) -> AxisError:
     """Return the error for a file from which no private key can be loaded."""
-    kind = name_of(read_file(path))
+    kind = describe_file_content(read_file(path))
     if "password" in reason.lower() and "PRIVATE KEY" in (kind or "PRIVATE KEY"):
         exact = "key.password"
     else:

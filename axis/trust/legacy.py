@@ -23,19 +23,24 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from lxml import etree
 
 from axis.errors import AxisError
-from axis.trust.algorithms import DIGESTS, DS, ENVELOPED, EXCLUSIVE_C14N
-from axis.trust.canonical import cut_out
-from axis.trust.certificates import read_der
-from axis.trust.errors import UnsignedError
-from axis.trust.profile import ENVELOPE, HEADER, QCVN, refuse_foreign_nodes
-from axis.trust.values import Shape, VerifiedSignature, Weakness
+from axis.trust.algorithms import (
+    DIGEST_METHODS,
+    ENVELOPED_TRANSFORM,
+    EXCLUSIVE_C14N,
+    XMLDSIG_NAMESPACE,
+)
+from axis.trust.canonical import split_around_signature
+from axis.trust.certificates import parse_der_certificate
+from axis.trust.errors import UnsignedPackageError
+from axis.trust.profile import ENVELOPE_TAG, HEADER_TAG, QCVN_NAMESPACE, refuse_foreign_nodes
+from axis.trust.values import SignatureShape, SignatureWeakness, VerifiedSignature
 
-RSA_SHA1: Final = f"{DS}rsa-sha1"
+RSA_SHA1: Final = f"{XMLDSIG_NAMESPACE}rsa-sha1"
 INCLUSIVE_C14N: Final = "http://www.w3.org/TR/2001/REC-xml-c14n-20010315"
 UNREGISTERED_C14N: Final = "http://www.w3.org/TR/xml-exc-c14n#"  #: as written by the existing SDKs
 
 #: Canonicalization URI → whether it is exclusive.
-_C14N: Final[Mapping[str, bool]] = {
+_IS_EXCLUSIVE_BY_URI: Final[Mapping[str, bool]] = {
     INCLUSIVE_C14N: False,
     EXCLUSIVE_C14N: True,
     UNREGISTERED_C14N: True,
@@ -45,23 +50,23 @@ _METHODS: Final[Mapping[str, hashes.HashAlgorithm]] = {
     "http://www.w3.org/2001/04/xmldsig-more#rsa-sha256": hashes.SHA256(),
 }
 _PARSER: Final = etree.XMLParser(resolve_entities=False, no_network=True, load_dtd=False)
-_DIGESTS: Final[Mapping[str, str]] = {f"{DS}sha1": "sha1", **DIGESTS}
+_DIGESTS: Final[Mapping[str, str]] = {f"{XMLDSIG_NAMESPACE}sha1": "sha1", **DIGEST_METHODS}
 #: SHA-256 of the signature value in the SDK's example, which systems copy into every package.
-_SAMPLE_VALUE: Final = "84c02a25a4444b7e57b4fb78e4ef2e7681c64030618865204b5dff00fd86430b"
+_SDK_SAMPLE_SHA256: Final = "84c02a25a4444b7e57b4fb78e4ef2e7681c64030618865204b5dff00fd86430b"
 
 
-def verify_legacy(root: etree._Element) -> VerifiedSignature:
+def verify_legacy_signature(root: etree._Element) -> VerifiedSignature:
     """Verify a legacy signature, and return it marked as weak.
 
     Inclusive C14N is quadratic in namespace declarations, so call this only after the prescan.
 
     Raises:
-        UnsignedError: there is no signature, or only a placeholder.
+        UnsignedPackageError: there is no signature, or only a placeholder.
         AxisError: another of the ``signature.…`` or ``certificate.…`` codes.
     """
-    signature = _find(root)
-    if is_placeholder(signature):
-        raise UnsignedError
+    signature = _find_legacy_signature(root)
+    if is_placeholder_signature(signature):
+        raise UnsignedPackageError
     namespace = etree.QName(signature).namespace or ""
 
     def child(parent: etree._Element, name: str) -> etree._Element:
@@ -71,7 +76,7 @@ def verify_legacy(root: etree._Element) -> VerifiedSignature:
         return children[0]
 
     info = child(signature, "SignedInfo")
-    exclusive = _canonicalization(child(info, "CanonicalizationMethod"))
+    exclusive = _is_exclusive_c14n(child(info, "CanonicalizationMethod"))
     method = child(info, "SignatureMethod").get("Algorithm", "")
     if method not in _METHODS:
         raise AxisError(
@@ -80,7 +85,7 @@ def verify_legacy(root: etree._Element) -> VerifiedSignature:
     reference = child(info, "Reference")
     if reference.get("URI") != "":
         raise AxisError("signature.reference", reason=f"it is to {reference.get('URI')!r}")
-    content_exclusive = _transforms(reference, namespace)
+    content_exclusive = _check_transforms(reference, namespace)
     digest_method = child(reference, "DigestMethod").get("Algorithm", "")
     if digest_method not in _DIGESTS:
         raise AxisError(
@@ -91,34 +96,38 @@ def verify_legacy(root: etree._Element) -> VerifiedSignature:
     )
     if len(certificates) != 1:
         raise AxisError("signature.key-info", reason=f"{len(certificates)} certificates")
-    certificate = read_der(_bytes(certificates[0]))
+    certificate = parse_der_certificate(_decode_base64_text(certificates[0]))
     key = certificate.key
     if not isinstance(key, rsa.RSAPublicKey):
         raise AxisError(
             "signature.algorithm", got=method, reason="the certificate's key is of another kind"
         )
-    signed = _canonical(info, exclusive=exclusive)
+    signed = _canonicalize(info, exclusive=exclusive)
     try:
-        value = _bytes(child(signature, "SignatureValue"))
+        value = _decode_base64_text(child(signature, "SignatureValue"))
         key.verify(value, signed, padding.PKCS1v15(), _METHODS[method])
     except InvalidSignature as error:
         raise AxisError("signature.value-mismatch") from error
     actual = hashlib.new(_DIGESTS[digest_method], usedforsecurity=False)
-    for part in cut_out(_canonical(root, exclusive=content_exclusive), root, signature):
+    for part in split_around_signature(
+        _canonicalize(root, exclusive=content_exclusive), root, signature
+    ):
         actual.update(part)
-    if not hmac.compare_digest(actual.digest(), _bytes(child(reference, "DigestValue"))):
+    if not hmac.compare_digest(
+        actual.digest(), _decode_base64_text(child(reference, "DigestValue"))
+    ):
         raise AxisError("signature.digest-mismatch", uri="")
     return VerifiedSignature(
-        shape=Shape.WHOLE,
+        shape=SignatureShape.WHOLE,
         algorithm=method,
         certificate_der=certificate.der,
         certificate_sha256=certificate.sha256,
         spki_sha256=certificate.spki_sha256,
-        weak=Weakness.SHA1,
+        weak=SignatureWeakness.SHA1,
     )
 
 
-def is_placeholder(signature: etree._Element) -> bool:
+def is_placeholder_signature(signature: etree._Element) -> bool:
     """Return whether a ``Signature`` element was filled in without signing anything.
 
     Such an element has no certificate, or its value is empty, zero or copied from the SDK's
@@ -126,53 +135,59 @@ def is_placeholder(signature: etree._Element) -> bool:
     a system that signs, so its defects are reported.
     """
     methods = {method.get("Algorithm") for method in signature.iter("{*}SignatureMethod")}
-    if etree.QName(signature).namespace == DS and not methods <= {RSA_SHA1, "", None}:
+    if etree.QName(signature).namespace == XMLDSIG_NAMESPACE and not methods <= {
+        RSA_SHA1,
+        "",
+        None,
+    }:
         return False
     if not any(map(_is_certificate, signature.iter("{*}X509Certificate"))):
         return True
     try:
-        value = b"".join(map(_bytes, signature.iter("{*}SignatureValue")))
+        value = b"".join(map(_decode_base64_text, signature.iter("{*}SignatureValue")))
     except AxisError:
         return False
-    return not any(value) or hashlib.sha256(value).hexdigest() == _SAMPLE_VALUE
+    return not any(value) or hashlib.sha256(value).hexdigest() == _SDK_SAMPLE_SHA256
 
 
 def _is_certificate(element: etree._Element) -> bool:
     try:
-        x509.load_der_x509_certificate(_bytes(element))
+        x509.load_der_x509_certificate(_decode_base64_text(element))
     except (AxisError, ValueError, x509.InvalidVersion):
         return False
     return True
 
 
-def unsigned() -> VerifiedSignature:
+def build_unsigned_result() -> VerifiedSignature:
     """Return the weak, certificate-less signature result for an unsigned package."""
     return VerifiedSignature(
-        shape=Shape.WHOLE,
+        shape=SignatureShape.WHOLE,
         algorithm="",
         certificate_der=b"",
         certificate_sha256=b"",
         spki_sha256=b"",
-        weak=Weakness.UNSIGNED,
+        weak=SignatureWeakness.UNSIGNED,
     )
 
 
-def _find(root: etree._Element) -> etree._Element:
+def _find_legacy_signature(root: etree._Element) -> etree._Element:
     """Return the single signature in the envelope header, in either namespace.
 
     Documents with XML comments are refused.
     """
     refuse_foreign_nodes(root)
-    headers = root.findall(f"{ENVELOPE}/{HEADER}")
-    if len(headers) != 1 or sum(1 for _ in root.iter(ENVELOPE, HEADER)) != 2:
+    headers = root.findall(f"{ENVELOPE_TAG}/{HEADER_TAG}")
+    if len(headers) != 1 or sum(1 for _ in root.iter(ENVELOPE_TAG, HEADER_TAG)) != 2:
         raise AxisError("signature.misplaced", reason="there is not one envelope with one header")
     signatures = [
         element
-        for element in root.iter(f"{{{DS}}}Signature", f"{{{QCVN}}}Signature")
+        for element in root.iter(
+            f"{{{XMLDSIG_NAMESPACE}}}Signature", f"{{{QCVN_NAMESPACE}}}Signature"
+        )
         if len(element) or element.text
     ]
     if not signatures:
-        raise UnsignedError
+        raise UnsignedPackageError
     if len(signatures) > 1:
         raise AxisError("signature.more-than-one", got=len(signatures) - 1)
     if signatures[0].getparent() is not headers[0]:
@@ -180,14 +195,14 @@ def _find(root: etree._Element) -> etree._Element:
     return signatures[0]
 
 
-def _canonicalization(element: etree._Element) -> bool:
+def _is_exclusive_c14n(element: etree._Element) -> bool:
     uri = element.get("Algorithm", "")
-    if uri not in _C14N or len(element):
+    if uri not in _IS_EXCLUSIVE_BY_URI or len(element):
         raise AxisError("signature.canonicalization", got=uri)
-    return _C14N[uri]
+    return _IS_EXCLUSIVE_BY_URI[uri]
 
 
-def _transforms(reference: etree._Element, namespace: str) -> bool:
+def _check_transforms(reference: etree._Element, namespace: str) -> bool:
     """Check a reference's transforms and return whether they use exclusive C14N.
 
     The default is C14N 1.0, which is inclusive.
@@ -195,14 +210,19 @@ def _transforms(reference: etree._Element, namespace: str) -> bool:
     transforms = list(reference.iterfind(f"{{{namespace}}}Transforms/{{{namespace}}}Transform"))
     uris = [transform.get("Algorithm", "") for transform in transforms]
     plain = all(len(transform) == 0 for transform in transforms)
-    if not plain or uris[:1] != [ENVELOPED] or len(uris) > 2 or (uris[1:] and uris[1] not in _C14N):
+    if (
+        not plain
+        or uris[:1] != [ENVELOPED_TRANSFORM]
+        or len(uris) > 2
+        or (uris[1:] and uris[1] not in _IS_EXCLUSIVE_BY_URI)
+    ):
         raise AxisError(
             "signature.transforms", expected="enveloped-signature and one C14N", got=" ".join(uris)
         )
-    return _C14N[uris[1]] if len(uris) == 2 else False
+    return _IS_EXCLUSIVE_BY_URI[uris[1]] if len(uris) == 2 else False
 
 
-def _canonical(element: etree._Element, *, exclusive: bool) -> bytes:
+def _canonicalize(element: etree._Element, *, exclusive: bool) -> bytes:
     if not exclusive and element.getparent() is not None:
         # Inclusive C14N of an element includes its ancestors' namespaces, and so does serializing
         # it.
@@ -210,7 +230,7 @@ def _canonical(element: etree._Element, *, exclusive: bool) -> bytes:
     return etree.tostring(element, method="c14n", exclusive=exclusive, with_comments=False)
 
 
-def _bytes(element: etree._Element) -> bytes:
+def _decode_base64_text(element: etree._Element) -> bytes:
     try:
         return binascii.a2b_base64("".join((element.text or "").split()), strict_mode=True)
     except (binascii.Error, ValueError) as error:

@@ -15,21 +15,21 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509 import ocsp
 from cryptography.x509.oid import AuthorityInformationAccessOID, ExtendedKeyUsageOID, ExtensionOID
 
-from axis.trust.algorithms import PublicKey, is_strong
-from axis.trust.certificates import subject_of
+from axis.trust.algorithms import PublicKey, is_strong_key
+from axis.trust.certificates import format_subject
 from axis.trust.der import SEQUENCE, read_children, read_oid, split_elements
-from axis.trust.errors import NoPathError
+from axis.trust.errors import NoCertificatePathError
 from axis.trust.extensions import MalformedExtensionError, read_extensions
-from axis.trust.names import NormalName, normal
+from axis.trust.names import NormalizedName, normalize_x509_name
 
 #: An object that a certification authority signs.
-Signed: TypeAlias = x509.Certificate | x509.CertificateRevocationList | ocsp.OCSPResponse
+SignedX509Object: TypeAlias = x509.Certificate | x509.CertificateRevocationList | ocsp.OCSPResponse
 
 ANY_POLICY: Final = "2.5.29.32.0"
 _STRONG_HASHES: Final = (hashes.SHA256, hashes.SHA384, hashes.SHA512)
 
 #: Critical extensions that are processed; any other critical extension makes a path invalid.
-_PROCESSED: Final = frozenset(
+_PROCESSED_EXTENSIONS: Final = frozenset(
     {
         ExtensionOID.BASIC_CONSTRAINTS,
         ExtensionOID.KEY_USAGE,
@@ -46,11 +46,14 @@ _PROCESSED: Final = frozenset(
 )
 
 #: Extensions that must be well-formed even if they are not critical. Alternative names are needed
-#: only under name constraints, which check :attr:`Link.has_malformed_names`.
-_REQUIRED: Final = _PROCESSED - {ExtensionOID.SUBJECT_ALTERNATIVE_NAME, ExtensionOID.FRESHEST_CRL}
+#: only under name constraints, which check :attr:`PathCertificate.has_malformed_names`.
+_REQUIRED_EXTENSIONS: Final = _PROCESSED_EXTENSIONS - {
+    ExtensionOID.SUBJECT_ALTERNATIVE_NAME,
+    ExtensionOID.FRESHEST_CRL,
+}
 
 #: An extended key usage must name one of these, or be absent.
-_FOR_DOCUMENTS: Final = frozenset(
+_DOCUMENT_SIGNING_USAGES: Final = frozenset(
     {
         ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE.dotted_string,
         ExtendedKeyUsageOID.EMAIL_PROTECTION.dotted_string,
@@ -62,13 +65,13 @@ _FOR_DOCUMENTS: Final = frozenset(
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Link:
+class PathCertificate:
     """A certificate with the parsed extensions that path validation needs."""
 
     certificate: x509.Certificate
     fingerprint: bytes  #: SHA-256 of the DER
-    subject: NormalName
-    issuer: NormalName
+    subject: NormalizedName
+    issuer: NormalizedName
     key: PublicKey | None  #: None if the key is weak or of a kind that is not allowed
     is_authority: bool
     path_length: int | None
@@ -96,7 +99,7 @@ class Link:
     @property
     def name(self) -> str:
         """The subject name for display."""
-        return subject_of(self.certificate)
+        return format_subject(self.certificate)
 
     @property
     def may_sign_crls(self) -> bool:
@@ -110,25 +113,25 @@ class Link:
             return False
         if self.usage and not (self.usage.digital_signature or self.usage.content_commitment):
             return False
-        return self.extended_usage is None or bool(self.extended_usage & _FOR_DOCUMENTS)
+        return self.extended_usage is None or bool(self.extended_usage & _DOCUMENT_SIGNING_USAGES)
 
 
 @lru_cache(maxsize=8192)
-def link_of(certificate: x509.Certificate) -> Link:
+def parse_path_certificate(certificate: x509.Certificate) -> PathCertificate:
     """Parse a certificate's extensions for path validation.
 
     Raises:
-        NoPathError: an extension, name or date cannot be read.
+        NoCertificatePathError: an extension, name or date cannot be read.
     """
     try:
-        return _read(certificate)
+        return _build_path_certificate(certificate)
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
         is_explained = isinstance(error, MalformedExtensionError)
         reason = str(error) if is_explained else "one of its names, dates or policies is malformed"
-        raise NoPathError(subject=subject_of(certificate), reason=reason) from error
+        raise NoCertificatePathError(subject=format_subject(certificate), reason=reason) from error
 
 
-def has_weak_hash(signed: Signed) -> bool:
+def has_weak_hash(signed: SignedX509Object) -> bool:
     """Return whether a signature uses a hash function that is weaker than SHA-256, or unknown."""
     try:
         hash_of = signed.signature_hash_algorithm
@@ -137,7 +140,9 @@ def has_weak_hash(signed: Signed) -> bool:
     return hash_of is not None and not isinstance(hash_of, _STRONG_HASHES)
 
 
-def is_signed_by(signed: Signed, key: PublicKey | None, *, allow_sha1: bool = False) -> bool:
+def is_signed_by(
+    signed: SignedX509Object, key: PublicKey | None, *, allow_sha1: bool = False
+) -> bool:
     """Return whether a key signed a certificate, CRL or OCSP response.
 
     The hash must be SHA-256 or stronger. With ``allow_sha1``, RSA with SHA-1 is accepted too.
@@ -153,7 +158,7 @@ def is_signed_by(signed: Signed, key: PublicKey | None, *, allow_sha1: bool = Fa
         hash_of = signed.signature_hash_algorithm
         match key:
             case rsa.RSAPublicKey() if isinstance(hash_of, rsa_hashes):
-                scheme = _padding(signed)
+                scheme = _get_rsa_padding(signed)
                 key.verify(signed.signature, data, scheme, hash_of)
             case ec.EllipticCurvePublicKey() if isinstance(hash_of, _STRONG_HASHES):
                 key.verify(signed.signature, data, ec.ECDSA(hash_of))
@@ -167,20 +172,22 @@ def is_signed_by(signed: Signed, key: PublicKey | None, *, allow_sha1: bool = Fa
 
 
 @lru_cache(maxsize=8192)
-def is_issued_by(link: Link, issuer: Link, *, allow_sha1: bool = False) -> bool:
+def is_issued_by(
+    link: PathCertificate, issuer: PathCertificate, *, allow_sha1: bool = False
+) -> bool:
     """Return whether the issuer's key signed a certificate; the result is cached."""
     return is_signed_by(link.certificate, issuer.key, allow_sha1=allow_sha1)
 
 
-def _padding(signed: Signed) -> padding.AsymmetricPadding:
+def _get_rsa_padding(signed: SignedX509Object) -> padding.AsymmetricPadding:
     if isinstance(signed, ocsp.OCSPResponse):
         return padding.PKCS1v15()
     named = signed.signature_algorithm_parameters
     return named if isinstance(named, padding.PSS) else padding.PKCS1v15()
 
 
-def _read(certificate: x509.Certificate) -> Link:
-    parsed = read_extensions(certificate, _REQUIRED)
+def _build_path_certificate(certificate: x509.Certificate) -> PathCertificate:
+    parsed = read_extensions(certificate, _REQUIRED_EXTENSIONS)
     extensions = parsed.readable
     by_type = {type(extension.value): extension.value for extension in extensions}
     unknown = {
@@ -204,18 +211,18 @@ def _read(certificate: x509.Certificate) -> Link:
     )
     mapped = unknown.get(ExtensionOID.POLICY_MAPPINGS.dotted_string)
     _ = certificate.not_valid_before_utc, certificate.not_valid_after_utc
-    return Link(
+    return PathCertificate(
         certificate=certificate,
         fingerprint=hashlib.sha256(certificate.public_bytes(Encoding.DER)).digest(),
-        subject=normal(certificate.subject),
-        issuer=normal(certificate.issuer),
-        key=_key(certificate),
+        subject=normalize_x509_name(certificate.subject),
+        issuer=normalize_x509_name(certificate.issuer),
+        key=_get_strong_key(certificate),
         is_authority=certificate.version is x509.Version.v3 and basic is not None and basic.ca,
         path_length=basic.path_length if basic else None,
         usage=cast("x509.KeyUsage | None", by_type.get(x509.KeyUsage)),
         extended_usage=frozenset(e.dotted_string for e in extended) if extended else None,
         policies=frozenset(p.policy_identifier.dotted_string for p in policies or ()),
-        mappings=_mappings(mapped) if mapped is not None else (),
+        mappings=_parse_policy_mappings(mapped) if mapped is not None else (),
         require_explicit=constraints.require_explicit_policy if constraints else None,
         inhibit_mapping=constraints.inhibit_policy_mapping if constraints else None,
         inhibit_any=inhibit.skip_certs if inhibit else None,
@@ -227,7 +234,7 @@ def _read(certificate: x509.Certificate) -> Link:
         unprocessed=tuple(
             extension.oid.dotted_string
             for extension in extensions
-            if extension.critical and extension.oid not in _PROCESSED
+            if extension.critical and extension.oid not in _PROCESSED_EXTENSIONS
         ),
         has_malformed_names=ExtensionOID.SUBJECT_ALTERNATIVE_NAME in parsed.skipped,
         ocsp_urls=tuple(
@@ -238,15 +245,15 @@ def _read(certificate: x509.Certificate) -> Link:
     )
 
 
-def _key(certificate: x509.Certificate) -> PublicKey | None:
+def _get_strong_key(certificate: x509.Certificate) -> PublicKey | None:
     try:
         key = certificate.public_key()
     except (ValueError, UnsupportedAlgorithm):
         return None
-    return cast("PublicKey", key) if is_strong(key) else None
+    return cast("PublicKey", key) if is_strong_key(key) else None
 
 
-def _mappings(der: bytes) -> tuple[tuple[str, str], ...]:
+def _parse_policy_mappings(der: bytes) -> tuple[tuple[str, str], ...]:
     """Read PolicyMappings: SEQUENCE OF SEQUENCE { OID, OID } (RFC 5280 §4.2.1.5)."""
     outer = split_elements(der)
     if len(outer) != 1 or outer[0][0] != SEQUENCE:

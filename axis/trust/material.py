@@ -1,6 +1,6 @@
 """Load the input of path validation: trust anchors, intermediates, CRLs and OCSP responses.
 
-``Material`` is immutable; :class:`TrustFolder` reads it from files and again when they change.
+``TrustMaterial`` is immutable; :class:`TrustFolder` reads it from files and again when they change.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ from typing import Final, TypeAlias
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
 
-from axis.errors import AxisError, Refusal, error_of
-from axis.trust.certificates import read_all
-from axis.trust.ocsp import OcspAnswer, StoredAnswers, read_answers
+from axis.errors import AxisError, Refusal, refusal_to_error
+from axis.trust.certificates import parse_certificates
+from axis.trust.ocsp import OcspStatus, StoredOcspResponses, parse_ocsp_response
 
-_SUFFIXES: Final = {".pem", ".crt", ".cer", ".der", ".p7b", ".p7c"}
-_OCSP_ENDINGS: Final = (".ors", ".ocsp")
+_CERTIFICATE_SUFFIXES: Final = {".pem", ".crt", ".cer", ".der", ".p7b", ".p7c"}
+_OCSP_SUFFIXES: Final = (".ors", ".ocsp")
 _CRL_SUFFIXES: Final = {".crl", ".pem", ".der"}
 MAX_FILE_BYTES: Final = 96 * 1024 * 1024  #: enough for the largest downloaded CRL in PEM form
-_FEW_RESPONSES: Final = 32  #: up to this many OCSP files are cheap to check every time
+_QUICK_SCAN_THRESHOLD: Final = 32  #: up to this many OCSP files are cheap to check every time
 
 _FileState: TypeAlias = tuple[int, int, int, int]  #: mode, inode, modification time and size
 
@@ -39,7 +39,7 @@ G1_FINGERPRINTS: Final = frozenset(
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Material:
+class TrustMaterial:
     """The trust anchors, intermediates, CRLs and OCSP responses used for path validation.
 
     They are verified during path validation, not when they are loaded.
@@ -50,9 +50,9 @@ class Material:
     #: untrusted intermediates that came with a document; SHA-1 is never accepted on them
     carried: tuple[x509.Certificate, ...] = ()
     crls: tuple[x509.CertificateRevocationList, ...] = ()
-    answers: tuple[OcspAnswer, ...] = ()
+    answers: tuple[OcspStatus, ...] = ()
     #: responses from the database, which are parsed only when they are needed
-    stored_answers: StoredAnswers = field(default_factory=dict, hash=False, repr=False)
+    stored_answers: StoredOcspResponses = field(default_factory=dict, hash=False, repr=False)
     source: str = "–"  #: the origin, for messages
     legacy_pins: frozenset[bytes] = G1_FINGERPRINTS  #: authorities that may sign with SHA-1
 
@@ -64,26 +64,26 @@ class TrustFile:
     path: Path
     certificates: tuple[x509.Certificate, ...] = ()
     crls: tuple[x509.CertificateRevocationList, ...] = ()
-    answers: tuple[OcspAnswer, ...] = ()
+    answers: tuple[OcspStatus, ...] = ()
     error: Refusal | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class LoadedFolders:
+class LoadedTrustFolders:
     """The result of loading the trust folders: the trust material, files and read errors."""
 
-    material: Material
+    material: TrustMaterial
     files: tuple[TrustFile, ...]
     errors: tuple[Refusal, ...]
 
-    def require_readable(self) -> Material:
+    def require_readable(self) -> TrustMaterial:
         """Return the trust material, raising an error if any file was unreadable.
 
         Raises:
             AxisError: ``certificate.unreadable``: a file cannot be read.
         """
         if self.errors:
-            raise error_of(self.errors[0])
+            raise refusal_to_error(self.errors[0])
         return self.material
 
 
@@ -102,7 +102,7 @@ def read_crl(data: bytes, *, source: str) -> x509.CertificateRevocationList:
         raise AxisError("certificate.unreadable", source=source, reason=reason) from error
 
 
-def load_material(folder: Path) -> Material:
+def load_trust_material(folder: Path) -> TrustMaterial:
     """Load trust material from a folder.
 
     The folder either has the subfolders ``anchors/``, ``intermediates/`` and ``crls/``, or is flat.
@@ -114,10 +114,10 @@ def load_material(folder: Path) -> Material:
     """
     if (folder / "anchors").is_dir():
         return replace(
-            load_folders(folder / "anchors", folder / "intermediates", folder / "crls"),
+            load_trust_folders(folder / "anchors", folder / "intermediates", folder / "crls"),
             source=str(folder),
         )
-    found = load_folders(folder, folder, folder)
+    found = load_trust_folders(folder, folder, folder)
     subjects = {certificate.subject for certificate in found.anchors}
     self_issued = [each for each in found.anchors if each.issuer == each.subject]
     intermediates = [e for e in found.anchors if e.issuer != e.subject and e.issuer in subjects]
@@ -125,7 +125,7 @@ def load_material(folder: Path) -> Material:
     return replace(found, anchors=tuple(self_issued + rest), intermediates=tuple(intermediates))
 
 
-def load_folders(anchors: Path, intermediates: Path, crls: Path) -> Material:
+def load_trust_folders(anchors: Path, intermediates: Path, crls: Path) -> TrustMaterial:
     """Load the folders of anchors, intermediates and CRLs, treating missing ones as empty.
 
     Raises:
@@ -146,9 +146,9 @@ class TrustFolder:
             _WatchedFolder(crls, _read_revocation_file),
         )
         self._lock = threading.Lock()
-        self._loaded: LoadedFolders | None = None
+        self._loaded: LoadedTrustFolders | None = None
 
-    def current(self) -> Material:
+    def current(self) -> TrustMaterial:
         """Return the current trust material, reusing the same object until a file changes.
 
         Raises:
@@ -156,7 +156,7 @@ class TrustFolder:
         """
         return self.load().require_readable()
 
-    def load(self, *, quick: bool = False) -> LoadedFolders:
+    def load(self, *, quick: bool = False) -> LoadedTrustFolders:
         """Load the current files of the trust folders, including the unreadable ones.
 
         With ``quick``, a folder with many OCSP responses is listed only if a file was added,
@@ -167,7 +167,7 @@ class TrustFolder:
             if self._loaded is None or any(changes):
                 anchors, intermediates, crls = (folder.list_files() for folder in self._folders)
                 files = (*anchors, *intermediates, *crls)
-                material = Material(
+                material = TrustMaterial(
                     anchors=_collect_certificates(anchors),
                     intermediates=_collect_certificates(intermediates),
                     crls=tuple(crl for file in crls for crl in file.crls),
@@ -175,7 +175,7 @@ class TrustFolder:
                     source=self._source,
                 )
                 errors = tuple(file.error for file in files if file.error is not None)
-                self._loaded = LoadedFolders(material, files, errors)
+                self._loaded = LoadedTrustFolders(material, files, errors)
             return self._loaded
 
 
@@ -194,17 +194,17 @@ class _WatchedFolder:
 
     def refresh(self, *, quick: bool) -> bool:
         """Read the files that are new or changed; return whether anything changed."""
-        listed = _find_state(self._path)
+        listed = _get_file_state(self._path)
         if (
             quick
-            and len(self._files) - len(self._others) > _FEW_RESPONSES
+            and len(self._files) - len(self._others) > _QUICK_SCAN_THRESHOLD
             and listed == self._listed
-            and all(_find_state(self._path / n) == self._files[n][0] for n in self._others)
+            and all(_get_file_state(self._path / n) == self._files[n][0] for n in self._others)
         ):
             return False
         files, is_changed = {}, False
         for path in self._list_paths():
-            state = _find_state(path)
+            state = _get_file_state(path)
             if state is None or not S_ISREG(state[0]):
                 continue
             known = self._files.get(path.name)
@@ -216,7 +216,7 @@ class _WatchedFolder:
             files[path.name] = known
         is_changed = is_changed or len(files) != len(self._files)
         self._files, self._listed = files, listed
-        self._others = [name for name in files if not name.lower().endswith(_OCSP_ENDINGS)]
+        self._others = [name for name in files if not name.lower().endswith(_OCSP_SUFFIXES)]
         return is_changed
 
     def _list_paths(self) -> list[Path]:
@@ -225,7 +225,7 @@ class _WatchedFolder:
         except (FileNotFoundError, NotADirectoryError):
             return []
         except OSError as error:
-            raise _reject_file(self._path, error.strerror) from error
+            raise _build_unreadable_error(self._path, error.strerror) from error
 
     def _read_safely(self, path: Path) -> TrustFile:
         try:
@@ -234,13 +234,13 @@ class _WatchedFolder:
             return TrustFile(path=path, error=error.refusal)
 
 
-def _find_state(path: Path) -> _FileState | None:
+def _get_file_state(path: Path) -> _FileState | None:
     try:
         found = path.stat()
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:
-        raise _reject_file(path, error.strerror) from error
+        raise _build_unreadable_error(path, error.strerror) from error
     return found.st_mode, found.st_ino, found.st_mtime_ns, found.st_size
 
 
@@ -249,17 +249,19 @@ def _collect_certificates(files: Iterable[TrustFile]) -> tuple[x509.Certificate,
 
 
 def _read_certificate_file(path: Path) -> TrustFile:
-    if path.suffix.lower() in _SUFFIXES:
+    if path.suffix.lower() in _CERTIFICATE_SUFFIXES:
         data = read_trust_file(path)
         if b"BEGIN X509 CRL" not in data and b"PRIVATE KEY" not in data:
-            return TrustFile(path=path, certificates=tuple(read_all(data, source=str(path))))
+            return TrustFile(
+                path=path, certificates=tuple(parse_certificates(data, source=str(path)))
+            )
     return TrustFile(path=path)
 
 
 def _read_revocation_file(path: Path) -> TrustFile:
     suffix, source = path.suffix.lower(), str(path)
-    if suffix in _OCSP_ENDINGS:
-        answers = read_answers(read_trust_file(path), source=source)
+    if suffix in _OCSP_SUFFIXES:
+        answers = parse_ocsp_response(read_trust_file(path), source=source)
         return TrustFile(path=path, answers=tuple(answers))
     if suffix in _CRL_SUFFIXES:
         data = read_trust_file(path)
@@ -269,7 +271,7 @@ def _read_revocation_file(path: Path) -> TrustFile:
         with suppress(AxisError):
             return TrustFile(path=path, crls=(read_crl(data, source=source),))
         with suppress(AxisError):
-            return TrustFile(path=path, answers=tuple(read_answers(data, source=source)))
+            return TrustFile(path=path, answers=tuple(parse_ocsp_response(data, source=source)))
     return TrustFile(path=path)
 
 
@@ -281,11 +283,11 @@ def read_trust_file(path: Path) -> bytes:
     """
     try:
         if path.stat().st_size > MAX_FILE_BYTES:
-            raise _reject_file(path, f"it has more than {MAX_FILE_BYTES} bytes")
+            raise _build_unreadable_error(path, f"it has more than {MAX_FILE_BYTES} bytes")
         return path.read_bytes()
     except OSError as error:
-        raise _reject_file(path, error.strerror) from error
+        raise _build_unreadable_error(path, error.strerror) from error
 
 
-def _reject_file(path: Path, reason: str | None) -> AxisError:
+def _build_unreadable_error(path: Path, reason: str | None) -> AxisError:
     return AxisError("certificate.unreadable", source=str(path), reason=reason or "unreadable")

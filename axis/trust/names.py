@@ -13,16 +13,18 @@ from typing import Final, TypeAlias
 from cryptography import x509
 
 #: The relative names from the root down, each as a set of (type, normalized value).
-NormalName: TypeAlias = tuple[frozenset[tuple[str, str | bytes]], ...]
+NormalizedName: TypeAlias = tuple[frozenset[tuple[str, str | bytes]], ...]
 
-_HIDDEN: Final = "***"
+_MASK: Final = "***"
 #: An organization's tax code has 10 or 13 digits. A citizen's number has 9 or 12, even when it is
 #: used as a tax code.
 _TAX_CODE: Final = r"(?P<kept>\b(?:MST|MNS|TIN)[ :=-]*(?:\d{10}(?:-?\d{3})?|\d{7})(?!\d))"
-_DOCUMENT: Final = r"(?:CMND|CMTND|CMT|CCCD|CC|HC|ĐDCN|Hộ chiếu|Passport|(?:IDC|PAS|PNO)[A-Z]{2})"
+_IDENTITY_DOCUMENT: Final = (
+    r"(?:CMND|CMTND|CMT|CCCD|CC|HC|ĐDCN|Hộ chiếu|Passport|(?:IDC|PAS|PNO)[A-Z]{2})"
+)
 #: In any attribute: a number after the name of an identity document, or nine or more digits.
 _IDENTITY_NUMBER: Final = re.compile(
-    rf"{_TAX_CODE}|(?P<label>\b{_DOCUMENT}[ :=.-]*)[A-Z]{{0,2}}\d(?:[ .-]?\d){{5,}}"
+    rf"{_TAX_CODE}|(?P<label>\b{_IDENTITY_DOCUMENT}[ :=.-]*)[A-Z]{{0,2}}\d(?:[ .-]?\d){{5,}}"
     r"|\d{9,}|(?<![\d.])\d{3}(?:[ .-]\d{3}){2,3}(?![\d.])",
     re.IGNORECASE,
 )
@@ -41,7 +43,7 @@ def hide_identity_numbers(name: str) -> str:
     """
 
     def hide(found: re.Match[str]) -> str:
-        return found["kept"] or (found["label"] or "") + _HIDDEN
+        return found["kept"] or (found["label"] or "") + _MASK
 
     name = _IDENTITY_NUMBER.sub(hide, name)
     return _IDENTIFYING_ATTRIBUTE.sub(
@@ -50,24 +52,27 @@ def hide_identity_numbers(name: str) -> str:
 
 
 @lru_cache(maxsize=8192)
-def normal(name: x509.Name) -> NormalName:
+def normalize_x509_name(name: x509.Name) -> NormalizedName:
     """Normalise a distinguished name for comparison."""
-    return tuple(normal_relative(relative) for relative in name.rdns)
+    return tuple(normalize_relative_name(relative) for relative in name.rdns)
 
 
-def normal_relative(relative: x509.RelativeDistinguishedName) -> frozenset[tuple[str, str | bytes]]:
+def normalize_relative_name(
+    relative: x509.RelativeDistinguishedName,
+) -> frozenset[tuple[str, str | bytes]]:
     """Normalise a relative distinguished name for comparison."""
     return frozenset(
-        (attribute.oid.dotted_string, _fold(attribute.value)) for attribute in relative
+        (attribute.oid.dotted_string, _normalize_attribute(attribute.value))
+        for attribute in relative
     )
 
 
-def is_within(name: NormalName, base: NormalName) -> bool:
+def is_within_subtree(name: NormalizedName, base: NormalizedName) -> bool:
     """Return whether a distinguished name equals ``base`` or is in its subtree."""
     return name[: len(base)] == base
 
 
-def _fold(value: str | bytes) -> str | bytes:
+def _normalize_attribute(value: str | bytes) -> str | bytes:
     if isinstance(value, bytes):
         return value
     return " ".join(unicodedata.normalize("NFKC", value).casefold().split())

@@ -24,15 +24,15 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from axis.errors import AxisError
 from axis.trust.der import read_children, read_content
-from axis.trust.errors import CertificateRevokedError, NoPathError
-from axis.trust.links import Link, is_issued_by, is_signed_by, link_of
+from axis.trust.errors import CertificateRevokedError, NoCertificatePathError
+from axis.trust.links import PathCertificate, is_issued_by, is_signed_by, parse_path_certificate
 
 #: Unparsed responses by the serial number, and then by the SHA-256, of their certificate.
-StoredAnswers: TypeAlias = Mapping[int, Mapping[bytes, bytes]]
+StoredOcspResponses: TypeAlias = Mapping[int, Mapping[bytes, bytes]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class OcspAnswer:
+class OcspStatus:
     """The unverified status of one certificate in an OCSP response.
 
     It is verified later, together with the certificate's issuer.
@@ -44,7 +44,7 @@ class OcspAnswer:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class GoodUntil:
+class GoodOcspStatus:
     """The validity period and source of an OCSP response with the status "good"."""
 
     since: datetime
@@ -52,7 +52,7 @@ class GoodUntil:
     source: str
 
 
-def read_answers(data: bytes, *, source: str) -> list[OcspAnswer]:
+def parse_ocsp_response(data: bytes, *, source: str) -> list[OcspStatus]:
     """Parse the certificate statuses of a DER OCSP response, or none if it was unsuccessful.
 
     Raises:
@@ -64,7 +64,7 @@ def read_answers(data: bytes, *, source: str) -> list[OcspAnswer]:
             return []
         digest = hashlib.sha256(data).hexdigest()
         return [
-            OcspAnswer(response=response, single=single, sha256=digest)
+            OcspStatus(response=response, single=single, sha256=digest)
             for single in response.responses
         ]
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
@@ -72,45 +72,47 @@ def read_answers(data: bytes, *, source: str) -> list[OcspAnswer]:
         raise AxisError("certificate.unreadable", source=source, reason=reason) from error
 
 
-class OcspAnswers:
+class OcspResponseIndex:
     """OCSP responses, indexed by the serial number of the certificate."""
 
-    def __init__(self, answers: Iterable[OcspAnswer], stored: StoredAnswers | None = None) -> None:
+    def __init__(
+        self, answers: Iterable[OcspStatus], stored: StoredOcspResponses | None = None
+    ) -> None:
         self._stored = stored if stored is not None else {}
-        self._by_serial: dict[int, list[OcspAnswer]] = {}
+        self._by_serial: dict[int, list[OcspStatus]] = {}
         for answer in answers:
             self._by_serial.setdefault(answer.single.serial_number, []).append(answer)
 
-    def replace_stored(self, stored: StoredAnswers) -> OcspAnswers:
+    def replace_stored(self, stored: StoredOcspResponses) -> OcspResponseIndex:
         """Return a copy of the index with a different set of stored responses."""
         other = copy(self)
         other._stored = stored  # noqa: SLF001
         return other
 
-    def list_for(self, link: Link) -> list[OcspAnswer]:
+    def list_for(self, link: PathCertificate) -> list[OcspStatus]:
         """Return the unverified OCSP statuses for a certificate's serial number."""
         serial = link.certificate.serial_number
         found = list(self._by_serial.get(serial, ()))
         for data in self._stored.get(serial, {}).values():
             with suppress(AxisError):  # a damaged row gives no status, and is fetched again
-                answers = read_answers(data, source="database")
+                answers = parse_ocsp_response(data, source="database")
                 found += [answer for answer in answers if answer.single.serial_number == serial]
         return found
 
-    def find_newest(self, link: Link, issuer: Link) -> OcspAnswer | None:
+    def find_newest(self, link: PathCertificate, issuer: PathCertificate) -> OcspStatus | None:
         """Return the newest status of a certificate, without verifying its signature."""
-        about = (answer for answer in self.list_for(link) if _is_about(answer.single, issuer))
+        about = (answer for answer in self.list_for(link) if _matches_issuer(answer.single, issuer))
         return max(about, key=lambda answer: answer.single.this_update_utc, default=None)
 
     def check(
         self,
-        link: Link,
-        issuer: Link,
+        link: PathCertificate,
+        issuer: PathCertificate,
         at: datetime,
         *,
         allow_sha1: bool = False,
         accept_later: bool = False,
-    ) -> GoodUntil | None:
+    ) -> GoodOcspStatus | None:
         """Return the newest "good" OCSP status of a certificate at a given time, or None.
 
         Args:
@@ -125,14 +127,14 @@ class OcspAnswers:
         Raises:
             CertificateRevokedError: an authentic response states that it was revoked by then.
         """
-        good: GoodUntil | None = None
+        good: GoodOcspStatus | None = None
         for answer in self.list_for(link):
             single = answer.single
             since, until = single.this_update_utc, single.next_update_utc
             is_later = at < since
             if until is None or at > until or (is_later and not accept_later):
                 continue
-            if not _is_about(single, issuer):
+            if not _matches_issuer(single, issuer):
                 continue
             if not _is_authentic(answer.response, issuer, max(at, since), allow_sha1=allow_sha1):
                 continue
@@ -151,24 +153,24 @@ class OcspAnswers:
             if is_later:
                 since = until = at
             if good is None or until > good.until:
-                good = GoodUntil(since=since, until=until, source=answer.sha256)
+                good = GoodOcspStatus(since=since, until=until, source=answer.sha256)
         return good
 
 
-def _is_about(single: ocsp.OCSPSingleResponse, issuer: Link) -> bool:
+def _matches_issuer(single: ocsp.OCSPSingleResponse, issuer: PathCertificate) -> bool:
     """Return whether a response refers to a certificate of this issuer, by name and key."""
     try:
-        kind, (name, key) = single.hash_algorithm, _read_identity(issuer)
+        kind, (name, key) = single.hash_algorithm, _read_issuer_identity(issuer)
     except (ValueError, UnsupportedAlgorithm):
         return False
     return (single.issuer_name_hash, single.issuer_key_hash) == (
-        _hash(kind, name),
-        _hash(kind, key),
+        _compute_hash(kind, name),
+        _compute_hash(kind, key),
     )
 
 
 @lru_cache(maxsize=256)
-def _read_identity(issuer: Link) -> tuple[bytes, bytes]:
+def _read_issuer_identity(issuer: PathCertificate) -> tuple[bytes, bytes]:
     """Return the encoded name and key bits that identify an issuer in an OCSP response."""
     key = issuer.certificate.public_key()
     spki = key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
@@ -176,15 +178,15 @@ def _read_identity(issuer: Link) -> tuple[bytes, bytes]:
 
 
 def _is_authentic(
-    response: ocsp.OCSPResponse, issuer: Link, at: datetime, *, allow_sha1: bool
+    response: ocsp.OCSPResponse, issuer: PathCertificate, at: datetime, *, allow_sha1: bool
 ) -> bool:
     """Return whether the issuer or its delegate signed an OCSP response (RFC 6960 §4.2.2.2)."""
     if is_signed_by(response, issuer.key, allow_sha1=allow_sha1):
         return True
     for certificate in response.certificates:
         try:
-            responder = link_of(certificate)
-        except NoPathError:
+            responder = parse_path_certificate(certificate)
+        except NoCertificatePathError:
             continue
         if (
             responder.issuer == issuer.subject
@@ -201,17 +203,17 @@ def _is_authentic(
     return False
 
 
-def _hash(kind: hashes.HashAlgorithm, data: bytes) -> bytes:
+def _compute_hash(kind: hashes.HashAlgorithm, data: bytes) -> bytes:
     hasher = hashes.Hash(kind)  # SHA-1 is acceptable: it only identifies the issuer here
     hasher.update(data)
     return hasher.finalize()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class VerifiedResponse:
+class VerifiedOcspResponse:
     """A verified OCSP response for one certificate, ready to be stored."""
 
-    link: Link
+    link: PathCertificate
     der: bytes
     this_update: datetime
     next_update: datetime

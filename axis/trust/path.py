@@ -17,29 +17,29 @@ from typing import Final
 
 from cryptography import x509
 
-from axis.errors import AxisError, Fault
+from axis.errors import AxisError, FaultCategory
 from axis.trust.authorities import AuthorityIndex
-from axis.trust.certificates import Certificate, subject_of
+from axis.trust.certificates import Certificate, format_subject
 from axis.trust.constraints import NameConstraintState
-from axis.trust.errors import NoPathError
-from axis.trust.links import Link, link_of
-from axis.trust.material import Material
+from axis.trust.errors import NoCertificatePathError
+from axis.trust.links import PathCertificate, parse_path_certificate
+from axis.trust.material import TrustMaterial
 from axis.trust.policies import PathRules, PolicyState, PolicyTreeTooLargeError
-from axis.trust.revocation import Revocation
+from axis.trust.revocation import RevocationChecker
 
-DEPTH: Final = 10  #: maximum number of certificates in a path, without the anchor
-ATTEMPTS: Final = 100  #: maximum number of paths tried for one certificate
+MAX_PATH_DEPTH: Final = 10  #: maximum number of certificates in a path, without the anchor
+MAX_PATH_ATTEMPTS: Final = 100  #: maximum number of paths tried for one certificate
 _DEFAULT_RULES: Final = PathRules()
 _SHARED_FIELDS: Final = tuple(
-    each.name for each in fields(Material) if each.name != "stored_answers"
+    each.name for each in fields(TrustMaterial) if each.name != "stored_answers"
 )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ValidPath:
+class ValidCertificatePath:
     """A certificate path that is valid from ``since`` to ``until``, inclusive."""
 
-    links: tuple[Link, ...]  #: from the anchor to the certificate
+    links: tuple[PathCertificate, ...]  #: from the anchor to the certificate
     since: datetime
     until: datetime
     sources: tuple[str, ...] = ()  #: SHA-256 of the CRLs and OCSP responses that were used
@@ -47,32 +47,32 @@ class ValidPath:
 
 
 @dataclass(slots=True)
-class _Search:
+class _PathSearch:
     attempts: int = 0
     refusal: AxisError | None = None
-    dead_end: Link | None = None  #: the first certificate for which no issuer was found
-    path: list[Link] = field(default_factory=list)
+    dead_end: PathCertificate | None = None  #: the first certificate for which no issuer was found
+    path: list[PathCertificate] = field(default_factory=list)
 
-    def note(self, error: AxisError) -> None:
+    def record_error(self, error: AxisError) -> None:
         """Record an error, preferring the first temporary error (fault OUTAGE) over others."""
         if self.refusal is None or (
-            error.fault is Fault.OUTAGE and self.refusal.fault is not Fault.OUTAGE
+            error.fault is FaultCategory.OUTAGE and self.refusal.fault is not FaultCategory.OUTAGE
         ):
             self.refusal = error
 
 
-class PathJudge:
+class PathValidator:
     """A certificate path validator for one set of trust material, with a result cache."""
 
-    def __init__(self, material: Material, rules: PathRules | None = None) -> None:
+    def __init__(self, material: TrustMaterial, rules: PathRules | None = None) -> None:
         self.material = material
         self.rules = rules or PathRules()
         self.authorities = AuthorityIndex(material)
-        self.revocation = Revocation(material, self)
+        self.revocation = RevocationChecker(material, self)
         #: Valid paths by fingerprint, with the stored responses that the certificate had then.
-        self._known: dict[bytes, tuple[ValidPath, int, object]] = {}
+        self._known: dict[bytes, tuple[ValidCertificatePath, int, object]] = {}
 
-    def judge(self, certificate: Certificate, at: datetime) -> ValidPath:
+    def judge(self, certificate: Certificate, at: datetime) -> ValidCertificatePath:
         """Validate a document signer's certificate and return its path, caching the result.
 
         Raises:
@@ -81,12 +81,12 @@ class PathJudge:
         """
         path = self.find_cached(certificate.sha256, at)
         if path is None:
-            path = self.find(link_of(certificate.x509), at, self.rules)
+            path = self.find(parse_path_certificate(certificate.x509), at, self.rules)
             serial = certificate.x509.serial_number
             self._known[certificate.sha256] = path, serial, self.material.stored_answers.get(serial)
         return path
 
-    def find_cached(self, certificate_sha256: bytes, at: datetime) -> ValidPath | None:
+    def find_cached(self, certificate_sha256: bytes, at: datetime) -> ValidCertificatePath | None:
         """Return the cached path of a certificate if it is valid at the given time."""
         known = self._known.get(certificate_sha256)
         if known is None:
@@ -95,7 +95,7 @@ class PathJudge:
         is_unchanged = self.material.stored_answers.get(serial) is answers
         return path if is_unchanged and path.since <= at <= path.until else None
 
-    def derive(self, material: Material) -> PathJudge | None:
+    def derive(self, material: TrustMaterial) -> PathValidator | None:
         """Return a validator for trust material that differs only in its stored OCSP responses.
 
         Return None if anything else differs. The new validator shares the parsed material and the
@@ -115,13 +115,13 @@ class PathJudge:
 
     def find(
         self,
-        link: Link,
+        link: PathCertificate,
         at: datetime,
         rules: PathRules,
         *,
-        anchor: Link | None = None,
+        anchor: PathCertificate | None = None,
         busy: frozenset[bytes] = frozenset(),
-    ) -> ValidPath:
+    ) -> ValidCertificatePath:
         """Return a valid path from an anchor to a certificate, trying all possible paths.
 
         Args:
@@ -138,28 +138,32 @@ class PathJudge:
         anchors = self.authorities.anchors if anchor is None else [anchor]
         if not anchors and not self.material.anchors:
             raise AxisError("certificate.no-anchors", source=self.material.source)
-        search = _Search(path=[link])
-        for root, links in self._paths(search, anchors):
+        search = _PathSearch(path=[link])
+        for root, links in self._iter_candidate_paths(search, anchors):
             try:
                 return self._validate(root, links, at, rules, busy)
             except AxisError as error:
-                search.note(error)
+                search.record_error(error)
         if search.refusal is not None:
             raise search.refusal
         if search.dead_end is not None:
             raise self.authorities.explain_missing_issuer(search.dead_end)
-        raise NoPathError(subject=link.name, reason="its issuers form a loop or too long a chain")
+        raise NoCertificatePathError(
+            subject=link.name, reason="its issuers form a loop or too long a chain"
+        )
 
-    def _paths(self, search: _Search, anchors: Sequence[Link]) -> Iterator[tuple[Link, list[Link]]]:
+    def _iter_candidate_paths(
+        self, search: _PathSearch, anchors: Sequence[PathCertificate]
+    ) -> Iterator[tuple[PathCertificate, list[PathCertificate]]]:
         """Yield (anchor, path) for all paths whose names and signatures match."""
         last = search.path[-1]
         search.attempts += 1
-        if search.attempts > ATTEMPTS:
+        if search.attempts > MAX_PATH_ATTEMPTS:
             return
         for anchor in anchors:
             if anchor.subject == last.issuer and self.authorities.has_issued(anchor, last):
                 yield anchor, search.path[::-1]
-        if len(search.path) >= DEPTH:
+        if len(search.path) >= MAX_PATH_DEPTH:
             return
         known = {link.fingerprint for link in search.path}
         candidates = [
@@ -172,19 +176,19 @@ class PathJudge:
         for candidate in candidates:
             if self.authorities.has_issued(candidate, last):
                 search.path.append(candidate)
-                yield from self._paths(search, anchors)
+                yield from self._iter_candidate_paths(search, anchors)
                 search.path.pop()
-        if search.dead_end is None and search.attempts <= ATTEMPTS:
+        if search.dead_end is None and search.attempts <= MAX_PATH_ATTEMPTS:
             search.dead_end = last
 
     def _validate(
         self,
-        anchor: Link,
-        links: list[Link],
+        anchor: PathCertificate,
+        links: list[PathCertificate],
         at: datetime,
         rules: PathRules,
         busy: frozenset[bytes],
-    ) -> ValidPath:
+    ) -> ValidCertificatePath:
         """Validate one path (§6.1.2 to §6.1.5), then check revocation from the anchor down."""
         count = len(links)
         policies = PolicyState(
@@ -200,24 +204,30 @@ class PathJudge:
         try:
             for depth, link in enumerate(links, 1):
                 last = depth == count
-                check_link(link, at)
+                check_path_certificate(link, at)
                 if last or not link.is_self_issued:
                     refusal = constraints.refusal(link)
                     if refusal is not None:
-                        raise NoPathError(subject=link.name, reason=refusal)
+                        raise NoCertificatePathError(subject=link.name, reason=refusal)
                 if not policies.process(link, depth):
-                    raise NoPathError(subject=link.name, reason="no certificate policy is valid")
+                    raise NoCertificatePathError(
+                        subject=link.name, reason="no certificate policy is valid"
+                    )
                 if not last:
                     remaining_length = _check_authority(link, remaining_length)
                     if not policies.prepare(link, depth):
-                        raise NoPathError(subject=link.name, reason="anyPolicy is mapped")
+                        raise NoCertificatePathError(
+                            subject=link.name, reason="anyPolicy is mapped"
+                        )
                     constraints.add(link.constraints)
             if not policies.finish(links[-1], rules.policies):
-                raise NoPathError(subject=links[-1].name, reason="no certificate policy is valid")
+                raise NoCertificatePathError(
+                    subject=links[-1].name, reason="no certificate policy is valid"
+                )
         except PolicyTreeTooLargeError as error:
-            raise NoPathError(subject=links[-1].name, reason=str(error)) from error
+            raise NoCertificatePathError(subject=links[-1].name, reason=str(error)) from error
         if rules.for_documents:
-            check_usage(links[-1])
+            check_key_usage(links[-1])
         path = (anchor, *links)
         since = max(link.certificate.not_valid_before_utc for link in path)
         until = min(link.certificate.not_valid_after_utc for link in path)
@@ -228,7 +238,7 @@ class PathJudge:
             )
             since, until = max(since, status.since), min(until, status.until)
             sources += status.sources
-        return ValidPath(
+        return ValidCertificatePath(
             links=path,
             since=since,
             until=until,
@@ -237,24 +247,24 @@ class PathJudge:
         )
 
 
-_JUDGES: Final[list[PathJudge]] = []
-_JUDGES_LOCK: Final = threading.Lock()
+_VALIDATORS: Final[list[PathValidator]] = []
+_VALIDATORS_LOCK: Final = threading.Lock()
 
 
-def judge_of(material: Material, rules: PathRules = _DEFAULT_RULES) -> PathJudge:
+def get_path_validator(material: TrustMaterial, rules: PathRules = _DEFAULT_RULES) -> PathValidator:
     """Return the cached path validator for the given trust material and rules."""
-    with _JUDGES_LOCK:
-        similar = [validator for validator in _JUDGES if validator.rules == rules]
+    with _VALIDATORS_LOCK:
+        similar = [validator for validator in _VALIDATORS if validator.rules == rules]
         for validator in similar:
             if validator.material is material:
                 return validator
         for validator in similar:
             if derived := validator.derive(material):
-                _JUDGES[_JUDGES.index(validator)] = derived
+                _VALIDATORS[_VALIDATORS.index(validator)] = derived
                 return derived
-        validator = PathJudge(material, rules)
-        _JUDGES.insert(0, validator)
-        del _JUDGES[4:]
+        validator = PathValidator(material, rules)
+        _VALIDATORS.insert(0, validator)
+        del _VALIDATORS[4:]
         return validator
 
 
@@ -266,37 +276,37 @@ def check_validity(certificate: x509.Certificate, at: datetime) -> None:
     """
     since, until = certificate.not_valid_before_utc, certificate.not_valid_after_utc
     if at < since:
-        name = subject_of(certificate)
+        name = format_subject(certificate)
         raise AxisError("certificate.not-yet-valid", subject=name, since=since.isoformat())
     # Validity has a resolution of seconds, so the whole last second is included.
     if at >= until + timedelta(seconds=1):
         raise AxisError(
-            "certificate.expired", subject=subject_of(certificate), until=until.isoformat()
+            "certificate.expired", subject=format_subject(certificate), until=until.isoformat()
         )
 
 
-def check_pinned(certificate: Certificate, at: datetime) -> None:
+def check_pinned_certificate(certificate: Certificate, at: datetime) -> None:
     """Check a pinned certificate by the rules for the end-entity certificate of a path.
 
     Raises:
         AxisError: one of the ``certificate.…`` codes with fault INPUT.
     """
-    link = link_of(certificate.x509)
-    check_link(link, at)
-    check_usage(link)
+    link = parse_path_certificate(certificate.x509)
+    check_path_certificate(link, at)
+    check_key_usage(link)
 
 
-def check_usage(link: Link) -> None:
+def check_key_usage(link: PathCertificate) -> None:
     """Raise an error unless a certificate may be used to sign documents.
 
     Raises:
         AxisError: ``certificate.key-usage``: it is a CA certificate or is for other purposes.
     """
     if not link.may_sign_documents:
-        raise AxisError("certificate.key-usage", subject=link.name, reason=_usage(link))
+        raise AxisError("certificate.key-usage", subject=link.name, reason=_explain_key_usage(link))
 
 
-def check_link(link: Link, at: datetime) -> None:
+def check_path_certificate(link: PathCertificate, at: datetime) -> None:
     """Check a certificate's validity, key and critical extensions, without its issuer.
 
     Raises:
@@ -307,23 +317,27 @@ def check_link(link: Link, at: datetime) -> None:
         raise AxisError("certificate.weak-key", got=f"that of {link.name}")
     if link.unprocessed:
         reason = f"critical extension {link.unprocessed[0]} is not understood"
-        raise NoPathError(subject=link.name, reason=reason)
+        raise NoCertificatePathError(subject=link.name, reason=reason)
 
 
-def _check_authority(link: Link, remaining_length: int) -> int:
+def _check_authority(link: PathCertificate, remaining_length: int) -> int:
     """Check a CA certificate and return the remaining path length (RFC 5280 §6.1.4 k–n)."""
     if not link.is_authority:
-        raise NoPathError(subject=link.name, reason="its issuer is not an authority")
+        raise NoCertificatePathError(subject=link.name, reason="its issuer is not an authority")
     if link.usage is not None and not link.usage.key_cert_sign:
-        raise NoPathError(subject=link.name, reason="its issuer may not sign certificates")
+        raise NoCertificatePathError(
+            subject=link.name, reason="its issuer may not sign certificates"
+        )
     if not link.is_self_issued:
         if remaining_length <= 0:
-            raise NoPathError(subject=link.name, reason="the path is longer than allowed")
+            raise NoCertificatePathError(
+                subject=link.name, reason="the path is longer than allowed"
+            )
         remaining_length -= 1
     return remaining_length if link.path_length is None else min(remaining_length, link.path_length)
 
 
-def _usage(link: Link) -> str:
+def _explain_key_usage(link: PathCertificate) -> str:
     if link.is_authority:
         return "it is an authority's"
     if link.extended_usage is not None and (link.usage is None or link.usage.digital_signature):

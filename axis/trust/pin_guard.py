@@ -18,7 +18,7 @@ from typing import Final
 from axis.trust.errors import TokenUnavailableError
 
 #: Lines that this process could not write anywhere, by PIN file.
-_UNSAVED: Final[dict[Path, list[str]]] = {}
+_UNSAVED_REJECTIONS: Final[dict[Path, list[str]]] = {}
 
 
 class PinGuard:
@@ -46,7 +46,7 @@ class PinGuard:
         Raises:
             TokenUnavailableError: the PIN was rejected before.
         """
-        lines = list(_UNSAVED.get(self._pin_file, ()))
+        lines = list(_UNSAVED_REJECTIONS.get(self._pin_file, ()))
         for record in self._records:
             try:
                 lines += _read_lines(record)
@@ -64,18 +64,20 @@ class PinGuard:
         """Record that the token has rejected a PIN."""
         salt = secrets.token_hex(16)
         line = f"{self._token} {salt} {_hash_pin(pin, salt)}"
-        saved = [_write_lines(record, [*_read_own(record), line]) for record in self._records]
+        saved = [
+            _write_lines(record, [*_read_lines_or_empty(record), line]) for record in self._records
+        ]
         if not any(saved):
-            _UNSAVED.setdefault(self._pin_file, []).append(line)
+            _UNSAVED_REJECTIONS.setdefault(self._pin_file, []).append(line)
 
     def record_success(self) -> None:
         """Clear the token's rejected PINs after a successful login.
 
         The token's owner may choose one of them later.
         """
-        _UNSAVED.pop(self._pin_file, None)
+        _UNSAVED_REJECTIONS.pop(self._pin_file, None)
         for record in self._records:
-            lines = _read_own(record)
+            lines = _read_lines_or_empty(record)
             others = [line for line in lines if not line.startswith(f"{self._token} ")]
             if not others:
                 with suppress(OSError):
@@ -85,7 +87,9 @@ class PinGuard:
 
     def can_record(self) -> bool:
         """Return whether a rejection would be remembered after a restart."""
-        return any(_write_lines(record, _read_own(record) or [""]) for record in self._records)
+        return any(
+            _write_lines(record, _read_lines_or_empty(record) or [""]) for record in self._records
+        )
 
     def build_error(self) -> TokenUnavailableError:
         """Return the error for a rejected PIN."""
@@ -109,7 +113,7 @@ def _read_lines(record: Path) -> list[str]:
         return []
 
 
-def _read_own(record: Path) -> list[str]:
+def _read_lines_or_empty(record: Path) -> list[str]:
     try:
         return _read_lines(record)
     except OSError:

@@ -32,7 +32,7 @@ from cryptography.x509.oid import NameOID
 
 from axis.errors import AxisError
 from axis.trust.algorithms import PublicKey
-from axis.trust.certificates import Certificate, load_certificate, read_der
+from axis.trust.certificates import Certificate, load_certificate, parse_der_certificate
 from axis.trust.keys import PrivateKey, load_key, write_key
 
 #: The policy of a development certificate, under the arc that RFC 5612 keeps for examples.
@@ -78,17 +78,19 @@ def init_authority(folder: Path, *, now: datetime, name: str = "Axis development
         (folder / subfolder).mkdir(parents=True, exist_ok=True)
     folder.chmod(0o700)
     root_key, issuing_key = generate_key(KeyKind.P384), generate_key(KeyKind.P384)
-    root_name, issuing_name = _name(f"{name} root"), _name(f"{name} issuing")
-    root = _authority(root_name, root_name, root_key, root_key, now, years=20, length=1)
-    issuing = _authority(issuing_name, root_name, issuing_key, root_key, now, years=10, length=0)
+    root_name, issuing_name = _build_name(f"{name} root"), _build_name(f"{name} issuing")
+    root = _create_ca_certificate(root_name, root_name, root_key, root_key, now, years=20, length=1)
+    issuing = _create_ca_certificate(
+        issuing_name, root_name, issuing_key, root_key, now, years=10, length=0
+    )
     write_key(folder / "root.key", root_key)
     write_key(folder / "issuing.key", issuing_key)
-    _write(folder / "anchors/root.pem", root)
-    _write(folder / "intermediates/issuing.pem", issuing)
+    _write_certificate(folder / "anchors/root.pem", root)
+    _write_certificate(folder / "intermediates/issuing.pem", issuing)
     write_crls(folder, now=now)
 
 
-def issue(
+def issue_certificate(
     folder: Path,
     *,
     name: str,
@@ -112,10 +114,10 @@ def issue(
     """
     key = generate_key(kind)
     spki = key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    return key, certify(folder, spki, name=name, now=now, days=days, code=code)
+    return key, certify_public_key(folder, spki, name=name, now=now, days=days, code=code)
 
 
-def certify(
+def certify_public_key(
     folder: Path,
     spki: bytes,
     *,
@@ -134,20 +136,22 @@ def certify(
     except (ValueError, UnsupportedAlgorithm) as error:
         raise AxisError("key.unreadable", path="request", reason="no public key") from error
     issuing_key = load_key(folder / "issuing.key")
-    issuing = _read(folder / "intermediates/issuing.pem")
+    issuing = _read_certificate(folder / "intermediates/issuing.pem")
     until = now + timedelta(days=days)
     builder = (
-        _builder(_name(name, code), issuing.subject, cast("PublicKey", key), now, until)
+        _create_builder(
+            _build_name(name, code), issuing.subject, cast("PublicKey", key), now, until
+        )
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-        .add_extension(_usage(sign=True), critical=True)
-        .add_extension(_issued_by(issuing), critical=False)
+        .add_extension(_build_key_usage(sign=True), critical=True)
+        .add_extension(_build_authority_key_id(issuing), critical=False)
         .add_extension(
             x509.CertificatePolicies([x509.PolicyInformation(DEVELOPMENT_POLICY, None)]),
             critical=False,
         )
     )
-    made = _sign(builder, issuing_key)
-    return read_der(made.public_bytes(Encoding.DER))
+    made = _sign_certificate(builder, issuing_key)
+    return parse_der_certificate(made.public_bytes(Encoding.DER))
 
 
 def renew_certificate(
@@ -159,14 +163,16 @@ def renew_certificate(
         AxisError: the folder holds no authority.
     """
     try:
-        certificate.x509.verify_directly_issued_by(_read(folder / "intermediates/issuing.pem"))
+        certificate.x509.verify_directly_issued_by(
+            _read_certificate(folder / "intermediates/issuing.pem")
+        )
     except (ValueError, TypeError, InvalidSignature):
         return None
     spki = certificate.key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    return certify(folder, spki, name=name, code=name, now=now)
+    return certify_public_key(folder, spki, name=name, code=name, now=now)
 
 
-def issue_into(
+def issue_certificate_files(
     folder: Path,
     *,
     name: str,
@@ -181,15 +187,17 @@ def issue_into(
         AxisError: ``certificate.unreadable``: the folder does not contain an authority.
         AxisError: ``key.unreadable``: the office already has a key there.
     """
-    key, certificate = issue(folder, name=name, now=now, kind=kind, days=days, code=code)
+    key, certificate = issue_certificate(
+        folder, name=name, now=now, kind=kind, days=days, code=code
+    )
     stem = "".join(c if c.isalnum() or c in ".-_" else "-" for c in code or name)
     target = folder / "offices" / f"{stem.lstrip('.')}.pem"
     write_key(target.with_suffix(".key"), key)
-    _write(target, certificate.x509)
+    _write_certificate(target, certificate.x509)
     return target, target.with_suffix(".key")
 
 
-def revoke(folder: Path, certificate: Certificate, *, now: datetime) -> None:
+def revoke_certificate(folder: Path, certificate: Certificate, *, now: datetime) -> None:
     """Add a certificate of the issuing authority to its CRL, and renew the CRLs."""
     with (folder / "revoked.txt").open("a", encoding="utf-8") as file:
         file.write(f"{certificate.serial} {now.isoformat()}\n")
@@ -206,7 +214,7 @@ def write_crls(folder: Path, *, now: datetime, days: int = 30) -> None:
     lines = listed.read_text(encoding="utf-8").splitlines() if listed.exists() else []
     revoked = [(int(s, 16), datetime.fromisoformat(at)) for s, at in map(str.split, lines)]
     for role, place in (("root", "anchors"), ("issuing", "intermediates")):
-        authority = _read(folder / place / f"{role}.pem")
+        authority = _read_certificate(folder / place / f"{role}.pem")
         key = load_key(folder / f"{role}.key")
         crl = make_crl(
             authority, key, revoked if role == "issuing" else (), now=now, fresh_for=timedelta(days)
@@ -232,7 +240,7 @@ def make_crl(
         .last_update(now - timedelta(minutes=5))
         .next_update(now + fresh_for)
         .add_extension(x509.CRLNumber(int(now.timestamp() * 1000)), critical=False)
-        .add_extension(_issued_by(authority), critical=False)
+        .add_extension(_build_authority_key_id(authority), critical=False)
     )
     for serial, at in revoked:
         builder = builder.add_revoked_certificate(
@@ -243,7 +251,7 @@ def make_crl(
     )
 
 
-def _authority(
+def _create_ca_certificate(
     subject: x509.Name,
     issuer: x509.Name,
     key: PrivateKey,
@@ -254,9 +262,9 @@ def _authority(
     length: int,
 ) -> x509.Certificate:
     builder = (
-        _builder(subject, issuer, key.public_key(), now, now + years * _YEAR)
+        _create_builder(subject, issuer, key.public_key(), now, now + years * _YEAR)
         .add_extension(x509.BasicConstraints(ca=True, path_length=length), critical=True)
-        .add_extension(_usage(sign=False), critical=True)
+        .add_extension(_build_key_usage(sign=False), critical=True)
         .add_extension(
             x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key()),
             critical=False,
@@ -266,10 +274,10 @@ def _authority(
             critical=False,
         )
     )
-    return _sign(builder, issuer_key)
+    return _sign_certificate(builder, issuer_key)
 
 
-def _builder(
+def _create_builder(
     subject: x509.Name, issuer: x509.Name, key: PublicKey, now: datetime, until: datetime
 ) -> x509.CertificateBuilder:
     return (
@@ -284,13 +292,13 @@ def _builder(
     )
 
 
-def _sign(builder: x509.CertificateBuilder, key: PrivateKey) -> x509.Certificate:
+def _sign_certificate(builder: x509.CertificateBuilder, key: PrivateKey) -> x509.Certificate:
     return builder.sign(
         key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA384()
     )
 
 
-def _usage(*, sign: bool) -> x509.KeyUsage:
+def _build_key_usage(*, sign: bool) -> x509.KeyUsage:
     return x509.KeyUsage(
         digital_signature=sign,
         content_commitment=sign,
@@ -304,12 +312,12 @@ def _usage(*, sign: bool) -> x509.KeyUsage:
     )
 
 
-def _issued_by(authority: x509.Certificate) -> x509.AuthorityKeyIdentifier:
+def _build_authority_key_id(authority: x509.Certificate) -> x509.AuthorityKeyIdentifier:
     identifier = authority.extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(identifier.value)
 
 
-def _name(name: str, code: str | None = None) -> x509.Name:
+def _build_name(name: str, code: str | None = None) -> x509.Name:
     parts = [
         x509.NameAttribute(NameOID.COUNTRY_NAME, "VN"),
         x509.NameAttribute(NameOID.COMMON_NAME, name[:64]),
@@ -319,9 +327,9 @@ def _name(name: str, code: str | None = None) -> x509.Name:
     return x509.Name(parts)
 
 
-def _read(path: Path) -> x509.Certificate:
+def _read_certificate(path: Path) -> x509.Certificate:
     return load_certificate(path).x509
 
 
-def _write(path: Path, certificate: x509.Certificate) -> None:
+def _write_certificate(path: Path, certificate: x509.Certificate) -> None:
     path.write_bytes(certificate.public_bytes(Encoding.PEM))

@@ -12,14 +12,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from axis.trust.algorithms import DS
-from axis.trust.lexical import LexicalError, Scope, Tag, root_scope
-from axis.trust.profile import QCVN
-from axis.trust.values import Shape
+from axis.trust.algorithms import XMLDSIG_NAMESPACE
+from axis.trust.lexical import LexicalError, NamespaceScope, StartTag, get_root_scope
+from axis.trust.profile import QCVN_NAMESPACE
+from axis.trust.values import SignatureShape
 
-_DS: Final = DS.encode()
-_QCVN: Final = QCVN.encode()
-_SPECIAL: Final = frozenset(
+_XMLDSIG_NAMESPACE: Final = XMLDSIG_NAMESPACE.encode()
+_QCVN_NAMESPACE: Final = QCVN_NAMESPACE.encode()
+_TRACKED_ELEMENTS: Final = frozenset(
     (
         b"Signature",
         b"SignedInfo",
@@ -30,14 +30,14 @@ _SPECIAL: Final = frozenset(
         b"ContentTransferEncoded",
     )
 )
-_PLANS: Final = 512  #: maximum number of cached sequences
-_PLAN_BYTES: Final = 32 * 1024  #: bytes above which a sequence is not cached
+_MAX_CACHED_PLANS: Final = 512  #: maximum number of cached sequences
+_MAX_PLAN_KEY_BYTES: Final = 32 * 1024  #: bytes above which a sequence is not cached
 
-Span = tuple[int, int]  #: (first, last) tag, inclusive
+TagSpan = tuple[int, int]  #: (first, last) tag, inclusive
 
 
 @dataclass(slots=True)
-class Plan:
+class CanonicalizationPlan:
     """The canonical tags of a package and the positions of its signature elements.
 
     Positions are tag indexes. A text has the index of the tag before it.
@@ -46,40 +46,40 @@ class Plan:
     #: canonical tags; an empty element includes its end tag
     tags: list[bytes] = field(default_factory=list)
     #: the signed envelope, in the manifest shape
-    envelopes: list[Span] = field(default_factory=list)
-    signatures: list[Span] = field(default_factory=list)
-    signed_infos: list[Span] = field(default_factory=list)
+    envelopes: list[TagSpan] = field(default_factory=list)
+    signatures: list[TagSpan] = field(default_factory=list)
+    signed_infos: list[TagSpan] = field(default_factory=list)
     values: list[int] = field(default_factory=list)
     certificates: list[int] = field(default_factory=list)
     #: (ContentId, content) of attachments outside the envelope
     kept: list[tuple[bytes, int]] = field(default_factory=list)
 
 
-def plan_of(tags: Sequence[bytes], shape: Shape) -> Plan:
+def get_canonicalization_plan(tags: Sequence[bytes], shape: SignatureShape) -> CanonicalizationPlan:
     """Return the cached canonical tags and signature positions for a sequence of XML tags.
 
     Raises:
         LexicalError: the tags do not form a document.
     """
     key = (shape, b"<".join(tags))
-    plan = _KNOWN.get(key)
+    plan = _PLAN_CACHE.get(key)
     if plan is None:
-        plan = _work_out(tags, shape)
-        if len(key[1]) <= _PLAN_BYTES:
-            if len(_KNOWN) >= _PLANS:
-                _KNOWN.clear()
-            _KNOWN[key] = plan
+        plan = _build_plan(tags, shape)
+        if len(key[1]) <= _MAX_PLAN_KEY_BYTES:
+            if len(_PLAN_CACHE) >= _MAX_CACHED_PLANS:
+                _PLAN_CACHE.clear()
+            _PLAN_CACHE[key] = plan
     return plan
 
 
-_KNOWN: Final[dict[tuple[Shape, bytes], Plan]] = {}
+_PLAN_CACHE: Final[dict[tuple[SignatureShape, bytes], CanonicalizationPlan]] = {}
 
 
-def _work_out(tags: Sequence[bytes], shape: Shape) -> Plan:
-    plan = Plan()
-    scope = root_scope()
+def _build_plan(tags: Sequence[bytes], shape: SignatureShape) -> CanonicalizationPlan:
+    plan = CanonicalizationPlan()
+    scope = get_root_scope()
     #: for each open element: its tag, the outer scope, and the spans that its end tag closes
-    stack: list[tuple[Tag, Scope, list[Span] | None, int]] = []
+    stack: list[tuple[StartTag, NamespaceScope, list[TagSpan] | None, int]] = []
     for number, text in enumerate(tags):
         if text[:1] == b"/":
             if not stack:
@@ -95,8 +95,8 @@ def _work_out(tags: Sequence[bytes], shape: Shape) -> Plan:
             raise LexicalError("not one element at the top")
         tag = scope.tag(text)
         spans = None
-        if tag.local in _SPECIAL:
-            spans = _special(plan, tag, number, len(stack), shape)
+        if tag.local in _TRACKED_ELEMENTS:
+            spans = _record_tracked_element(plan, tag, number, len(stack), shape)
             if spans is plan.signed_infos or spans is plan.envelopes:
                 tag = scope.apex().tag(text)
         if tag.is_empty:
@@ -112,9 +112,11 @@ def _work_out(tags: Sequence[bytes], shape: Shape) -> Plan:
     return plan
 
 
-def _special(plan: Plan, tag: Tag, number: int, depth: int, shape: Shape) -> list[Span] | None:
+def _record_tracked_element(
+    plan: CanonicalizationPlan, tag: StartTag, number: int, depth: int, shape: SignatureShape
+) -> list[TagSpan] | None:
     """Record an element that matters for the signature, and return the list for its span."""
-    if tag.uri == _DS:
+    if tag.uri == _XMLDSIG_NAMESPACE:
         match tag.local:
             case b"Signature":
                 return plan.signatures
@@ -124,7 +126,7 @@ def _special(plan: Plan, tag: Tag, number: int, depth: int, shape: Shape) -> lis
                 plan.values.append(number)
             case b"X509Certificate":
                 plan.certificates.append(number)
-    elif tag.uri == _QCVN and shape is Shape.MANIFEST:
+    elif tag.uri == _QCVN_NAMESPACE and shape is SignatureShape.MANIFEST:
         if tag.local == b"edXMLEnvelope" and depth == 1:
             return plan.envelopes
         if depth == 3 and tag.local in (b"ContentId", b"ContentTransferEncoded"):

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from axis.trust.links import ANY_POLICY, Link
+from axis.trust.links import ANY_POLICY, PathCertificate
 
 #: Larger trees are refused, because their size can grow exponentially with the path length.
-NODES: Final = 500
+MAX_POLICY_NODES: Final = 500
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,14 +30,14 @@ class PolicyTreeTooLargeError(ValueError):
     """The policy tree of a path exceeds the size limit."""
 
 
-class _Node:
+class _PolicyNode:
     __slots__ = ("children", "expected", "parent", "policy")
 
-    def __init__(self, policy: str, expected: frozenset[str], parent: _Node | None) -> None:
+    def __init__(self, policy: str, expected: frozenset[str], parent: _PolicyNode | None) -> None:
         self.policy = policy
         self.expected = expected
         self.parent = parent
-        self.children: list[_Node] = []
+        self.children: list[_PolicyNode] = []
         if parent is not None:
             parent.children.append(self)
 
@@ -54,25 +54,25 @@ class PolicyState:
         mapping_inhibited: bool = False,
     ) -> None:
         self._length = length
-        self._root: _Node | None = _Node(ANY_POLICY, frozenset({ANY_POLICY}), None)
+        self._root: _PolicyNode | None = _PolicyNode(ANY_POLICY, frozenset({ANY_POLICY}), None)
         self._explicit = 0 if explicit else length + 1
         self._any = 0 if any_inhibited else length + 1
         self._mapping = 0 if mapping_inhibited else length + 1
 
-    def process(self, link: Link, depth: int) -> bool:
+    def process(self, link: PathCertificate, depth: int) -> bool:
         """Process the certificate at ``depth`` (from 1); return False if no policy is valid."""
         if not link.policies:
             self._root = None
         if self._root is not None:
-            self._grow(link, depth)
+            self._add_policy_nodes(link, depth)
         return self._explicit > 0 or self._root is not None
 
-    def prepare(self, link: Link, depth: int) -> bool:
+    def prepare(self, link: PathCertificate, depth: int) -> bool:
         """Prepare for the next certificate (§6.1.4); return False if anyPolicy is mapped."""
         if any(ANY_POLICY in pair for pair in link.mappings):
             return False
         if link.mappings and self._root is not None:
-            self._map(link, depth)
+            self._apply_mappings(link, depth)
         if not link.is_self_issued:
             self._explicit = max(0, self._explicit - 1)
             self._mapping = max(0, self._mapping - 1)
@@ -85,42 +85,42 @@ class PolicyState:
             self._any = min(self._any, link.inhibit_any)
         return True
 
-    def finish(self, link: Link, wanted: frozenset[str]) -> bool:
+    def finish(self, link: PathCertificate, wanted: frozenset[str]) -> bool:
         """Process the last certificate (§6.1.5); return False if no wanted policy is valid."""
         self._explicit = max(0, self._explicit - 1)
         if link.require_explicit == 0:
             self._explicit = 0
-        return self._explicit > 0 or self._has(wanted)
+        return self._explicit > 0 or self._has_wanted_policy(wanted)
 
-    def _grow(self, link: Link, depth: int) -> None:
-        above = list(self._level(depth - 1))
+    def _add_policy_nodes(self, link: PathCertificate, depth: int) -> None:
+        above = list(self._iter_level(depth - 1))
         for policy in sorted(link.policies - {ANY_POLICY}):
             matching = [node for node in above if policy in node.expected]
             if not matching:
                 matching = [node for node in above if node.policy == ANY_POLICY]
             for node in matching:
-                _Node(policy, frozenset({policy}), node)
+                _PolicyNode(policy, frozenset({policy}), node)
         last = depth == self._length
         if ANY_POLICY in link.policies and (self._any > 0 or (not last and link.is_self_issued)):
             for node in above:
                 present = {child.policy for child in node.children}
                 for policy in sorted(node.expected - present):
-                    _Node(policy, frozenset({policy}), node)
+                    _PolicyNode(policy, frozenset({policy}), node)
         self._prune(depth - 1)
 
-    def _map(self, link: Link, depth: int) -> None:
+    def _apply_mappings(self, link: PathCertificate, depth: int) -> None:
         targets: dict[str, set[str]] = {}
         for source, target in link.mappings:
             targets.setdefault(source, set()).add(target)
         for source, mapped in sorted(targets.items()):
-            nodes = [node for node in self._level(depth) if node.policy == source]
+            nodes = [node for node in self._iter_level(depth) if node.policy == source]
             if self._mapping > 0:
                 for node in nodes:
                     node.expected = frozenset(mapped)
                 if not nodes:
-                    for node in list(self._level(depth)):
+                    for node in list(self._iter_level(depth)):
                         if node.policy == ANY_POLICY and node.parent is not None:
-                            _Node(source, frozenset(mapped), node.parent)
+                            _PolicyNode(source, frozenset(mapped), node.parent)
             else:
                 for node in nodes:
                     if node.parent is not None:
@@ -131,13 +131,13 @@ class PolicyState:
     def _prune(self, depth: int) -> None:
         """Remove inner nodes without children, from the bottom up."""
         for level in range(depth, 0, -1):
-            for node in list(self._level(level)):
+            for node in list(self._iter_level(level)):
                 if not node.children and node.parent is not None:
                     node.parent.children.remove(node)
         if self._root is not None and not self._root.children and self._length > 0:
             self._root = None
 
-    def _has(self, wanted: frozenset[str]) -> bool:
+    def _has_wanted_policy(self, wanted: frozenset[str]) -> bool:
         """Return whether the policy tree contains an acceptable policy (RFC 5280 §6.1.5 g)."""
         if self._root is None:
             return False
@@ -145,7 +145,7 @@ class PolicyState:
             return True
         # The valid policy node set: the nodes whose parent is anyPolicy, down to the last level.
         for depth in range(1, self._length + 1):
-            for node in self._level(depth):
+            for node in self._iter_level(depth):
                 if node.parent is not None and node.parent.policy == ANY_POLICY:
                     if node.policy in wanted:
                         return True
@@ -153,10 +153,10 @@ class PolicyState:
                         return True
         return False
 
-    def _level(self, depth: int) -> Iterator[_Node]:
+    def _iter_level(self, depth: int) -> Iterator[_PolicyNode]:
         nodes = [self._root] if self._root is not None else []
         for _ in range(depth):
             nodes = [child for node in nodes for child in node.children]
-            if len(nodes) > NODES:
-                raise PolicyTreeTooLargeError(f"over {NODES} policies")
+            if len(nodes) > MAX_POLICY_NODES:
+                raise PolicyTreeTooLargeError(f"over {MAX_POLICY_NODES} policies")
         return iter(nodes)

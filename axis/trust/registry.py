@@ -16,11 +16,11 @@ from enum import StrEnum
 from typing import Final
 
 from axis.errors import AxisError
-from axis.trust.certificates import read_der
-from axis.trust.errors import CertificateRevokedError, NotForOfficeError
-from axis.trust.material import Material
-from axis.trust.path import PathJudge, ValidPath, judge_of
-from axis.trust.values import VerifiedSignature, Weakness
+from axis.trust.certificates import parse_der_certificate
+from axis.trust.errors import CertificateNotBoundError, CertificateRevokedError
+from axis.trust.material import TrustMaterial
+from axis.trust.path import PathValidator, ValidCertificatePath, get_path_validator
+from axis.trust.values import SignatureWeakness, VerifiedSignature
 
 
 class SignaturePolicy(StrEnum):
@@ -32,10 +32,12 @@ class SignaturePolicy(StrEnum):
 
 
 #: The weaknesses that each policy accepts.
-_ACCEPTED: Final[Mapping[SignaturePolicy, frozenset[Weakness | None]]] = {
+_ACCEPTED_WEAKNESSES: Final[Mapping[SignaturePolicy, frozenset[SignatureWeakness | None]]] = {
     SignaturePolicy.STRICT: frozenset(),
-    SignaturePolicy.LEGACY_SHA1: frozenset({Weakness.SHA1}),
-    SignaturePolicy.LEGACY_UNSIGNED: frozenset({Weakness.SHA1, Weakness.UNSIGNED}),
+    SignaturePolicy.LEGACY_SHA1: frozenset({SignatureWeakness.SHA1}),
+    SignaturePolicy.LEGACY_UNSIGNED: frozenset(
+        {SignatureWeakness.SHA1, SignatureWeakness.UNSIGNED}
+    ),
 }
 
 
@@ -50,7 +52,7 @@ class CertificateState(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Binding:
+class CertificateBinding:
     """A period during which a certificate may sign for an office."""
 
     office_id: str
@@ -78,7 +80,7 @@ class RegisteredCertificate:
     #: revocation in this registry, independent of the authority's CRL
     revoked_at: datetime | None = None
     revocation_reason: str | None = None
-    bindings: tuple[Binding, ...] = ()
+    bindings: tuple[CertificateBinding, ...] = ()
 
     def state(self, at: datetime) -> CertificateState:
         """Return the certificate's status at a given time, ignoring the authority's CRLs."""
@@ -93,7 +95,7 @@ class RegisteredCertificate:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SystemPolicy:
+class SystemSignaturePolicy:
     """A temporary permission for a system to send weakly signed packages."""
 
     system_id: str
@@ -102,7 +104,7 @@ class SystemPolicy:
     reason: str
 
 
-class Registry:
+class CertificateRegistry:
     """A snapshot of the registered certificates, their bindings and the signature policies."""
 
     __slots__ = ("_bindings", "_certificates", "_judge", "_policies", "material", "version")
@@ -111,28 +113,28 @@ class Registry:
         self,
         version: int,
         certificates: Iterable[RegisteredCertificate],
-        policies: Iterable[SystemPolicy] = (),
-        material: Material | None = None,
+        policies: Iterable[SystemSignaturePolicy] = (),
+        material: TrustMaterial | None = None,
     ) -> None:
         self.version: Final = version
-        self.material = material or Material()
+        self.material = material or TrustMaterial()
         self._certificates: Final[Mapping[bytes, RegisteredCertificate]] = {
             certificate.sha256: certificate for certificate in certificates
         }
         # One certificate of a provincial system may be bound to every commune of the province.
-        self._bindings: Final[dict[tuple[bytes, str], list[Binding]]] = {}
+        self._bindings: Final[dict[tuple[bytes, str], list[CertificateBinding]]] = {}
         for known in self._certificates.values():
             for binding in known.bindings:
                 self._bindings.setdefault((known.sha256, binding.office_id), []).append(binding)
-        self._policies: Final[Mapping[str, SystemPolicy]] = {
+        self._policies: Final[Mapping[str, SystemSignaturePolicy]] = {
             policy.system_id: policy for policy in policies
         }
-        self._judge: PathJudge = judge_of(self.material)
+        self._judge: PathValidator = get_path_validator(self.material)
 
-    def replace_material(self, material: Material) -> Registry:
+    def replace_material(self, material: TrustMaterial) -> CertificateRegistry:
         """Return a copy of the registry with different trust material, reusing its indexes."""
         other = copy(self)
-        other.material, other._judge = material, judge_of(material)  # noqa: SLF001
+        other.material, other._judge = material, get_path_validator(material)  # noqa: SLF001
         return other
 
     def certificate(self, certificate_sha256: bytes) -> RegisteredCertificate | None:
@@ -143,7 +145,7 @@ class Registry:
         """Return all registered certificates."""
         return self._certificates.values()
 
-    def binding(self, certificate_sha256: bytes) -> tuple[Binding, ...] | None:
+    def binding(self, certificate_sha256: bytes) -> tuple[CertificateBinding, ...] | None:
         """Return all bindings of a certificate to offices, including past and future ones."""
         known = self._certificates.get(certificate_sha256)
         return None if known is None else known.bindings
@@ -180,11 +182,13 @@ class Registry:
         """
         if isinstance(signature, VerifiedSignature):
             return signature
-        if weak is not None and weak.weak in _ACCEPTED[self.policy(system_id, at)]:
+        if weak is not None and weak.weak in _ACCEPTED_WEAKNESSES[self.policy(system_id, at)]:
             return weak
         raise signature
 
-    def admit(self, certificate_sha256: bytes, *, office_id: str, at: datetime) -> ValidPath:
+    def admit(
+        self, certificate_sha256: bytes, *, office_id: str, at: datetime
+    ) -> ValidCertificatePath:
         """Check that a certificate may sign for an office at a given time, and return its path.
 
         The path's ``sources`` are the digests of the CRLs and OCSP responses used (rule R3).
@@ -192,8 +196,8 @@ class Registry:
         Raises:
             AxisError: ``certificate.unregistered``: the certificate was not registered then.
             CertificateRevokedError, AxisError: it is not valid then.
-            NotForOfficeError: it is not bound to the office at that time.
-            NoPathError, AxisError: no valid path leads to a trust anchor.
+            CertificateNotBoundError: it is not bound to the office at that time.
+            NoCertificatePathError, AxisError: no valid path leads to a trust anchor.
             AxisError: this cannot be determined now (fault OUTAGE).
         """
         known = self._certificates.get(certificate_sha256)
@@ -201,14 +205,14 @@ class Registry:
         if known is None or state is CertificateState.UNREGISTERED:
             raise AxisError("certificate.unregistered", sha256=certificate_sha256.hex())
         if state is not CertificateState.ACTIVE:
-            raise _not_in_force(known, state)
+            raise _build_inactive_error(known, state)
         bindings = self._bindings.get((certificate_sha256, office_id), ())
         if not any(binding.holds(at) for binding in bindings):
-            raise NotForOfficeError(sha256=certificate_sha256.hex(), office=office_id)
-        return self._judge.judge(read_der(known.der), at)
+            raise CertificateNotBoundError(sha256=certificate_sha256.hex(), office=office_id)
+        return self._judge.judge(parse_der_certificate(known.der), at)
 
 
-def _not_in_force(known: RegisteredCertificate, state: CertificateState) -> AxisError:
+def _build_inactive_error(known: RegisteredCertificate, state: CertificateState) -> AxisError:
     match state:
         case CertificateState.REVOKED:
             at = known.revoked_at.isoformat() if known.revoked_at else "–"

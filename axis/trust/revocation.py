@@ -22,33 +22,34 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import CRLEntryExtensionOID, ExtensionOID
 
 from axis.errors import AxisError
+from axis.trust.authorities import AuthorityIndex
 from axis.trust.errors import CertificateRevokedError
 from axis.trust.extensions import read_extensions
-from axis.trust.links import Link
-from axis.trust.material import Material
-from axis.trust.names import NormalName, normal, normal_relative
-from axis.trust.ocsp import OcspAnswers
+from axis.trust.links import PathCertificate
+from axis.trust.material import TrustMaterial
+from axis.trust.names import NormalizedName, normalize_relative_name, normalize_x509_name
+from axis.trust.ocsp import OcspResponseIndex
 from axis.trust.policies import PathRules
 
-_ALL: Final = frozenset(x509.ReasonFlags) - {
+_ALL_REASONS: Final = frozenset(x509.ReasonFlags) - {
     x509.ReasonFlags.unspecified,
     x509.ReasonFlags.remove_from_crl,
 }
-_PROCESSED: Final = frozenset(
+_PROCESSED_EXTENSIONS: Final = frozenset(
     {ExtensionOID.ISSUING_DISTRIBUTION_POINT, ExtensionOID.DELTA_CRL_INDICATOR}
 )
-_ENTRY_PROCESSED: Final = frozenset(
+_PROCESSED_ENTRY_EXTENSIONS: Final = frozenset(
     {
         CRLEntryExtensionOID.CERTIFICATE_ISSUER,
         CRLEntryExtensionOID.CRL_REASON,
         CRLEntryExtensionOID.INVALIDITY_DATE,
     }
 )
-_DEPTH: Final = 4  #: maximum nesting of revocation checks of CRL issuers
+_MAX_NESTED_CHECKS: Final = 4  #: maximum nesting of revocation checks of CRL issuers
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class NotRevokedPeriod:
     """The period in which a certificate is known not to be revoked, with the data sources."""
 
     since: datetime
@@ -57,23 +58,23 @@ class Answer:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class _List:
+class _ParsedCrl:
     """A CRL with its parsed extensions and indexed entries."""
 
     crl: x509.CertificateRevocationList
     sha256: str
-    issuer: NormalName
+    issuer: NormalizedName
     scope: x509.IssuingDistributionPoint | None
     base: int | None  #: for a delta CRL, the number of the complete CRL that it extends
     number: int | None
     authority_key_id: bytes | None
-    entries: dict[tuple[NormalName, int], x509.RevokedCertificate]
+    entries: dict[tuple[NormalizedName, int], x509.RevokedCertificate]
     this_update: datetime
     next_update: datetime
 
 
 @dataclass(slots=True)
-class _State:
+class _CrlCheckState:
     mask: frozenset[x509.ReasonFlags] = frozenset()
     since: datetime | None = None
     until: datetime | None = None
@@ -84,34 +85,37 @@ class _State:
 class PathFinder(Protocol):
     """An interface for validating the path of a certificate that signed a CRL."""
 
+    material: TrustMaterial
+    authorities: AuthorityIndex
+
     def find(
         self,
-        link: Link,
+        link: PathCertificate,
         at: datetime,
         rules: PathRules,
         *,
-        anchor: Link | None = None,
+        anchor: PathCertificate | None = None,
         busy: frozenset[bytes] = frozenset(),
     ) -> object:
         """Raise an :class:`AxisError` unless the certificate has a valid path."""
 
 
-class Revocation:
+class RevocationChecker:
     """A revocation checker that uses the CRLs and OCSP responses of some trust material."""
 
-    def __init__(self, material: Material, paths: PathFinder) -> None:
+    def __init__(self, material: TrustMaterial, paths: PathFinder) -> None:
         self._paths = paths
         self._authorities = paths.authorities
-        self._lists: dict[NormalName, list[_List]] = {}
-        usable = [parsed for parsed in map(_read, material.crls) if parsed is not None]
+        self._lists: dict[NormalizedName, list[_ParsedCrl]] = {}
+        usable = [parsed for parsed in map(_parse_crl, material.crls) if parsed is not None]
         # The first list that covers a certificate decides, so an older copy must not come first.
         for parsed in sorted(usable, key=lambda read: read.this_update, reverse=True):
             self._lists.setdefault(parsed.issuer, []).append(parsed)
         #: The usable CRLs by their SHA-256 in hexadecimal digits.
         self.crls = {parsed.sha256: parsed.crl for parsed in usable}
-        self.answers = OcspAnswers(material.answers, material.stored_answers)
+        self.answers = OcspResponseIndex(material.answers, material.stored_answers)
 
-    def copy_for(self, paths: PathFinder) -> Revocation:
+    def copy_for(self, paths: PathFinder) -> RevocationChecker:
         """Return a copy for a path validator that differs only in its stored OCSP responses."""
         other = copy(self)
         other._paths = paths  # noqa: SLF001
@@ -120,14 +124,14 @@ class Revocation:
 
     def check(
         self,
-        link: Link,
-        issuer: Link,
-        anchor: Link,
+        link: PathCertificate,
+        issuer: PathCertificate,
+        anchor: PathCertificate,
         at: datetime,
         busy: frozenset[bytes],
         *,
         accept_later_responses: bool = False,
-    ) -> Answer:
+    ) -> NotRevokedPeriod:
         """Check that a certificate was not revoked at a given time, and return the evidence.
 
         Raises:
@@ -142,30 +146,32 @@ class Revocation:
             allow_sha1=self._authorities.is_legacy(issuer),
             accept_later=accept_later_responses,
         )
-        state = _State()
-        if link.fingerprint not in busy and len(busy) < _DEPTH:
+        state = _CrlCheckState()
+        if link.fingerprint not in busy and len(busy) < _MAX_NESTED_CHECKS:
             for point in (*link.crl_points, None):
-                if state.mask == _ALL:
+                if state.mask == _ALL_REASONS:
                     break
-                self._consult(state, link, point, issuer, anchor, at, busy | {link.fingerprint})
+                self._check_distribution_point(
+                    state, link, point, issuer, anchor, at, busy | {link.fingerprint}
+                )
         if good is not None:  # no available CRL states otherwise
-            return Answer(since=good.since, until=good.until, sources=(good.source,))
-        if state.mask != _ALL or state.since is None or state.until is None:
+            return NotRevokedPeriod(since=good.since, until=good.until, sources=(good.source,))
+        if state.mask != _ALL_REASONS or state.since is None or state.until is None:
             raise state.unknown or AxisError(
                 "certificate.revocation-unknown",
                 problem="certificate.revocation-no-list",
                 subject=link.name,
                 reason="there is no CRL of its issuer and no current OCSP response",
             )
-        return Answer(since=state.since, until=state.until, sources=tuple(state.sources))
+        return NotRevokedPeriod(since=state.since, until=state.until, sources=tuple(state.sources))
 
-    def _consult(
+    def _check_distribution_point(
         self,
-        state: _State,
-        link: Link,
+        state: _CrlCheckState,
+        link: PathCertificate,
         point: x509.DistributionPoint | None,
-        issuer: Link,
-        anchor: Link,
+        issuer: PathCertificate,
+        anchor: PathCertificate,
         at: datetime,
         busy: frozenset[bytes],
     ) -> None:
@@ -173,7 +179,7 @@ class Revocation:
 
         If ``point`` is None, the CRLs of the certificate's issuer are used.
         """
-        for crl in self._candidates(link, point):
+        for crl in self._iter_candidate_crls(link, point):
             if crl.base is not None:
                 continue
             if at > crl.next_update:
@@ -186,7 +192,7 @@ class Revocation:
                     until=until,
                 )
                 continue
-            reasons = _covered(crl, link, point)
+            reasons = _get_covered_reasons(crl, link, point)
             if reasons is None or reasons <= state.mask:
                 continue
             if not self._is_authentic(crl, link, issuer, anchor, at, busy):
@@ -197,7 +203,7 @@ class Revocation:
                     reason="the list at hand is not signed by an authority for it",
                 )
                 continue
-            newest = self._delta(crl, link, issuer, anchor, at, busy)
+            newest = self._find_delta_crl(crl, link, issuer, anchor, at, busy)
             _refuse_revoked(link, crl, newest, at)
             state.mask |= reasons
             used = [crl] if newest is None else [crl, newest]
@@ -210,26 +216,28 @@ class Revocation:
                 end = source.next_update if source.this_update <= at else at
                 state.until = end if state.until is None else min(state.until, end)
 
-    def _candidates(self, link: Link, point: x509.DistributionPoint | None) -> Iterator[_List]:
+    def _iter_candidate_crls(
+        self, link: PathCertificate, point: x509.DistributionPoint | None
+    ) -> Iterator[_ParsedCrl]:
         issuers = {link.issuer}
         if point is not None and point.crl_issuer:
             issuers = {
-                normal(name.value)
+                normalize_x509_name(name.value)
                 for name in point.crl_issuer
                 if isinstance(name, x509.DirectoryName)
             }
         for issuer in issuers:
             yield from self._lists.get(issuer, ())
 
-    def _delta(
+    def _find_delta_crl(
         self,
-        base: _List,
-        link: Link,
-        issuer: Link,
-        anchor: Link,
+        base: _ParsedCrl,
+        link: PathCertificate,
+        issuer: PathCertificate,
+        anchor: PathCertificate,
         at: datetime,
         busy: frozenset[bytes],
-    ) -> _List | None:
+    ) -> _ParsedCrl | None:
         """Return the newest delta CRL that extends a complete CRL (§6.3.3 c)."""
         deltas = [
             delta
@@ -247,10 +255,10 @@ class Revocation:
 
     def _is_authentic(
         self,
-        crl: _List,
-        link: Link,
-        issuer: Link,
-        anchor: Link,
+        crl: _ParsedCrl,
+        link: PathCertificate,
+        issuer: PathCertificate,
+        anchor: PathCertificate,
         at: datetime,
         busy: frozenset[bytes],
     ) -> bool:
@@ -273,12 +281,14 @@ class Revocation:
         return False
 
 
-def _refuse_revoked(link: Link, base: _List, delta: _List | None, at: datetime) -> None:
+def _refuse_revoked(
+    link: PathCertificate, base: _ParsedCrl, delta: _ParsedCrl | None, at: datetime
+) -> None:
     key = (link.issuer, link.certificate.serial_number)
     entry = base.entries.get(key)
     if delta is not None and key in delta.entries:
         entry = delta.entries[key]
-        if _reason(entry) is x509.ReasonFlags.remove_from_crl:
+        if _get_revocation_reason(entry) is x509.ReasonFlags.remove_from_crl:
             return
     if entry is None:
         return
@@ -287,19 +297,19 @@ def _refuse_revoked(link: Link, base: _List, delta: _List | None, at: datetime) 
         raise CertificateRevokedError(
             subject=link.name,
             at=entry.revocation_date_utc.isoformat(),
-            reason=_reason(entry).value,
+            reason=_get_revocation_reason(entry).value,
         )
 
 
-def _reason(entry: x509.RevokedCertificate) -> x509.ReasonFlags:
+def _get_revocation_reason(entry: x509.RevokedCertificate) -> x509.ReasonFlags:
     try:
         return entry.extensions.get_extension_for_class(x509.CRLReason).value.reason
     except x509.ExtensionNotFound:
         return x509.ReasonFlags.unspecified
 
 
-def _covered(
-    crl: _List, link: Link, point: x509.DistributionPoint | None
+def _get_covered_reasons(
+    crl: _ParsedCrl, link: PathCertificate, point: x509.DistributionPoint | None
 ) -> frozenset[x509.ReasonFlags] | None:
     """Return the revocation reasons that a CRL covers, or None if the CRL does not apply."""
     scope = crl.scope
@@ -309,9 +319,11 @@ def _covered(
             return None
     elif crl.issuer != link.issuer:
         return None
-    point_reasons = frozenset(point.reasons) if point is not None and point.reasons else _ALL
+    point_reasons = (
+        frozenset(point.reasons) if point is not None and point.reasons else _ALL_REASONS
+    )
     if scope is None:
-        return point_reasons & _ALL
+        return point_reasons & _ALL_REASONS
     if scope.only_contains_attribute_certs:
         return None
     if scope.only_contains_user_certs and link.is_authority:
@@ -320,18 +332,18 @@ def _covered(
         return None
     if not _is_same_point(scope, crl, link, point):
         return None
-    covered = frozenset(scope.only_some_reasons) if scope.only_some_reasons else _ALL
-    return point_reasons & covered & _ALL
+    covered = frozenset(scope.only_some_reasons) if scope.only_some_reasons else _ALL_REASONS
+    return point_reasons & covered & _ALL_REASONS
 
 
 def _is_same_point(
     scope: x509.IssuingDistributionPoint,
-    crl: _List,
-    link: Link,
+    crl: _ParsedCrl,
+    link: PathCertificate,
     point: x509.DistributionPoint | None,
 ) -> bool:
     """Return whether the CRL's distribution point matches the certificate's (§6.3.3 b 2 i)."""
-    scoped = _point_names(scope.full_name, scope.relative_name, crl.issuer)
+    scoped = _get_distribution_point_names(scope.full_name, scope.relative_name, crl.issuer)
     if not scoped:
         return True
     if point is None:
@@ -347,47 +359,55 @@ def _is_same_point(
     base = link.issuer
     if point.crl_issuer:
         base = next(
-            (normal(n.value) for n in point.crl_issuer if isinstance(n, x509.DirectoryName)), base
+            (
+                normalize_x509_name(n.value)
+                for n in point.crl_issuer
+                if isinstance(n, x509.DirectoryName)
+            ),
+            base,
         )
-    named = _point_names(point.full_name, point.relative_name, base)
+    named = _get_distribution_point_names(point.full_name, point.relative_name, base)
     if not named and point.crl_issuer:
-        named = _point_names(point.crl_issuer, None, base)
+        named = _get_distribution_point_names(point.crl_issuer, None, base)
     return bool(scoped & named)
 
 
-def _point_names(
+def _get_distribution_point_names(
     full: list[x509.GeneralName] | None,
     relative: x509.RelativeDistinguishedName | None,
-    base: NormalName,
+    base: NormalizedName,
 ) -> set[tuple[type, object]]:
     if relative is not None:
-        return {(x509.DirectoryName, (*base, normal_relative(relative)))}
+        return {(x509.DirectoryName, (*base, normalize_relative_name(relative)))}
     return {
-        (type(name), normal(name.value) if isinstance(name, x509.DirectoryName) else name.value)
+        (
+            type(name),
+            normalize_x509_name(name.value) if isinstance(name, x509.DirectoryName) else name.value,
+        )
         for name in full or ()
     }
 
 
-def is_supported(crl: x509.CertificateRevocationList) -> bool:
+def is_supported_crl(crl: x509.CertificateRevocationList) -> bool:
     """Return whether a CRL has a ``nextUpdate`` and no unsupported critical extension."""
-    return _read(crl) is not None
+    return _parse_crl(crl) is not None
 
 
-def _read(crl: x509.CertificateRevocationList) -> _List | None:
-    return _read_der(crl.public_bytes(Encoding.DER))
+def _parse_crl(crl: x509.CertificateRevocationList) -> _ParsedCrl | None:
+    return _parse_crl_der(crl.public_bytes(Encoding.DER))
 
 
 @lru_cache(maxsize=512)
-def _read_der(der: bytes) -> _List | None:
+def _parse_crl_der(der: bytes) -> _ParsedCrl | None:
     """Parse a CRL with its extensions; None if a critical extension is not supported.
 
     Cached, because CRLs have many entries, and the same CRL is used by many snapshots.
     """
     crl = x509.load_der_x509_crl(der)
     try:
-        readable = read_extensions(crl, _PROCESSED).readable
+        readable = read_extensions(crl, _PROCESSED_EXTENSIONS).readable
         extensions = {extension.oid: extension for extension in readable}
-        if any(e.critical and oid not in _PROCESSED for oid, e in extensions.items()):
+        if any(e.critical and oid not in _PROCESSED_EXTENSIONS for oid, e in extensions.items()):
             return None
         next_update = crl.next_update_utc
         if next_update is None:
@@ -397,12 +417,12 @@ def _read_der(der: bytes) -> _List | None:
         base = values.get(x509.DeltaCRLIndicator)
         number = values.get(x509.CRLNumber)
         issued_by = values.get(x509.AuthorityKeyIdentifier)
-        issuer = normal(crl.issuer)
+        issuer = normalize_x509_name(crl.issuer)
         indirect = isinstance(scope, x509.IssuingDistributionPoint) and scope.indirect_crl
-        entries = _entries(crl, issuer, indirect=indirect)
+        entries = _index_crl_entries(crl, issuer, indirect=indirect)
         if entries is None:
             return None
-        return _List(
+        return _ParsedCrl(
             crl=crl,
             sha256=hashlib.sha256(der).hexdigest(),
             issuer=issuer,
@@ -420,24 +440,24 @@ def _read_der(der: bytes) -> _List | None:
         return None
 
 
-def _entries(
-    crl: x509.CertificateRevocationList, issuer: NormalName, *, indirect: bool
-) -> dict[tuple[NormalName, int], x509.RevokedCertificate] | None:
+def _index_crl_entries(
+    crl: x509.CertificateRevocationList, issuer: NormalizedName, *, indirect: bool
+) -> dict[tuple[NormalizedName, int], x509.RevokedCertificate] | None:
     """Index the entries of a CRL by issuer and serial number.
 
     Return None if an entry has an unsupported critical extension.
     """
-    entries: dict[tuple[NormalName, int], x509.RevokedCertificate] = {}
+    entries: dict[tuple[NormalizedName, int], x509.RevokedCertificate] = {}
     current = issuer
     for entry in crl:
         for extension in entry.extensions:
-            if extension.critical and extension.oid not in _ENTRY_PROCESSED:
+            if extension.critical and extension.oid not in _PROCESSED_ENTRY_EXTENSIONS:
                 return None
             if isinstance(extension.value, x509.CertificateIssuer):
                 if not indirect:
                     return None
                 names = extension.value.get_values_for_type(x509.DirectoryName)
                 if names:
-                    current = normal(names[0])
+                    current = normalize_x509_name(names[0])
         entries[(current, entry.serial_number)] = entry
     return entries

@@ -7,7 +7,7 @@ from enum import StrEnum
 from typing import Final
 
 
-class Role(StrEnum):
+class AdminRole(StrEnum):
     """A role of an administrator account.
 
     An account can have several roles. Every role includes ``READER``.
@@ -21,103 +21,103 @@ class Role(StrEnum):
 
 
 #: Command → required role. An unlisted command changes nothing that other users see.
-DUTIES: Final[Mapping[str, Role]] = {
-    "send": Role.OPERATOR,
-    "fetch": Role.OPERATOR,
-    "confirm": Role.OPERATOR,
-    "retry": Role.OPERATOR,
-    "release": Role.OPERATOR,
-    "park": Role.OPERATOR,
-    "redirect": Role.OPERATOR,
-    "give-up": Role.OPERATOR,
-    "requeue": Role.OPERATOR,
-    "attachment block": Role.OPERATOR,
-    "attachment unblock": Role.OPERATOR,
-    "report correct": Role.OPERATOR,
-    "alert ack": Role.OPERATOR,
-    "alert silence": Role.OPERATOR,
-    "alert end": Role.OPERATOR,
-    "alert test": Role.OPERATOR,
-    "office import": Role.REGISTRAR,
-    "office merge": Role.REGISTRAR,
-    "office split": Role.REGISTRAR,
-    "office rename": Role.REGISTRAR,
-    "office recode": Role.REGISTRAR,
-    "office move": Role.REGISTRAR,
-    "office close": Role.REGISTRAR,
-    "office apply": Role.REGISTRAR,
-    "office revoke": Role.REGISTRAR,
-    "office rule": Role.REGISTRAR,
-    "office suspend": Role.REGISTRAR,
-    "office resume": Role.REGISTRAR,
-    "office contact": Role.REGISTRAR,
-    "group set": Role.REGISTRAR,
-    "system add": Role.REGISTRAR,
-    "system assign": Role.REGISTRAR,
-    "system set": Role.REGISTRAR,
-    "policy signing": Role.REGISTRAR,
-    "cert register": Role.REGISTRAR,
-    "cert revoke": Role.REGISTRAR,
-    "system provision": Role.KEEPER,
-    "system webhook set": Role.REGISTRAR,
-    "system webhook remove": Role.REGISTRAR,
-    "system webhook replay": Role.OPERATOR,
-    "system token new": Role.KEEPER,
-    "system token revoke": Role.KEEPER,
-    "system secret new": Role.KEEPER,
-    "system secret revoke": Role.KEEPER,
-    "system certificate bind": Role.KEEPER,
-    "system certificate release": Role.KEEPER,
-    "enrollment new": Role.KEEPER,
-    "enrollment approve": Role.KEEPER,
-    "enrollment reject": Role.KEEPER,
-    "peer add": Role.KEEPER,
-    "type add": Role.REGISTRAR,
-    "type activate": Role.REGISTRAR,
-    "type retire": Role.REGISTRAR,
-    "type accept": Role.REGISTRAR,
-    "type decline": Role.REGISTRAR,
-    "hold": Role.KEEPER,
-    "purge": Role.KEEPER,
-    "console account add": Role.ADMINISTRATOR,
-    "console account remove": Role.ADMINISTRATOR,
-    "console account reset": Role.ADMINISTRATOR,
-    "admin add": Role.ADMINISTRATOR,
-    "admin role": Role.ADMINISTRATOR,
-    "admin remove": Role.ADMINISTRATOR,
+REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
+    "send": AdminRole.OPERATOR,
+    "fetch": AdminRole.OPERATOR,
+    "confirm": AdminRole.OPERATOR,
+    "retry": AdminRole.OPERATOR,
+    "release": AdminRole.OPERATOR,
+    "park": AdminRole.OPERATOR,
+    "redirect": AdminRole.OPERATOR,
+    "give-up": AdminRole.OPERATOR,
+    "requeue": AdminRole.OPERATOR,
+    "attachment block": AdminRole.OPERATOR,
+    "attachment unblock": AdminRole.OPERATOR,
+    "report correct": AdminRole.OPERATOR,
+    "alert ack": AdminRole.OPERATOR,
+    "alert silence": AdminRole.OPERATOR,
+    "alert end": AdminRole.OPERATOR,
+    "alert test": AdminRole.OPERATOR,
+    "office import": AdminRole.REGISTRAR,
+    "office merge": AdminRole.REGISTRAR,
+    "office split": AdminRole.REGISTRAR,
+    "office rename": AdminRole.REGISTRAR,
+    "office recode": AdminRole.REGISTRAR,
+    "office move": AdminRole.REGISTRAR,
+    "office close": AdminRole.REGISTRAR,
+    "office apply": AdminRole.REGISTRAR,
+    "office revoke": AdminRole.REGISTRAR,
+    "office rule": AdminRole.REGISTRAR,
+    "office suspend": AdminRole.REGISTRAR,
+    "office resume": AdminRole.REGISTRAR,
+    "office contact": AdminRole.REGISTRAR,
+    "group set": AdminRole.REGISTRAR,
+    "system add": AdminRole.REGISTRAR,
+    "system assign": AdminRole.REGISTRAR,
+    "system set": AdminRole.REGISTRAR,
+    "policy signing": AdminRole.REGISTRAR,
+    "cert register": AdminRole.REGISTRAR,
+    "cert revoke": AdminRole.REGISTRAR,
+    "system provision": AdminRole.KEEPER,
+    "system webhook set": AdminRole.REGISTRAR,
+    "system webhook remove": AdminRole.REGISTRAR,
+    "system webhook replay": AdminRole.OPERATOR,
+    "system token new": AdminRole.KEEPER,
+    "system token revoke": AdminRole.KEEPER,
+    "system secret new": AdminRole.KEEPER,
+    "system secret revoke": AdminRole.KEEPER,
+    "system certificate bind": AdminRole.KEEPER,
+    "system certificate release": AdminRole.KEEPER,
+    "enrollment new": AdminRole.KEEPER,
+    "enrollment approve": AdminRole.KEEPER,
+    "enrollment reject": AdminRole.KEEPER,
+    "peer add": AdminRole.KEEPER,
+    "type add": AdminRole.REGISTRAR,
+    "type activate": AdminRole.REGISTRAR,
+    "type retire": AdminRole.REGISTRAR,
+    "type accept": AdminRole.REGISTRAR,
+    "type decline": AdminRole.REGISTRAR,
+    "hold": AdminRole.KEEPER,
+    "purge": AdminRole.KEEPER,
+    "console account add": AdminRole.ADMINISTRATOR,
+    "console account remove": AdminRole.ADMINISTRATOR,
+    "console account reset": AdminRole.ADMINISTRATOR,
+    "admin add": AdminRole.ADMINISTRATOR,
+    "admin role": AdminRole.ADMINISTRATOR,
+    "admin remove": AdminRole.ADMINISTRATOR,
 }
 
 #: Command → required role, for commands that show documents, their senders and recipients, or the
 #: actions taken on them. Each run is recorded.
-READS: Final[Mapping[str, Role]] = {
-    "inbox": Role.READER,
-    "fetch": Role.READER,
-    "trace": Role.READER,
-    "search": Role.READER,
-    "stuck": Role.READER,
+REQUIRED_READ_ROLES: Final[Mapping[str, AdminRole]] = {
+    "inbox": AdminRole.READER,
+    "fetch": AdminRole.READER,
+    "trace": AdminRole.READER,
+    "search": AdminRole.READER,
+    "stuck": AdminRole.READER,
     # Without --yes, these six list deliveries; with it, they are recorded as operator actions.
-    "retry": Role.READER,
-    "release": Role.READER,
-    "park": Role.READER,
-    "redirect": Role.READER,
-    "give-up": Role.READER,
-    "attachment block": Role.READER,
-    "reconcile": Role.READER,
-    "receipt get": Role.READER,
-    "type unsynced": Role.READER,
-    "type league": Role.READER,  # shows the offices asked for a report or task
-    "ledger list": Role.READER,
-    "ledger show": Role.READER,
-    "admin acts": Role.READER,  # arguments and reasons name documents and users
-    "admin requests": Role.READER,
-    "system webhook show": Role.READER,  # the address may be a secret
-    "system webhook test": Role.READER,
-    "evidence make": Role.KEEPER,
-    "admin personal-data": Role.KEEPER,
+    "retry": AdminRole.READER,
+    "release": AdminRole.READER,
+    "park": AdminRole.READER,
+    "redirect": AdminRole.READER,
+    "give-up": AdminRole.READER,
+    "attachment block": AdminRole.READER,
+    "reconcile": AdminRole.READER,
+    "receipt get": AdminRole.READER,
+    "type unsynced": AdminRole.READER,
+    "type league": AdminRole.READER,  # shows the offices asked for a report or task
+    "ledger list": AdminRole.READER,
+    "ledger show": AdminRole.READER,
+    "admin acts": AdminRole.READER,  # arguments and reasons name documents and users
+    "admin requests": AdminRole.READER,
+    "system webhook show": AdminRole.READER,  # the address may be a secret
+    "system webhook test": AdminRole.READER,
+    "evidence make": AdminRole.KEEPER,
+    "admin personal-data": AdminRole.KEEPER,
 }
 
 
-def may(roles: Mapping[str, Collection[Role]], account: str, role: Role) -> bool:
+def has_role(roles: Mapping[str, Collection[AdminRole]], account: str, role: AdminRole) -> bool:
     """Return whether an account has the given role.
 
     Args:
@@ -126,10 +126,10 @@ def may(roles: Mapping[str, Collection[Role]], account: str, role: Role) -> bool
         role: the role that the command requires.
     """
     granted = roles.get(account, ())
-    return not roles or role in granted or (role is Role.READER and bool(granted))
+    return not roles or role in granted or (role is AdminRole.READER and bool(granted))
 
 
-def asks_for_two(command: str, words: Iterable[str]) -> bool:
+def requires_second_approval(command: str, words: Iterable[str]) -> bool:
     """Return whether a command requires approval by a second administrator.
 
     Args:

@@ -14,14 +14,14 @@ import re
 from base64 import b64decode
 from typing import Final
 
-from axis.envelope.base64 import decode_pieces
-from axis.envelope.skeleton import Skeleton
+from axis.envelope.base64 import decode_base64_chunks
+from axis.envelope.skeleton import PackageSkeleton
 from axis.errors import AxisError
-from axis.trust.algorithms import DIGESTS, METHODS, is_signature
-from axis.trust.certificates import read_der
-from axis.trust.lexical import LexicalError, character_data, plain_text, tokens
-from axis.trust.plan import Plan, Span, plan_of
-from axis.trust.values import Shape, SignedForms, VerifiedSignature
+from axis.trust.algorithms import DIGEST_METHODS, SIGNATURE_METHODS, is_valid_signature
+from axis.trust.certificates import parse_der_certificate
+from axis.trust.lexical import LexicalError, canonicalize_text, decode_xml_text, tokenize_xml
+from axis.trust.plan import CanonicalizationPlan, TagSpan, get_canonicalization_plan
+from axis.trust.values import CanonicalSignedData, SignatureShape, VerifiedSignature
 
 _REFERENCE: Final = re.compile(
     rb'<(?:[\w.-]+:)?Reference(?: Id="[^"]*")? URI="([^"]*)">'
@@ -32,7 +32,9 @@ _REFERENCE: Final = re.compile(
 )
 
 
-def compare(skeleton: Skeleton, verified: VerifiedSignature, first: SignedForms) -> None:
+def compare_verifiers(
+    skeleton: PackageSkeleton, verified: VerifiedSignature, first: CanonicalSignedData
+) -> None:
     """Check that the second verifier computes the same canonical bytes as the first.
 
     Args:
@@ -45,7 +47,7 @@ def compare(skeleton: Skeleton, verified: VerifiedSignature, first: SignedForms)
             parse the package.
     """
     try:
-        reason = _difference(_Reading(skeleton, verified.shape), verified, first)
+        reason = _find_difference(_TokenizedPackage(skeleton, verified.shape), verified, first)
     except (LexicalError, ValueError, KeyError, IndexError, AxisError) as error:
         reason = f"{type(error).__name__}: {str(error)[:120]}"
     if reason is not None:
@@ -53,18 +55,20 @@ def compare(skeleton: Skeleton, verified: VerifiedSignature, first: SignedForms)
         raise AxisError("signature.verifiers-disagree", reason=reason, got=got)
 
 
-def read_again(body: bytes, verified: VerifiedSignature) -> None:
+def verify_independently(body: bytes, verified: VerifiedSignature) -> None:
     """Verify a signature completely with the second verifier, recomputing all digests.
 
-    Only the result of the first verification is used, for comparison; :func:`compare` gives the
-    same assurance at a fraction of the cost.
+    Only the result of the first verification is used, for comparison; :func:`compare_verifiers`
+    gives the same assurance at a fraction of the cost.
 
     Raises:
         AxisError: ``signature.verifiers-disagree``: the signature is invalid, or the second
             verifier cannot parse the package.
     """
     try:
-        reason = _refusal(_Reading(Skeleton(body, ()), verified.shape), verified)
+        reason = _find_signature_error(
+            _TokenizedPackage(PackageSkeleton(body, ()), verified.shape), verified
+        )
     except (LexicalError, ValueError, KeyError, IndexError, AxisError) as error:
         reason = f"{type(error).__name__}: {str(error)[:120]}"
     if reason is not None:
@@ -73,29 +77,31 @@ def read_again(body: bytes, verified: VerifiedSignature) -> None:
         )
 
 
-class _Reading:
+class _TokenizedPackage:
     """A package's canonical bytes and signature elements, derived from its XML tokens."""
 
-    def __init__(self, skeleton: Skeleton, shape: Shape) -> None:
-        read = tokens(skeleton.skeleton)
+    def __init__(self, skeleton: PackageSkeleton, shape: SignatureShape) -> None:
+        read = tokenize_xml(skeleton.skeleton)
         self.skeleton = skeleton
-        self.plan: Plan = plan_of(read.tags, shape)
+        self.plan: CanonicalizationPlan = get_canonicalization_plan(read.tags, shape)
         self.texts = read.texts
         if read.texts[-1].strip(b" \t\r\n"):
             raise LexicalError("text after the root element")
-        canonical = read.texts if read.is_plain else [character_data(text) for text in read.texts]
+        canonical = (
+            read.texts if read.is_plain else [canonicalize_text(text) for text in read.texts]
+        )
         # Tags and texts alternate: tag n is at index 2n, its text at 2n + 1.
         self._pieces: list[bytes] = [b""] * (2 * len(canonical))
         self._pieces[0::2] = self.plan.tags
         self._pieces[1::2] = canonical
         self._pieces[-1] = b""  # outside the root element
-        one_envelope = len(self.plan.envelopes) == (shape is Shape.MANIFEST)
+        one_envelope = len(self.plan.envelopes) == (shape is SignatureShape.MANIFEST)
         if len(self.plan.signatures) != 1 or len(self.plan.signed_infos) != 1 or not one_envelope:
             raise LexicalError(
                 f"{len(self.plan.signatures)} signatures, {len(self.plan.signed_infos)} SignedInfo,"
                 f" {len(self.plan.envelopes)} signed envelopes"
             )
-        self.whole: Span = (
+        self.whole: TagSpan = (
             self.plan.envelopes[0]
             if one_envelope and self.plan.envelopes
             else (
@@ -104,12 +110,12 @@ class _Reading:
             )
         )
 
-    def signed_info(self) -> bytes:
+    def get_signed_info(self) -> bytes:
         """Return the canonical form of SignedInfo."""
         start, end = self.plan.signed_infos[0]
         return b"".join(self._pieces[2 * start : 2 * end + 1])
 
-    def covered(self) -> bytes:
+    def get_covered_content(self) -> bytes:
         """Return the canonical form of the content that the digest covers."""
         (first, last), (start, end) = self.whole, self.plan.signatures[0]
         if not first < start <= end < last:
@@ -118,16 +124,16 @@ class _Reading:
             self._pieces[2 * first : 2 * start] + self._pieces[2 * end + 1 : 2 * last + 1]
         )
 
-    def value(self) -> bytes:
+    def get_signature_value(self) -> bytes:
         """Return the signature's value."""
         (number,) = self.plan.values
-        return _decoded(self.texts[number])
+        return _decode_base64(self.texts[number])
 
-    def certificates(self) -> list[bytes]:
+    def list_certificates(self) -> list[bytes]:
         """Return the certificates that are embedded in the signature."""
-        return [_decoded(self.texts[number]) for number in self.plan.certificates]
+        return [_decode_base64(self.texts[number]) for number in self.plan.certificates]
 
-    def contents(self) -> dict[str, str | int]:
+    def get_attachment_contents(self) -> dict[str, str | int]:
         """Return each attachment's Base64 text, or its placeholder number, by ContentId."""
         first, last = self.whole
         contents: dict[str, str | int] = {}
@@ -137,37 +143,39 @@ class _Reading:
                 continue  # a ContentId of the manifest, inside the envelope
             text = self.texts[number]
             if local == b"ContentId":
-                name = plain_text(text).strip().removeprefix("cid:")
+                name = decode_xml_text(text).strip().removeprefix("cid:")
             elif name in contents:
                 raise LexicalError("an attachment that came twice")
             else:
                 mark = self.skeleton.number(text)
-                contents[name] = plain_text(text) if mark is None else mark
+                contents[name] = decode_xml_text(text) if mark is None else mark
         return contents
 
 
-def _difference(package: _Reading, verified: VerifiedSignature, first: SignedForms) -> str | None:
+def _find_difference(
+    package: _TokenizedPackage, verified: VerifiedSignature, first: CanonicalSignedData
+) -> str | None:
     """Describe the first difference between the two verifiers, or return None."""
-    if package.certificates() != [verified.certificate_der]:
+    if package.list_certificates() != [verified.certificate_der]:
         return "another certificate"
-    if package.value() != first.value:
+    if package.get_signature_value() != first.value:
         return "another value"
-    if package.signed_info() != first.signed_info:
+    if package.get_signed_info() != first.signed_info:
         return "another canonical form of SignedInfo"
-    if package.covered() != first.covered:
+    if package.get_covered_content() != first.covered:
         return "another canonical form of what is signed"
     references = _REFERENCE.findall(first.signed_info)
     if len(references) != 1 + len(verified.attachments):
         return f"{len(references)} references"
-    digests = {plain_text(uri): _decoded(value) for uri, _, _, value in references}
+    digests = {decode_xml_text(uri): _decode_base64(value) for uri, _, _, value in references}
     (content_uri,) = digests.keys() - {
         f"cid:{attachment.content_id}" for attachment in verified.attachments
     }
     if digests[content_uri] != first.digest:
         return "another digest of what is signed"
-    if verified.shape is not Shape.MANIFEST:
+    if verified.shape is not SignatureShape.MANIFEST:
         return None
-    contents = package.contents()
+    contents = package.get_attachment_contents()
     if contents.keys() != first.contents.keys():
         return "other attachments"
     for attachment in verified.attachments:
@@ -177,48 +185,52 @@ def _difference(package: _Reading, verified: VerifiedSignature, first: SignedFor
         if isinstance(content, int) and attachment.digest_name == "sha256":
             actual = package.skeleton.content(content).sha256
         else:
-            actual = _digest_of(package, content, attachment.digest_name)
+            actual = _compute_attachment_digest(package, content, attachment.digest_name)
         if actual != attachment.digest or digests[f"cid:{attachment.content_id}"] != actual:
             return f"another digest of cid:{attachment.content_id}"
     return None
 
 
-def _refusal(package: _Reading, verified: VerifiedSignature) -> str | None:
+def _find_signature_error(package: _TokenizedPackage, verified: VerifiedSignature) -> str | None:
     """Return the reason why the second verifier finds the signature invalid, or None."""
-    if package.certificates() != [verified.certificate_der]:
+    if package.list_certificates() != [verified.certificate_der]:
         return "another certificate"
-    signed_info = package.signed_info()
-    key = read_der(verified.certificate_der).key
-    if not is_signature(METHODS[verified.algorithm], key, package.value(), signed_info):
+    signed_info = package.get_signed_info()
+    key = parse_der_certificate(verified.certificate_der).key
+    if not is_valid_signature(
+        SIGNATURE_METHODS[verified.algorithm], key, package.get_signature_value(), signed_info
+    ):
         return "the value does not fit SignedInfo"
     references = _REFERENCE.findall(signed_info)
     if len(references) != 1 + len(verified.attachments):
         return f"{len(references)} references"
     detached = {attachment.content_id for attachment in verified.apart}
-    contents = package.contents()
+    contents = package.get_attachment_contents()
     for uri, _, method, value in references:
-        name = DIGESTS[method.decode()]
+        name = DIGEST_METHODS[method.decode()]
         if uri.startswith(b"cid:"):
-            content_id = plain_text(uri[4:])
+            content_id = decode_xml_text(uri[4:])
             if content_id not in contents and content_id in detached:
                 continue
-            actual = _digest_of(package, contents[content_id], name)
+            actual = _compute_attachment_digest(package, contents[content_id], name)
         else:
-            actual = hashlib.new(name, package.covered()).digest()
-        if actual != _decoded(value):
+            actual = hashlib.new(name, package.get_covered_content()).digest()
+        if actual != _decode_base64(value):
             return f"another digest of {uri.decode(errors='replace')}"
     return None
 
 
-def _decoded(text: bytes) -> bytes:
+def _decode_base64(text: bytes) -> bytes:
     """Decode Base64 text, allowing the ``&#13;`` line breaks that Java's XML Signature writes."""
-    return b64decode(plain_text(text))
+    return b64decode(decode_xml_text(text))
 
 
-def _digest_of(package: _Reading, content: str | int, name: str) -> bytes:
+def _compute_attachment_digest(package: _TokenizedPackage, content: str | int, name: str) -> bytes:
     hasher = hashlib.new(name)
     pieces = (
-        decode_pieces(content) if isinstance(content, str) else package.skeleton.decoded(content)
+        decode_base64_chunks(content)
+        if isinstance(content, str)
+        else package.skeleton.decoded(content)
     )
     for piece in pieces:
         hasher.update(piece)

@@ -20,18 +20,29 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from lxml import etree
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.prescan import prescan
+from axis.envelope.prescan import prescan_package
 from axis.envelope.tree import parse_tree
 from axis.errors import AxisError, Fact
-from axis.trust import algorithms as alg
-from axis.trust.canonical import canonical, without_signature
+from axis.trust import algorithms
+from axis.trust.canonical import canonicalize_element, canonicalize_unsigned
 from axis.trust.certificates import Certificate, load_certificate
 from axis.trust.keys import PrivateKey, load_key
-from axis.trust.profile import ENVELOPE, HEADER, QCVN, ROOT, SIGNATURE, ids_of
-from axis.trust.values import Shape
-from axis.trust.verify import attachment_digests
+from axis.trust.profile import (
+    ENVELOPE_TAG,
+    HEADER_TAG,
+    QCVN_NAMESPACE,
+    ROOT_TAG,
+    SIGNATURE_TAG,
+    list_id_attributes,
+)
+from axis.trust.values import SignatureShape
+from axis.trust.verify import compute_attachment_digests
 
-_PLACEHOLDERS: Final = (SIGNATURE, f"{{{QCVN}}}Signature", f"{{{QCVN}}}DigitalSignature")
+_PLACEHOLDER_TAGS: Final = (
+    SIGNATURE_TAG,
+    f"{{{QCVN_NAMESPACE}}}Signature",
+    f"{{{QCVN_NAMESPACE}}}DigitalSignature",
+)
 _PARSER: Final = etree.XMLParser(
     resolve_entities=False, no_network=True, load_dtd=False, huge_tree=True
 )
@@ -56,7 +67,7 @@ class Signer:
             AxisError: ``certificate.unreadable``, ``key.unreadable`` or ``key.permissions``.
         """
         found = load_certificate(Path(certificate), password=password)
-        return signer_of(load_key(Path(key), password=password), found)
+        return create_signer(load_key(Path(key), password=password), found)
 
     def sign(self, unsigned: bytes, apart: Mapping[str, Path] | None = None) -> bytes:
         """Sign a package and return its bytes, which must be kept because re-signing changes them.
@@ -67,18 +78,21 @@ class Signer:
                 package. Their content is removed from the package.
 
         Raises:
-            AxisError: ``signature.not-signable`` or ``signature.attachment``, as for :func:`sign`.
+            AxisError: ``signature.not-signable`` or ``signature.attachment``, as for
+                :func:`sign_package`.
         """
         if not apart:
-            return sign(unsigned, self)
+            return sign_package(unsigned, self)
         digests = {}
         for name, path in apart.items():
             with path.open("rb") as file:
                 digests[name] = hashlib.file_digest(file, "sha256").digest()
-        return sign(_without(unsigned, apart), self, Shape.MANIFEST, apart=digests)
+        return sign_package(
+            _remove_attachments(unsigned, apart), self, SignatureShape.MANIFEST, apart=digests
+        )
 
 
-def signer_of(key: PrivateKey, certificate: Certificate, *, pss: bool = False) -> Signer:
+def create_signer(key: PrivateKey, certificate: Certificate, *, pss: bool = False) -> Signer:
     """Create a signer for a key and certificate, using SHA-256, or SHA-384 for a P-384 key.
 
     Raises:
@@ -93,34 +107,34 @@ def signer_of(key: PrivateKey, certificate: Certificate, *, pss: bool = False) -
     match key:
         case rsa.RSAPrivateKey() if pss:
             scheme = padding.PSS(padding.MGF1(hashes.SHA256()), 32)
-            return _signer(
+            return _build_signer(
                 certificate,
-                alg.RSA_PSS_SHA256,
+                algorithms.RSA_PSS_SHA256,
                 lambda data: key.sign(data, scheme, hashes.SHA256()),
             )
         case rsa.RSAPrivateKey():
-            return _signer(
+            return _build_signer(
                 certificate,
-                alg.RSA_SHA256,
+                algorithms.RSA_SHA256,
                 lambda data: key.sign(data, padding.PKCS1v15(), hashes.SHA256()),
             )
         case ec.EllipticCurvePrivateKey():
             large = key.key_size > 256
             kind = hashes.SHA384() if large else hashes.SHA256()
             size = (key.key_size + 7) // 8
-            return _signer(
+            return _build_signer(
                 certificate,
-                alg.ECDSA_SHA384 if large else alg.ECDSA_SHA256,
-                lambda data: _fixed(key.sign(data, ec.ECDSA(kind)), size),
+                algorithms.ECDSA_SHA384 if large else algorithms.ECDSA_SHA256,
+                lambda data: _convert_der_to_p1363(key.sign(data, ec.ECDSA(kind)), size),
             )
         case ed25519.Ed25519PrivateKey():
-            return _signer(certificate, alg.ED25519, key.sign)
+            return _build_signer(certificate, algorithms.ED25519, key.sign)
 
 
-def sign(
+def sign_package(
     unsigned: bytes,
     signer: Signer,
-    shape: Shape = Shape.WHOLE,
+    shape: SignatureShape = SignatureShape.WHOLE,
     *,
     apart: Mapping[str, bytes] | None = None,
 ) -> bytes:
@@ -137,65 +151,78 @@ def sign(
             processing instructions, does not have exactly one envelope with one header, or its
             attachments do not match its manifest.
     """
-    root = _parse(unsigned)
-    envelope, header = _envelope_and_header(root)
-    for placeholder in [child for child in header if child.tag in _PLACEHOLDERS]:
+    root = _parse_for_signing(unsigned)
+    envelope, header = _find_envelope_and_header(root)
+    for placeholder in [child for child in header if child.tag in _PLACEHOLDER_TAGS]:
         if placeholder.tail and placeholder.tail.strip():
             raise AxisError(
                 "signature.not-signable", reason="text stands between the elements of edXMLHeader"
             )
         header.remove(placeholder)
-    if next(root.iter(f"{{{alg.DS}}}*"), None) is not None:
+    if next(root.iter(f"{{{algorithms.XMLDSIG_NAMESPACE}}}*"), None) is not None:
         raise AxisError("signature.not-signable", reason="a signature stands outside edXMLHeader")
     references: list[tuple[str, bytes | None]] = [("", None)]
-    if shape is Shape.MANIFEST:
-        references = [(f"#{_identify(root, envelope)}", None)]
+    if shape is SignatureShape.MANIFEST:
+        references = [(f"#{_ensure_envelope_id(root, envelope)}", None)]
         references += [
-            (f"cid:{name}", digest) for name, digest in attachment_digests(root, apart).items()
+            (f"cid:{name}", digest)
+            for name, digest in compute_attachment_digests(root, apart).items()
         ]
-    signature = _template(signer, references)
+    signature = _build_signature_template(signer, references)
     header.append(signature)
-    content = root if shape is Shape.WHOLE else envelope
-    value = alg.digest("sha256", without_signature(content, signature))
-    next(signature.iter(f"{{{alg.DS}}}DigestValue")).text = b64encode(value).decode()
-    signed_bytes = canonical(next(signature.iter(f"{{{alg.DS}}}SignedInfo")))
+    content = root if shape is SignatureShape.WHOLE else envelope
+    value = algorithms.compute_digest("sha256", canonicalize_unsigned(content, signature))
+    next(signature.iter(f"{{{algorithms.XMLDSIG_NAMESPACE}}}DigestValue")).text = b64encode(
+        value
+    ).decode()
+    signed_bytes = canonicalize_element(
+        next(signature.iter(f"{{{algorithms.XMLDSIG_NAMESPACE}}}SignedInfo"))
+    )
     signed_value = signer.sign_bytes(signed_bytes)
-    next(signature.iter(f"{{{alg.DS}}}SignatureValue")).text = b64encode(signed_value).decode()
+    next(signature.iter(f"{{{algorithms.XMLDSIG_NAMESPACE}}}SignatureValue")).text = b64encode(
+        signed_value
+    ).decode()
     return etree.tostring(root.getroottree(), xml_declaration=True, encoding="UTF-8")
 
 
-def sign_again(package: bytes, signer: Signer) -> bytes:
+def sign_modified_package(package: bytes, signer: Signer) -> bytes:
     """Re-sign a modified package with the same coverage as its previous signature.
 
     The digests of detached attachments are taken from the previous signature.
 
     Raises:
-        AxisError: ``signature.not-signable``, as for :func:`sign`.
+        AxisError: ``signature.not-signable``, as for :func:`sign_package`.
     """
-    root = _parse(package)
+    root = _parse_for_signing(package)
     inside = {
         (name.text or "").strip().removeprefix("cid:")
         for name in root.iterfind(
-            f"{{{QCVN}}}AttachmentEncoded/{{{QCVN}}}Attachment/{{{QCVN}}}ContentId"
+            f"{{{QCVN_NAMESPACE}}}AttachmentEncoded/{{{QCVN_NAMESPACE}}}Attachment/{{{QCVN_NAMESPACE}}}ContentId"
         )
     }
     signed = {
-        uri.removeprefix("cid:"): b64decode(reference.findtext(f"{{{alg.DS}}}DigestValue") or "")
-        for reference in root.iter(f"{{{alg.DS}}}Reference")
+        uri.removeprefix("cid:"): b64decode(
+            reference.findtext(f"{{{algorithms.XMLDSIG_NAMESPACE}}}DigestValue") or ""
+        )
+        for reference in root.iter(f"{{{algorithms.XMLDSIG_NAMESPACE}}}Reference")
         if (uri := reference.get("URI", "")).startswith("cid:")
     }
     if not signed:
-        return sign(package, signer)
+        return sign_package(package, signer)
     apart = {name: digest for name, digest in signed.items() if name not in inside}
-    return sign(package, signer, Shape.MANIFEST, apart=apart)
+    return sign_package(package, signer, SignatureShape.MANIFEST, apart=apart)
 
 
-def _without(unsigned: bytes, names: Collection[str]) -> bytes:
+def _remove_attachments(unsigned: bytes, names: Collection[str]) -> bytes:
     """Return a package with the content of the named attachments removed."""
-    root = _parse(unsigned)
-    for encoded in root.findall(f"{{{QCVN}}}AttachmentEncoded"):
-        for attachment in encoded.findall(f"{{{QCVN}}}Attachment"):
-            name = attachment.findtext(f"{{{QCVN}}}ContentId", "").strip().removeprefix("cid:")
+    root = _parse_for_signing(unsigned)
+    for encoded in root.findall(f"{{{QCVN_NAMESPACE}}}AttachmentEncoded"):
+        for attachment in encoded.findall(f"{{{QCVN_NAMESPACE}}}Attachment"):
+            name = (
+                attachment.findtext(f"{{{QCVN_NAMESPACE}}}ContentId", "")
+                .strip()
+                .removeprefix("cid:")
+            )
             if name in names:
                 encoded.remove(attachment)
         if len(encoded) == 0:
@@ -203,25 +230,25 @@ def _without(unsigned: bytes, names: Collection[str]) -> bytes:
     return etree.tostring(root, encoding="UTF-8")
 
 
-def _signer(
+def _build_signer(
     certificate: Certificate, algorithm: str, sign_bytes: Callable[[bytes], bytes]
 ) -> Signer:
     return Signer(certificate=certificate, algorithm=algorithm, sign_bytes=sign_bytes)
 
 
-def _fixed(der: bytes, size: int) -> bytes:
+def _convert_der_to_p1363(der: bytes, size: int) -> bytes:
     r, s = decode_dss_signature(der)
     return r.to_bytes(size, "big") + s.to_bytes(size, "big")
 
 
-def _parse(unsigned: bytes) -> etree._Element:
+def _parse_for_signing(unsigned: bytes) -> etree._Element:
     try:
         root = etree.fromstring(unsigned, parser=_PARSER)
     except (etree.XMLSyntaxError, ValueError) as error:
         facts: dict[str, Fact] = {"reason": "it is not well-formed XML"}
         place = None
         try:
-            prescan(unsigned)
+            prescan_package(unsigned)
             parse_tree(unsigned)
         except EnvelopeError as found:  # this error identifies the file type
             facts |= {"problem": found.code, **found.facts}
@@ -242,20 +269,20 @@ def _parse(unsigned: bytes) -> etree._Element:
     return root
 
 
-def _envelope_and_header(root: etree._Element) -> tuple[etree._Element, etree._Element]:
-    elements = list(root.iter(ENVELOPE, HEADER))
-    headers = root.findall(f"{ENVELOPE}/{HEADER}")
-    if root.tag != ROOT or len(headers) != 1 or len(elements) != 2:
+def _find_envelope_and_header(root: etree._Element) -> tuple[etree._Element, etree._Element]:
+    elements = list(root.iter(ENVELOPE_TAG, HEADER_TAG))
+    headers = root.findall(f"{ENVELOPE_TAG}/{HEADER_TAG}")
+    if root.tag != ROOT_TAG or len(headers) != 1 or len(elements) != 2:
         raise AxisError(
             "signature.not-signable", reason="it has not one edXML/edXMLEnvelope/edXMLHeader"
         )
     return elements[0], elements[1]
 
 
-def _identify(root: etree._Element, envelope: etree._Element) -> str:
+def _ensure_envelope_id(root: etree._Element, envelope: etree._Element) -> str:
     if envelope.get("Id") is None:
         envelope.set("Id", "envelope")
-    ids = ids_of(root)
+    ids = list_id_attributes(root)
     if len(ids) != 1:
         raise AxisError(
             "signature.not-signable",
@@ -264,26 +291,28 @@ def _identify(root: etree._Element, envelope: etree._Element) -> str:
     return ids[0]
 
 
-def _template(signer: Signer, references: list[tuple[str, bytes | None]]) -> etree._Element:
-    ds = etree.Element(SIGNATURE, nsmap={"ds": alg.DS})
+def _build_signature_template(
+    signer: Signer, references: list[tuple[str, bytes | None]]
+) -> etree._Element:
+    ds = etree.Element(SIGNATURE_TAG, nsmap={"ds": algorithms.XMLDSIG_NAMESPACE})
 
     def add(
         parent: etree._Element, name: str, text: str | None = None, **attributes: str
     ) -> etree._Element:
-        child = etree.SubElement(parent, f"{{{alg.DS}}}{name}", attributes)
+        child = etree.SubElement(parent, f"{{{algorithms.XMLDSIG_NAMESPACE}}}{name}", attributes)
         child.text = text
         return child
 
     signed_info = add(ds, "SignedInfo")
-    add(signed_info, "CanonicalizationMethod", Algorithm=alg.EXCLUSIVE_C14N)
+    add(signed_info, "CanonicalizationMethod", Algorithm=algorithms.EXCLUSIVE_C14N)
     add(signed_info, "SignatureMethod", Algorithm=signer.algorithm)
     for uri, value in references:
         reference = add(signed_info, "Reference", URI=uri)
         if not uri.startswith("cid:"):
             transforms = add(reference, "Transforms")
-            add(transforms, "Transform", Algorithm=alg.ENVELOPED)
-            add(transforms, "Transform", Algorithm=alg.EXCLUSIVE_C14N)
-        add(reference, "DigestMethod", Algorithm=alg.SHA256)
+            add(transforms, "Transform", Algorithm=algorithms.ENVELOPED_TRANSFORM)
+            add(transforms, "Transform", Algorithm=algorithms.EXCLUSIVE_C14N)
+        add(reference, "DigestMethod", Algorithm=algorithms.SHA256)
         add(reference, "DigestValue", b64encode(value or b"").decode())
     add(ds, "SignatureValue")
     data = add(add(ds, "KeyInfo"), "X509Data")

@@ -18,19 +18,21 @@ from signxml.exceptions import SignXMLException
 from signxml.verifier import SignatureConfiguration, XMLVerifier
 
 from axis.errors import AxisError
-from axis.trust.algorithms import METHODS, Family
-from axis.trust.certificates import read_der
-from axis.trust.profile import ENVELOPE, HEADER, QCVN
-from axis.trust.values import Shape, VerifiedSignature
+from axis.trust.algorithms import SIGNATURE_METHODS, KeyFamily
+from axis.trust.certificates import parse_der_certificate
+from axis.trust.profile import ENVELOPE_TAG, HEADER_TAG, QCVN_NAMESPACE
+from axis.trust.values import SignatureShape, VerifiedSignature
 
 _PARSER: Final = etree.XMLParser(
     resolve_entities=False, no_network=True, load_dtd=False, huge_tree=True
 )
-_KNOWN: Final = frozenset(method for method in SignatureMethod if method.value in METHODS)
-_DIGESTS: Final = frozenset(
+_ALLOWED_METHODS: Final = frozenset(
+    method for method in SignatureMethod if method.value in SIGNATURE_METHODS
+)
+_ALLOWED_DIGESTS: Final = frozenset(
     {DigestAlgorithm.SHA256, DigestAlgorithm.SHA384, DigestAlgorithm.SHA512}
 )
-_LOCATION: Final = f"./{ENVELOPE}/{HEADER}/"
+_SIGNATURE_LOCATION: Final = f"./{ENVELOPE_TAG}/{HEADER_TAG}/"
 
 
 def check_with_signxml(body: bytes, verified: VerifiedSignature) -> None:
@@ -46,13 +48,13 @@ def check_with_signxml(body: bytes, verified: VerifiedSignature) -> None:
     Raises:
         AxisError: ``signature.verifiers-disagree``: signxml refuses the signature.
     """
-    if METHODS[verified.algorithm].family is Family.ED25519:
+    if SIGNATURE_METHODS[verified.algorithm].family is KeyFamily.ED25519:
         return
-    certificate = read_der(verified.certificate_der)
+    certificate = parse_der_certificate(verified.certificate_der)
     attachments: dict[str, bytes] = {}
     if verified.attachments:
         try:
-            attachments = _attachments(body)
+            attachments = _decode_attachments(body)
         except (ValueError, etree.LxmlError) as error:
             raise AxisError(
                 "signature.verifiers-disagree",
@@ -67,12 +69,12 @@ def check_with_signxml(body: bytes, verified: VerifiedSignature) -> None:
     def resolve(uri: str) -> bytes | None:
         return attachments.get(uri)
 
-    count = 1 if verified.shape is Shape.WHOLE else 1 + len(verified.attachments)
+    count = 1 if verified.shape is SignatureShape.WHOLE else 1 + len(verified.attachments)
     configuration = SignatureConfiguration(
-        location=_LOCATION,
+        location=_SIGNATURE_LOCATION,
         expect_references=count,
-        signature_methods=_KNOWN,
-        digest_algorithms=_DIGESTS,
+        signature_methods=_ALLOWED_METHODS,
+        digest_algorithms=_ALLOWED_DIGESTS,
         # The certificate's validity is checked elsewhere, for the time of acceptance.
         verification_time=certificate.not_before,
     )
@@ -106,13 +108,15 @@ def check_with_signxml(body: bytes, verified: VerifiedSignature) -> None:
         )
 
 
-def _attachments(body: bytes) -> dict[str, bytes]:
+def _decode_attachments(body: bytes) -> dict[str, bytes]:
     """Return the decoded attachments of a package by ``cid:`` URI, parsed again from its bytes."""
     contents: dict[str, bytes] = {}
     for attachment in etree.fromstring(body, parser=_PARSER).iterfind(
-        f"{{{QCVN}}}AttachmentEncoded/*"
+        f"{{{QCVN_NAMESPACE}}}AttachmentEncoded/*"
     ):
-        content_id = attachment.findtext(f"{{{QCVN}}}ContentId", "").strip().removeprefix("cid:")
-        text = attachment.findtext(f"{{{QCVN}}}ContentTransferEncoded", "")
+        content_id = (
+            attachment.findtext(f"{{{QCVN_NAMESPACE}}}ContentId", "").strip().removeprefix("cid:")
+        )
+        text = attachment.findtext(f"{{{QCVN_NAMESPACE}}}ContentTransferEncoded", "")
         contents[f"cid:{content_id}"] = binascii.a2b_base64("".join(text.split()), strict_mode=True)
     return contents

@@ -12,8 +12,8 @@ import hashlib
 import msgspec
 
 from axis.errors import AxisError
-from axis.ledger.note import Note, NoteSigner, VerifierKey, parse_note, verify_note
-from axis.structs import ready
+from axis.ledger.note import NoteSigner, SignedNote, VerifierKey, parse_note, verify_note
+from axis.structs import prepare_struct_type
 
 
 class TrustStatement(msgspec.Struct, frozen=True, kw_only=True):
@@ -40,7 +40,7 @@ def sign_statement(statement: TrustStatement, signer: NoteSigner, *, nonce: str)
     body = msgspec.json.encode(statement).decode()
     text = _build_note_text(body, nonce)
     return SignedStatement(
-        statement=body, note=str(Note(text=text, signatures=(signer.sign(text),)))
+        statement=body, note=str(SignedNote(text=text, signatures=(signer.sign(text),)))
     )
 
 
@@ -58,7 +58,7 @@ def verify_statement(
     try:
         note = parse_note(signed.note)
         verify_note(note, [key])
-        statement = msgspec.json.decode(signed.statement, type=ready(TrustStatement))
+        statement = msgspec.json.decode(signed.statement, type=prepare_struct_type(TrustStatement))
     except (AxisError, msgspec.DecodeError) as error:
         raise AxisError("certificate.statement-invalid") from error
     if note.text != _build_note_text(signed.statement, nonce) or statement.office != office:

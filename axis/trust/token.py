@@ -19,10 +19,10 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat,
 
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
-from axis.trust import algorithms as alg
+from axis.trust import algorithms
 from axis.trust.certificates import Certificate
 from axis.trust.errors import TokenUnavailableError
-from axis.trust.file_modes import others_may_open
+from axis.trust.file_modes import is_accessible_by_others
 from axis.trust.pin_guard import PinGuard
 from axis.trust.sign import Signer
 
@@ -37,7 +37,7 @@ _LOCK: Final = threading.Lock()
 class TokenKey:
     """A private key in a PKCS#11 token, with its signing function."""
 
-    public: alg.PublicKey
+    public: algorithms.PublicKey
     algorithm: str  #: the URI of its signature method
     #: returns values in the format of XML Signature: r and s as P1363
     sign: Callable[[bytes], bytes]
@@ -87,7 +87,7 @@ class _TokenConnection:
         self._label = label
         self._pin_file = pin_file
         self._state_folder = state_folder
-        self._public: alg.PublicKey | None = None
+        self._public: algorithms.PublicKey | None = None
         self._key: TokenKey | None = None
         self._session: Any = None
         self._opened_after = 0
@@ -102,7 +102,7 @@ class _TokenConnection:
             self._opened_after = _TokenConnection._resets
             private = session.get_key(object_class=ObjectClass.PRIVATE_KEY, label=self._label)
             public = session.get_key(object_class=ObjectClass.PUBLIC_KEY, label=self._label)
-            key = _key(private, public, self._label)
+            key = _build_token_key(private, public, self._label)
             if self._public is not None and key.public != self._public:
                 raise TokenUnavailableError(reason="it has another key now")
         except (RuntimeError, AxisError) as error:  # the library's errors are RuntimeErrors
@@ -151,7 +151,7 @@ class _TokenConnection:
     def _log_in(self, token: Any) -> Any:
         from pkcs11 import TokenFlag, exceptions
 
-        pin = _pin(self._pin_file)
+        pin = _read_pin_file(self._pin_file)
         guard = PinGuard(self._pin_file, bytes(token.serial), self._state_folder)
         with guard.lock():
             flags = token.slot.get_token().flags  # another process may just have used an attempt
@@ -199,7 +199,7 @@ def _explain_failure(error: RuntimeError) -> TokenUnavailableError:
     return TokenUnavailableError(reason=f"{name} {error}".strip())
 
 
-def signer_of_token(key: TokenKey, certificate: Certificate) -> Signer:
+def create_token_signer(key: TokenKey, certificate: Certificate) -> Signer:
     """Create a package signer that uses a key in a PKCS#11 token.
 
     Raises:
@@ -213,7 +213,7 @@ def signer_of_token(key: TokenKey, certificate: Certificate) -> Signer:
     return Signer(certificate=certificate, algorithm=key.algorithm, sign_bytes=key.sign)
 
 
-def _key(private: Any, public: Any, label: str) -> TokenKey:
+def _build_token_key(private: Any, public: Any, label: str) -> TokenKey:
     from pkcs11 import Attribute, KeyType, Mechanism
 
     prepare: Callable[[bytes], bytes] = bytes
@@ -225,36 +225,38 @@ def _key(private: Any, public: Any, label: str) -> TokenKey:
                 for attribute in (Attribute.MODULUS, Attribute.PUBLIC_EXPONENT)
             )
             loaded = rsa.RSAPublicNumbers(exponent, modulus).public_key()
-            method, mechanism = alg.RSA_SHA256, Mechanism.SHA256_RSA_PKCS
+            method, mechanism = algorithms.RSA_SHA256, Mechanism.SHA256_RSA_PKCS
         case KeyType.EC:
-            curve = _curve(public[Attribute.EC_PARAMS])
-            point = _octets(public[Attribute.EC_POINT])
+            curve = _parse_curve(public[Attribute.EC_PARAMS])
+            point = _unwrap_octet_string(public[Attribute.EC_POINT])
             loaded = ec.EllipticCurvePublicKey.from_encoded_point(curve, point)
             large = curve.key_size > 256
-            method = alg.ECDSA_SHA384 if large else alg.ECDSA_SHA256
-            prepare = _hashing("sha384" if large else "sha256")
+            method = algorithms.ECDSA_SHA384 if large else algorithms.ECDSA_SHA256
+            prepare = _create_hash_function("sha384" if large else "sha256")
             mechanism = Mechanism.ECDSA
         case KeyType.EC_EDWARDS if public[Attribute.EC_PARAMS] in (_ED25519_OID, _ED25519_NAME):
-            loaded = load_der_public_key(_ED25519_SPKI + _octets(public[Attribute.EC_POINT]))
-            method, mechanism = alg.ED25519, Mechanism.EDDSA
+            loaded = load_der_public_key(
+                _ED25519_SPKI + _unwrap_octet_string(public[Attribute.EC_POINT])
+            )
+            method, mechanism = algorithms.ED25519, Mechanism.EDDSA
         case other:
             raise AxisError("key.unreadable", path=label, reason=f"{other} is not allowed")
-    if not alg.is_strong(loaded):
+    if not algorithms.is_strong_key(loaded):
         raise AxisError(
-            "key.unreadable", path=label, reason=f"{alg.describe_key(loaded)} is not allowed"
+            "key.unreadable", path=label, reason=f"{algorithms.describe_key(loaded)} is not allowed"
         )
     return TokenKey(
-        public=cast("alg.PublicKey", loaded),
+        public=cast("algorithms.PublicKey", loaded),
         algorithm=method,
         sign=lambda data: bytes(private.sign(prepare(data), mechanism=mechanism)),
     )
 
 
-def _hashing(name: str) -> Callable[[bytes], bytes]:
-    return lambda data: alg.digest(name, [data])
+def _create_hash_function(name: str) -> Callable[[bytes], bytes]:
+    return lambda data: algorithms.compute_digest(name, [data])
 
 
-def _curve(parameters: bytes) -> ec.EllipticCurve:
+def _parse_curve(parameters: bytes) -> ec.EllipticCurve:
     known: dict[bytes, ec.EllipticCurve] = {
         bytes.fromhex("06082a8648ce3d030107"): ec.SECP256R1(),
         bytes.fromhex("06052b81040022"): ec.SECP384R1(),
@@ -264,15 +266,15 @@ def _curve(parameters: bytes) -> ec.EllipticCurve:
     return known[parameters]
 
 
-def _octets(der: bytes) -> bytes:
+def _unwrap_octet_string(der: bytes) -> bytes:
     """Return the content of an OCTET STRING; some tokens return the point without this wrapper."""
     return der[2:] if der[:1] == b"\x04" and len(der) == der[1] + 2 else der
 
 
-def _pin(path: Path) -> str:
+def _read_pin_file(path: Path) -> str:
     try:
         mode = stat.S_IMODE(path.stat().st_mode)
-        if others_may_open(mode):
+        if is_accessible_by_others(mode):
             raise AxisError("key.permissions", path=str(path), mode=f"{mode:04o}")
         pin = read_text(path)
     except (OSError, ValueError) as error:

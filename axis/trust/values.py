@@ -8,14 +8,14 @@ from enum import StrEnum
 import msgspec
 
 
-class Shape(StrEnum):
+class SignatureShape(StrEnum):
     """The coverage of a package signature: the whole document, or the manifest."""
 
     WHOLE = "whole"  #: the whole document without the signature
     MANIFEST = "manifest"  #: the envelope by its Id, each attachment by the digest of its bytes
 
 
-class Weakness(StrEnum):
+class SignatureWeakness(StrEnum):
     """The reasons why an accepted signature is weaker than the strict profile requires."""
 
     SHA1 = "legacy-sha1"
@@ -35,12 +35,12 @@ class SignedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 class VerifiedSignature(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """A mathematically valid signature; its certificate has not been checked."""
 
-    shape: Shape
+    shape: SignatureShape
     algorithm: str  #: the URI of the signature method
     certificate_der: bytes  #: the certificate in KeyInfo, whose key made the signature
     certificate_sha256: bytes  #: SHA-256 of the certificate (32 bytes)
     spki_sha256: bytes  #: SHA-256 of its SubjectPublicKeyInfo (32 bytes)
-    weak: Weakness | None = None
+    weak: SignatureWeakness | None = None
     attachments: tuple[
         SignedAttachment, ...
     ] = ()  #: empty in the whole shape, which covers the attachments directly
@@ -51,7 +51,7 @@ class VerifiedSignature(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return tuple(attachment for attachment in self.attachments if not attachment.inline)
 
 
-class SignedForms(msgspec.Struct, frozen=True, gc=False):
+class CanonicalSignedData(msgspec.Struct, frozen=True, gc=False):
     """The canonical bytes of the first verification, for comparison by the second verifier.
 
     Large texts of attachments are represented by the marks of the skeleton.

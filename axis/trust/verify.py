@@ -23,25 +23,38 @@ from typing import Final
 
 from lxml import etree
 
-from axis.envelope.base64 import decode_pieces
-from axis.envelope.package import Steps, finish
-from axis.envelope.skeleton import Skeleton
-from axis.errors import AxisError, Place
-from axis.trust.algorithms import digest, fits, is_signature
-from axis.trust.canonical import canonical, without_signature
-from axis.trust.certificates import Certificate, read_der
-from axis.trust.forms import claim_of
-from axis.trust.profile import ENVELOPE, QCVN, Claim, ReferenceClaim, line_of
-from axis.trust.values import Shape, SignedAttachment, SignedForms, VerifiedSignature
+from axis.envelope.base64 import decode_base64_chunks
+from axis.envelope.package import StepGenerator, run_steps
+from axis.envelope.skeleton import PackageSkeleton
+from axis.errors import AxisError, ErrorLocation
+from axis.trust.algorithms import compute_digest, is_key_compatible, is_valid_signature
+from axis.trust.canonical import canonicalize_element, canonicalize_unsigned
+from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.trust.forms import parse_signature_cached
+from axis.trust.profile import (
+    ENVELOPE_TAG,
+    QCVN_NAMESPACE,
+    ParsedReference,
+    ParsedSignature,
+    get_source_line,
+)
+from axis.trust.values import (
+    CanonicalSignedData,
+    SignatureShape,
+    SignedAttachment,
+    VerifiedSignature,
+)
 
-_MANIFEST: Final = f"{{{QCVN}}}edXMLBody/{{{QCVN}}}edXMLManifest/{{{QCVN}}}Reference"
-_ENCODED: Final = f"{{{QCVN}}}AttachmentEncoded"
-_ATTACHMENT: Final = f"{{{QCVN}}}Attachment"
-_CONTENT_ID: Final = f"{{{QCVN}}}ContentId"
-_NAME: Final = f"{{{QCVN}}}AttachmentName"
-_CONTENT: Final = f"{{{QCVN}}}ContentTransferEncoded"
-_LEAVES: Final = frozenset(
-    f"{{{QCVN}}}{name}"
+_MANIFEST_REFERENCE_PATH: Final = (
+    f"{{{QCVN_NAMESPACE}}}edXMLBody/{{{QCVN_NAMESPACE}}}edXMLManifest/{{{QCVN_NAMESPACE}}}Reference"
+)
+_ATTACHMENT_ENCODED_TAG: Final = f"{{{QCVN_NAMESPACE}}}AttachmentEncoded"
+_ATTACHMENT_TAG: Final = f"{{{QCVN_NAMESPACE}}}Attachment"
+_CONTENT_ID_TAG: Final = f"{{{QCVN_NAMESPACE}}}ContentId"
+_ATTACHMENT_NAME_TAG: Final = f"{{{QCVN_NAMESPACE}}}AttachmentName"
+_CONTENT_TAG: Final = f"{{{QCVN_NAMESPACE}}}ContentTransferEncoded"
+_ATTACHMENT_CHILD_TAGS: Final = frozenset(
+    f"{{{QCVN_NAMESPACE}}}{name}"
     for name in (
         "ContentId",
         "AttachmentName",
@@ -52,17 +65,19 @@ _LEAVES: Final = frozenset(
 )
 
 
-def verify(root: etree._Element, *, skeleton: Skeleton | None = None) -> VerifiedSignature:
-    """Verify the signature of a package; see :func:`verify_forms`."""
-    return verify_forms(root, skeleton=skeleton)[0]
+def verify_package_signature(
+    root: etree._Element, *, skeleton: PackageSkeleton | None = None
+) -> VerifiedSignature:
+    """Verify the signature of a package; see :func:`verify_with_canonical_data`."""
+    return verify_with_canonical_data(root, skeleton=skeleton)[0]
 
 
-def verify_forms(
+def verify_with_canonical_data(
     root: etree._Element,
     *,
-    skeleton: Skeleton | None = None,
+    skeleton: PackageSkeleton | None = None,
     apart: Mapping[str, Mapping[str, bytes]] | None = None,
-) -> tuple[VerifiedSignature, SignedForms]:
+) -> tuple[VerifiedSignature, CanonicalSignedData]:
     """Verify a package's signature without modifying the tree, also returning the signed bytes.
 
     Args:
@@ -72,40 +87,40 @@ def verify_forms(
             name.
 
     Returns:
-        The signature, and the input of :func:`axis.trust.second_verifier.compare`.
+        The signature, and the input of :func:`axis.trust.second_verifier.compare_verifiers`.
 
     Raises:
         AxisError: one of the ``signature.…`` codes, ``certificate.unreadable`` or
             ``certificate.weak-key``; all of them have fault INPUT.
     """
-    return finish(verify_steps(root, skeleton=skeleton, apart=apart))
+    return run_steps(verify_signature_in_steps(root, skeleton=skeleton, apart=apart))
 
 
-def verify_steps(
+def verify_signature_in_steps(
     root: etree._Element,
     *,
-    skeleton: Skeleton | None = None,
+    skeleton: PackageSkeleton | None = None,
     apart: Mapping[str, Mapping[str, bytes]] | None = None,
-) -> Steps[tuple[VerifiedSignature, SignedForms]]:
+) -> StepGenerator[tuple[VerifiedSignature, CanonicalSignedData]]:
     """Verify a package's signature as a generator that yields after each step.
 
-    The result is the same as that of :func:`verify_forms`.
+    The result is the same as that of :func:`verify_with_canonical_data`.
     """
-    claim = claim_of(root)
+    claim = parse_signature_cached(root)
     yield
-    certificate = read_der(claim.certificate_der)
-    signed_info = canonical(claim.signed_info)
-    _verify_value(claim, certificate, signed_info)
+    certificate = parse_der_certificate(claim.certificate_der)
+    signed_info = canonicalize_element(claim.signed_info)
+    _verify_signature_value(claim, certificate, signed_info)
     yield
-    content = root if claim.shape is Shape.WHOLE else claim.envelope
-    covered = b"".join(without_signature(content, claim.signature))
+    content = root if claim.shape is SignatureShape.WHOLE else claim.envelope
+    covered = b"".join(canonicalize_unsigned(content, claim.signature))
     restored = [covered] if skeleton is None else skeleton.restore(covered)
-    if claim.shape is Shape.MANIFEST:
+    if claim.shape is SignatureShape.MANIFEST:
         restored = [covered]  # the attachments are outside
-    _compare(claim.content, digest(claim.content.digest_name, restored))
+    _check_digest(claim.content, compute_digest(claim.content.digest_name, restored))
     attachments: tuple[SignedAttachment, ...] = ()
     contents: dict[str, bytes] = {}
-    if claim.shape is Shape.MANIFEST:
+    if claim.shape is SignatureShape.MANIFEST:
         attachments = _verify_attachments(root, claim, apart or {}, skeleton, contents)
     verified = VerifiedSignature(
         shape=claim.shape,
@@ -115,10 +130,12 @@ def verify_steps(
         spki_sha256=certificate.spki_sha256,
         attachments=attachments,
     )
-    return verified, SignedForms(covered, signed_info, claim.value, claim.content.digest, contents)
+    return verified, CanonicalSignedData(
+        covered, signed_info, claim.value, claim.content.digest, contents
+    )
 
 
-def attachment_digests(
+def compute_attachment_digests(
     root: etree._Element, apart: Mapping[str, bytes] | None = None
 ) -> dict[str, bytes]:
     """Return the SHA-256 of a package's attachments by ContentId, in the manifest's order.
@@ -128,15 +145,15 @@ def attachment_digests(
     Raises:
         AxisError: ``signature.attachment``: manifest and attachments do not match one to one.
     """
-    envelope = root.find(ENVELOPE)
-    names = {} if envelope is None else _listed(envelope)
+    envelope = root.find(ENVELOPE_TAG)
+    names = {} if envelope is None else _read_manifest_names(envelope)
     digests: dict[str, bytes] = {}
-    for attachment in [] if envelope is None else _inline(root, envelope):
-        content_id = _content_id(attachment)
+    for attachment in [] if envelope is None else _list_inline_attachments(root, envelope):
+        content_id = _get_content_id(attachment)
         if content_id not in names or content_id in digests:
             reason = "it came twice" if content_id in digests else "it is not listed"
             raise AxisError("signature.attachment", content_id=content_id, reason=reason)
-        digests[content_id] = _digest_of(attachment, content_id, "sha256", None)
+        digests[content_id] = _compute_attachment_digest(attachment, content_id, "sha256", None)
     for content_id, value in (apart or {}).items():
         if content_id not in names or content_id in digests:
             reason = "it is inside too" if content_id in digests else "it is not listed"
@@ -149,18 +166,20 @@ def attachment_digests(
     return {content_id: digests[content_id] for content_id in names}
 
 
-def _verify_value(claim: Claim, certificate: Certificate, signed_info: bytes) -> None:
-    if not fits(claim.method, certificate.key):
+def _verify_signature_value(
+    claim: ParsedSignature, certificate: Certificate, signed_info: bytes
+) -> None:
+    if not is_key_compatible(claim.method, certificate.key):
         raise AxisError(
             "signature.algorithm",
             got=claim.algorithm,
             reason="the certificate's key is of another kind",
         )
-    if not is_signature(claim.method, certificate.key, claim.value, signed_info):
+    if not is_valid_signature(claim.method, certificate.key, claim.value, signed_info):
         raise AxisError("signature.value-mismatch")
 
 
-def _compare(reference: ReferenceClaim, actual: bytes) -> None:
+def _check_digest(reference: ParsedReference, actual: bytes) -> None:
     if not hmac.compare_digest(reference.digest, actual):
         raise AxisError(
             "signature.digest-mismatch",
@@ -172,24 +191,24 @@ def _compare(reference: ReferenceClaim, actual: bytes) -> None:
 
 def _verify_attachments(
     root: etree._Element,
-    claim: Claim,
+    claim: ParsedSignature,
     apart: Mapping[str, Mapping[str, bytes]],
-    skeleton: Skeleton | None,
+    skeleton: PackageSkeleton | None,
     contents: dict[str, bytes],
 ) -> tuple[SignedAttachment, ...]:
     """Match manifest, references and attachments one to one, and compare every digest."""
-    names = _listed(claim.envelope)
+    names = _read_manifest_names(claim.envelope)
     signed = {reference.uri.removeprefix("cid:"): reference for reference in claim.attachments}
     for content_id in names.keys() ^ signed.keys():
         reason = "it is listed and not signed" if content_id in names else "it is not listed"
         raise AxisError("signature.attachment", content_id=content_id, reason=reason)
     inline: set[str] = set()
-    for attachment in _inline(root, claim.envelope):
-        content_id = _content_id(attachment)
+    for attachment in _list_inline_attachments(root, claim.envelope):
+        content_id = _get_content_id(attachment)
         if content_id not in signed or content_id in inline:
             reason = "it came twice" if content_id in inline else "it is neither listed nor signed"
             raise AxisError("signature.attachment", content_id=content_id, reason=reason)
-        inline_name = attachment.findtext(_NAME)
+        inline_name = attachment.findtext(_ATTACHMENT_NAME_TAG)
         if inline_name is not None and inline_name != names[content_id]:
             raise AxisError(
                 "signature.attachment",
@@ -198,13 +217,13 @@ def _verify_attachments(
             )
         inline.add(content_id)
         reference = signed[content_id]
-        actual = _digest_of(attachment, content_id, reference.digest_name, skeleton)
-        _compare(reference, actual)
+        actual = _compute_attachment_digest(attachment, content_id, reference.digest_name, skeleton)
+        _check_digest(reference, actual)
         contents[content_id] = actual
     for content_id, digests in apart.items():
         if content_id in signed and content_id not in inline:
             reference = signed[content_id]
-            _compare(reference, digests.get(reference.digest_name, b""))
+            _check_digest(reference, digests.get(reference.digest_name, b""))
     return tuple(
         SignedAttachment(
             content_id=content_id,
@@ -216,74 +235,78 @@ def _verify_attachments(
     )
 
 
-def _inline(root: etree._Element, envelope: etree._Element) -> list[etree._Element]:
+def _list_inline_attachments(
+    root: etree._Element, envelope: etree._Element
+) -> list[etree._Element]:
     """Return the inline attachments, refusing any other content outside the envelope."""
     attachments: list[etree._Element] = []
-    _refuse_uncovered(root, root.attrib)
+    _refuse_unsigned_content(root, root.attrib)
     for part in root:
         if part is envelope:
             continue
-        if part.tag != _ENCODED or part is not root.find(_ENCODED):
+        if part.tag != _ATTACHMENT_ENCODED_TAG or part is not root.find(_ATTACHMENT_ENCODED_TAG):
             raise AxisError(
-                "signature.uncovered", element=str(part.tag), place=Place(line=line_of(part))
+                "signature.uncovered",
+                element=str(part.tag),
+                place=ErrorLocation(line=get_source_line(part)),
             )
-        _refuse_uncovered(part, part.attrib)
+        _refuse_unsigned_content(part, part.attrib)
         for element in part:
-            _refuse_uncovered(element, element.attrib)
-            if element.tag != _ATTACHMENT:
+            _refuse_unsigned_content(element, element.attrib)
+            if element.tag != _ATTACHMENT_TAG:
                 raise AxisError(
                     "signature.uncovered",
                     element=str(element.tag),
-                    place=Place(line=line_of(element)),
+                    place=ErrorLocation(line=get_source_line(element)),
                 )
             for leaf in element:
-                if len(leaf) or leaf.tag not in _LEAVES:
+                if len(leaf) or leaf.tag not in _ATTACHMENT_CHILD_TAGS:
                     raise AxisError(
                         "signature.uncovered",
                         element=str(leaf.tag),
-                        place=Place(line=line_of(leaf)),
+                        place=ErrorLocation(line=get_source_line(leaf)),
                     )
             attachments.append(element)
     return attachments
 
 
-def _refuse_uncovered(element: etree._Element, attributes: Sized) -> None:
+def _refuse_unsigned_content(element: etree._Element, attributes: Sized) -> None:
     texts = [element.text, *(child.tail for child in element)]
     if attributes or any(text and text.strip() for text in texts):
         name = etree.QName(element).localname
         raise AxisError(
             "signature.uncovered",
             element=f"text or an attribute of {name}",
-            place=Place(line=line_of(element)),
+            place=ErrorLocation(line=get_source_line(element)),
         )
 
 
-def _listed(envelope: etree._Element) -> dict[str, str | None]:
+def _read_manifest_names(envelope: etree._Element) -> dict[str, str | None]:
     """Return the attachment names in the manifest, by ContentId."""
     names: dict[str, str | None] = {}
-    for reference in envelope.iterfind(_MANIFEST):
-        content_id = _content_id(reference)
+    for reference in envelope.iterfind(_MANIFEST_REFERENCE_PATH):
+        content_id = _get_content_id(reference)
         if content_id in names:
             raise AxisError(
                 "signature.attachment", content_id=content_id, reason="it is listed twice"
             )
-        names[content_id] = reference.findtext(_NAME)
+        names[content_id] = reference.findtext(_ATTACHMENT_NAME_TAG)
     return names
 
 
-def _content_id(element: etree._Element) -> str:
-    ids = element.findall(_CONTENT_ID)
+def _get_content_id(element: etree._Element) -> str:
+    ids = element.findall(_CONTENT_ID_TAG)
     text = (ids[0].text or "").strip() if len(ids) == 1 and not len(ids[0]) else ""
     if not text:
         raise AxisError("signature.attachment", content_id="–", reason="it has not one ContentId")
     return text.removeprefix("cid:")
 
 
-def _digest_of(
-    attachment: etree._Element, content_id: str, digest_name: str, skeleton: Skeleton | None
+def _compute_attachment_digest(
+    attachment: etree._Element, content_id: str, digest_name: str, skeleton: PackageSkeleton | None
 ) -> bytes:
     """Return a digest of the decoded bytes of an inline attachment."""
-    contents = attachment.findall(_CONTENT)
+    contents = attachment.findall(_CONTENT_TAG)
     if len(contents) != 1 or len(contents[0]):
         raise AxisError(
             "signature.attachment", content_id=content_id, reason="it has not one content"
@@ -291,7 +314,7 @@ def _digest_of(
     text = contents[0].text or ""
     number = None if skeleton is None else skeleton.number(text)
     if skeleton is None or number is None:
-        return digest(digest_name, decode_pieces(text))
+        return compute_digest(digest_name, decode_base64_chunks(text))
     if digest_name == "sha256":
         return skeleton.content(number).sha256
-    return digest(digest_name, skeleton.decoded(number))
+    return compute_digest(digest_name, skeleton.decoded(number))

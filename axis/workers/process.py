@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
 
-def keep_files_private(mask: int = 0o077) -> None:
+def restrict_file_permissions(mask: int = 0o077) -> None:
     """Restrict the umask so that other accounts cannot open newly created files.
 
     The setting applies to this process and its children.
@@ -27,11 +27,11 @@ def run_until_signal(work: Callable[[asyncio.Event], Awaitable[None]]) -> None:
                 asyncio.get_running_loop().add_signal_handler(number, stop.set)
         await work(stop)
 
-    with asyncio.Runner(loop_factory=loop_factory()) as runner:
+    with asyncio.Runner(loop_factory=get_event_loop_factory()) as runner:
         runner.run(run())
 
 
-def loop_factory() -> type[asyncio.AbstractEventLoop] | None:
+def get_event_loop_factory() -> type[asyncio.AbstractEventLoop] | None:
     """Return the uvloop event loop class if available, or None for Python's default loop."""
     try:
         import uvloop

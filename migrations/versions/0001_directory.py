@@ -7,7 +7,7 @@ from typing import Any
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Facts, Instant, Serial
+from axis.store.tables.base import JsonType, SerialType, UtcTimestamp
 
 revision = "0001_directory"
 down_revision = None
@@ -46,17 +46,17 @@ def upgrade() -> None:
         "directory_change",
         sa.Column("version", sa.BigInteger(), autoincrement=False, nullable=False),
         sa.Column("kind", sa.String(32), nullable=False),
-        sa.Column("recorded_at", Instant(), nullable=False),
+        sa.Column("recorded_at", UtcTimestamp(), nullable=False),
         sa.Column("recorded_by", sa.String(255), nullable=False),
         sa.Column("legal_basis", sa.Text(), nullable=False),
-        sa.Column("facts", Facts, nullable=False),
+        sa.Column("facts", JsonType, nullable=False),
         sa.PrimaryKeyConstraint("version", name="pk_directory_change"),
     )
     op.create_table(
         "directory_source",
         sa.Column("file", sa.String(128), nullable=False),
         sa.Column("line", sa.Integer(), autoincrement=False, nullable=False),
-        sa.Column("cells", Facts, nullable=False),
+        sa.Column("cells", JsonType, nullable=False),
         sa.Column("since_version", sa.BigInteger(), nullable=False),
         sa.PrimaryKeyConstraint("file", "line", name="pk_directory_source"),
     )
@@ -126,7 +126,7 @@ def upgrade() -> None:
         sa.Column("succession_id", sa.String(64), nullable=False),
         sa.Column("kind", sa.String(16), nullable=False),
         sa.Column("successor_id", sa.String(64)),
-        sa.Column("effective_at", Instant(), nullable=False),
+        sa.Column("effective_at", UtcTimestamp(), nullable=False),
         sa.Column("legal_basis", sa.Text(), nullable=False),
     )
     _facts(
@@ -162,7 +162,7 @@ def _facts(name: str, subject: str, *columns: sa.schema.SchemaItem) -> None:
     """Create a table of facts that are believed from one version until another."""
     op.create_table(
         name,
-        sa.Column("id", Serial, nullable=False),
+        sa.Column("id", SerialType, nullable=False),
         sa.Column(subject, sa.String(64), nullable=False),
         *(item for item in columns if isinstance(item, sa.Column)),
         sa.Column("since_version", sa.BigInteger(), nullable=False),
@@ -182,8 +182,8 @@ def _facts(name: str, subject: str, *columns: sa.schema.SchemaItem) -> None:
 
 def _validity() -> tuple[sa.schema.SchemaItem, ...]:
     return (
-        sa.Column("valid_from", Instant()),
-        sa.Column("valid_to", Instant()),
+        sa.Column("valid_from", UtcTimestamp()),
+        sa.Column("valid_to", UtcTimestamp()),
         sa.CheckConstraint("valid_from < valid_to", name="validity"),
     )
 

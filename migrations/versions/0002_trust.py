@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Instant, Serial
+from axis.store.tables.base import DigestType, SerialType, UtcTimestamp
 
 revision = "0002_trust"
 down_revision = "0001_directory"
@@ -24,16 +24,16 @@ def upgrade() -> None:
     op.execute("insert into trust_version (id, version) values (1, 0)")
     op.create_table(
         "certificate",
-        sa.Column("sha256", Digest, nullable=False),
-        sa.Column("spki_sha256", Digest, nullable=False),
+        sa.Column("sha256", DigestType, nullable=False),
+        sa.Column("spki_sha256", DigestType, nullable=False),
         sa.Column("der", sa.LargeBinary(), nullable=False),
         sa.Column("subject", sa.Text(), nullable=False),
         sa.Column("issuer", sa.Text(), nullable=False),
         sa.Column("serial", sa.String(64), nullable=False),
-        sa.Column("not_before", Instant(), nullable=False),
-        sa.Column("not_after", Instant(), nullable=False),
-        sa.Column("registered_at", Instant(), nullable=False),
-        sa.Column("revoked_at", Instant()),
+        sa.Column("not_before", UtcTimestamp(), nullable=False),
+        sa.Column("not_after", UtcTimestamp(), nullable=False),
+        sa.Column("registered_at", UtcTimestamp(), nullable=False),
+        sa.Column("revoked_at", UtcTimestamp()),
         sa.Column("revocation_reason", sa.Text()),
         sa.PrimaryKeyConstraint("sha256", name="pk_certificate"),
     )
@@ -41,11 +41,11 @@ def upgrade() -> None:
     op.create_index("ix_certificate_not_after", "certificate", ["not_after"])
     op.create_table(
         "certificate_binding",
-        sa.Column("id", Serial, nullable=False),
-        sa.Column("certificate_sha256", Digest, nullable=False),
+        sa.Column("id", SerialType, nullable=False),
+        sa.Column("certificate_sha256", DigestType, nullable=False),
         sa.Column("office_id", sa.String(64), nullable=False),
-        sa.Column("valid_from", Instant(), nullable=False),
-        sa.Column("valid_to", Instant()),
+        sa.Column("valid_from", UtcTimestamp(), nullable=False),
+        sa.Column("valid_to", UtcTimestamp()),
         sa.PrimaryKeyConstraint("id", name="pk_certificate_binding"),
         sa.ForeignKeyConstraint(
             ["certificate_sha256"],
@@ -65,9 +65,9 @@ def upgrade() -> None:
         "signature_policy",
         sa.Column("system_id", sa.String(64), nullable=False),
         sa.Column("policy", sa.String(16), nullable=False),
-        sa.Column("until", Instant(), nullable=False),
+        sa.Column("until", UtcTimestamp(), nullable=False),
         sa.Column("reason", sa.Text(), nullable=False),
-        sa.Column("set_at", Instant(), nullable=False),
+        sa.Column("set_at", UtcTimestamp(), nullable=False),
         sa.CheckConstraint("policy in ('strict', 'legacy-sha1', 'legacy-unsigned')", name="policy"),
         sa.PrimaryKeyConstraint("system_id", name="pk_signature_policy"),
     )

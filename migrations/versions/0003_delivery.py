@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Facts, Instant
+from axis.store.tables.base import DigestType, JsonType, UtcTimestamp
 
 revision = "0003_delivery"
 down_revision = "0002_trust"
@@ -25,13 +25,13 @@ def upgrade() -> None:
         "package",
         sa.Column("id", sa.Uuid, primary_key=True),
         sa.Column("system_id", sa.String(64), nullable=False),
-        sa.Column("digest", Digest, nullable=False),
+        sa.Column("digest", DigestType, nullable=False),
         sa.Column("size_bytes", sa.BigInteger, nullable=False),
         sa.Column("door", sa.String(16), nullable=False),
-        sa.Column("received_at", Instant, nullable=False),
-        sa.Column("decided_at", Instant, nullable=False),
+        sa.Column("received_at", UtcTimestamp, nullable=False),
+        sa.Column("decided_at", UtcTimestamp, nullable=False),
         sa.Column("accepted", sa.Boolean, nullable=False),
-        sa.Column("refusal", Facts),
+        sa.Column("refusal", JsonType),
         sa.Column("kind", sa.String(16)),
         sa.Column("document_id", sa.String(255)),
         sa.Column("sign", sa.String(128)),
@@ -44,7 +44,7 @@ def upgrade() -> None:
         sa.Column("status_code", sa.String(2)),
         sa.Column("priority", sa.SmallInteger),
         sa.Column("due_on", sa.Date),
-        sa.Column("certificate", Digest),
+        sa.Column("certificate", DigestType),
         sa.Column("weak", sa.String(32)),
         sa.Column("purged", sa.Boolean, nullable=False, server_default=sa.false()),
         sa.UniqueConstraint("system_id", "digest", name="uq_package_system_id_digest"),
@@ -82,11 +82,11 @@ def upgrade() -> None:
         sa.Column("lane", sa.String(8), nullable=False),
         sa.Column("state", sa.String(16), nullable=False),
         sa.Column("held_reason", sa.String(64)),
-        sa.Column("routed_at", Instant, nullable=False),
-        sa.Column("offered_at", Instant),
-        sa.Column("fetched_at", Instant),
-        sa.Column("confirmed_at", Instant),
-        sa.Column("ended_at", Instant),
+        sa.Column("routed_at", UtcTimestamp, nullable=False),
+        sa.Column("offered_at", UtcTimestamp),
+        sa.Column("fetched_at", UtcTimestamp),
+        sa.Column("confirmed_at", UtcTimestamp),
+        sa.Column("ended_at", UtcTimestamp),
         sa.Column("status_code", sa.String(2)),
         sa.Column("tries", sa.SmallInteger, nullable=False, server_default="0"),
         sa.Column("redirect_of", sa.Uuid),

@@ -5,15 +5,15 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Instant, Serial
+from axis.store.tables.base import DigestType, SerialType, UtcTimestamp
 from axis.store.tables.ledger import (
     CHECKPOINT_KEYS,
     COSIGNATURE_KEYS,
     ENTRY_KEYS,
-    RECORDING_EXPORTS,
+    EXPORT_FUNCTION_STATEMENTS,
     TIMESTAMP_KEYS,
-    triggers_on_postgresql,
-    triggers_on_sqlite,
+    build_postgresql_triggers,
+    build_sqlite_triggers,
 )
 
 revision = "0004_ledger"
@@ -60,7 +60,7 @@ _RIGHTS = {
 def upgrade() -> None:
     op.create_table(
         "ledger_inbox",
-        sa.Column("position", Serial, nullable=False),
+        sa.Column("position", SerialType, nullable=False),
         *_entry_columns(),
         sa.PrimaryKeyConstraint("position", name="pk_ledger_inbox"),
         sa.UniqueConstraint("entry_id", name="uq_ledger_inbox_entry_id"),
@@ -86,7 +86,7 @@ def upgrade() -> None:
         sa.Column("id", sa.SmallInteger(), autoincrement=False, nullable=False),
         sa.Column("epoch", sa.BigInteger(), nullable=False),
         sa.Column("holder", sa.String(255), nullable=False),
-        sa.Column("taken_at", Instant(), nullable=False),
+        sa.Column("taken_at", UtcTimestamp(), nullable=False),
         sa.CheckConstraint("id = 1", name="ck_ledger_notary_one"),
         sa.PrimaryKeyConstraint("id", name="pk_ledger_notary"),
     )
@@ -94,9 +94,9 @@ def upgrade() -> None:
         "ledger_checkpoint",
         sa.Column("log", sa.SmallInteger(), autoincrement=False, nullable=False),
         sa.Column("size", sa.BigInteger(), autoincrement=False, nullable=False),
-        sa.Column("root", Digest, nullable=False),
+        sa.Column("root", DigestType, nullable=False),
         sa.Column("note", sa.Text(), nullable=False),
-        sa.Column("signed_at", Instant(), nullable=False),
+        sa.Column("signed_at", UtcTimestamp(), nullable=False),
         sa.PrimaryKeyConstraint("log", "size", name="pk_ledger_checkpoint"),
     )
     op.create_table(
@@ -105,15 +105,15 @@ def upgrade() -> None:
         sa.Column("size", sa.BigInteger(), autoincrement=False, nullable=False),
         sa.Column("witness", sa.String(255), nullable=False),
         sa.Column("line", sa.Text(), nullable=False),
-        sa.Column("cosigned_at", Instant(), nullable=False),
+        sa.Column("cosigned_at", UtcTimestamp(), nullable=False),
         sa.PrimaryKeyConstraint("log", "size", "witness", name="pk_ledger_cosignature"),
     )
     op.create_table(
         "ledger_timestamp",
-        sa.Column("number", Serial, nullable=False),
+        sa.Column("number", SerialType, nullable=False),
         sa.Column("log", sa.SmallInteger(), nullable=False),
         sa.Column("size", sa.BigInteger(), nullable=False),
-        sa.Column("asked_at", Instant(), nullable=False),
+        sa.Column("asked_at", UtcTimestamp(), nullable=False),
         sa.Column("token", sa.LargeBinary(), nullable=True),
         sa.Column("failure", sa.Text(), nullable=True),
         sa.PrimaryKeyConstraint("number", name="pk_ledger_timestamp"),
@@ -122,7 +122,7 @@ def upgrade() -> None:
     for table, keys in _ONLY_GROW:
         _only_grows(table, keys)
     if op.get_bind().dialect.name == "postgresql":
-        for statement in RECORDING_EXPORTS:
+        for statement in EXPORT_FUNCTION_STATEMENTS:
             op.execute(sa.text(statement.replace(":", "\\:")))
     _grant_rights()
 
@@ -149,8 +149,8 @@ def _entry_columns() -> list[sa.Column[object]]:
         sa.Column("package_id", sa.Uuid(), nullable=False),
         sa.Column("delivery_id", sa.Uuid(), nullable=True),
         sa.Column("leaf", sa.LargeBinary(), nullable=False),
-        sa.Column("leaf_hash", Digest, nullable=False),
-        sa.Column("salt", Digest, nullable=False),
+        sa.Column("leaf_hash", DigestType, nullable=False),
+        sa.Column("salt", DigestType, nullable=False),
         sa.Column("opening", sa.LargeBinary(), nullable=False),
     ]
 
@@ -158,7 +158,7 @@ def _entry_columns() -> list[sa.Column[object]]:
 def _only_grows(table: str, keys: tuple[str, ...]) -> None:
     postgresql = op.get_bind().dialect.name == "postgresql"
     for statement in (
-        triggers_on_postgresql(table) if postgresql else triggers_on_sqlite(table, keys)
+        build_postgresql_triggers(table) if postgresql else build_sqlite_triggers(table, keys)
     ):
         op.execute(sa.text(statement))  # text() doubles the % that the driver would read
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Facts, Instant
+from axis.store.tables.base import DigestType, JsonType, UtcTimestamp
 
 revision = "0005_delivery_life"
 down_revision = "0004_ledger"
@@ -43,8 +43,8 @@ def upgrade() -> None:
         sa.Column("office_id", sa.String(64), nullable=False),
         sa.Column("kind", sa.String(16), nullable=False),
         sa.Column("outcome", sa.String(16), nullable=False),
-        sa.Column("asked_at", Instant, nullable=False),
-        sa.Column("answered_at", Instant),
+        sa.Column("asked_at", UtcTimestamp, nullable=False),
+        sa.Column("answered_at", UtcTimestamp),
         sa.Column("answer_package_id", sa.Uuid),
     )
     op.create_index("ix_change_request_target", "change_request", ["target_package_id"])
@@ -52,18 +52,18 @@ def upgrade() -> None:
         "system_health",
         sa.Column("system_id", sa.String(64), primary_key=True),
         sa.Column("failures", sa.Integer, nullable=False),
-        sa.Column("next_try_at", Instant),
-        sa.Column("opened_at", Instant),
+        sa.Column("next_try_at", UtcTimestamp),
+        sa.Column("opened_at", UtcTimestamp),
         sa.Column("reason", sa.Text, nullable=False),
     )
     op.create_table(
         "operator_act",
         sa.Column("id", sa.Uuid, primary_key=True),
-        sa.Column("at", Instant, nullable=False),
+        sa.Column("at", UtcTimestamp, nullable=False),
         sa.Column("act", sa.String(16), nullable=False),
         sa.Column("who", sa.String(255), nullable=False),
         sa.Column("why", sa.Text, nullable=False),
-        sa.Column("chosen", Facts, nullable=False),
+        sa.Column("chosen", JsonType, nullable=False),
         sa.Column("deliveries", sa.Integer, nullable=False),
     )
     op.create_index("ix_operator_act_at", "operator_act", ["at"])
@@ -71,27 +71,27 @@ def upgrade() -> None:
         "reminder",
         _delivery("delivery_id", "reminder", primary_key=True),
         sa.Column("kind", sa.String(16), primary_key=True),
-        sa.Column("at", Instant, nullable=False),
+        sa.Column("at", UtcTimestamp, nullable=False),
         sa.Column("contact", sa.Text, nullable=False),
     )
     op.create_table(
         "legal_hold",
         sa.Column("id", sa.Uuid, primary_key=True),
         _package("package_id", "legal_hold", nullable=False),
-        sa.Column("set_at", Instant, nullable=False),
+        sa.Column("set_at", UtcTimestamp, nullable=False),
         sa.Column("set_by", sa.String(255), nullable=False),
         sa.Column("why", sa.Text, nullable=False),
-        sa.Column("lifted_at", Instant),
+        sa.Column("lifted_at", UtcTimestamp),
         sa.Column("lifted_by", sa.String(255)),
     )
     op.create_index("ix_legal_hold_package_id", "legal_hold", ["package_id"])
     op.create_table(
         "body_purge",
         _package("package_id", "body_purge", primary_key=True),
-        sa.Column("digest", Digest, nullable=False),
+        sa.Column("digest", DigestType, nullable=False),
         sa.Column("retention", sa.String(16), nullable=False),
-        sa.Column("recorded_at", Instant, nullable=False),
-        sa.Column("removed_at", Instant),
+        sa.Column("recorded_at", UtcTimestamp, nullable=False),
+        sa.Column("removed_at", UtcTimestamp),
     )
     op.create_index("ix_body_purge_digest", "body_purge", ["digest"])
     op.create_index(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Instant, Serial
+from axis.store.tables.base import DigestType, SerialType, UtcTimestamp
 
 revision = "0006_access"
 down_revision = "0005_delivery_life"
@@ -26,13 +26,13 @@ def upgrade() -> None:
         "access_token",
         sa.Column("id", sa.String(16), nullable=False),
         sa.Column("system_id", sa.String(64), nullable=False),
-        sa.Column("digest", Digest, nullable=False),
+        sa.Column("digest", DigestType, nullable=False),
         sa.Column("scopes", sa.Text(), nullable=False),
         sa.Column("note", sa.Text(), nullable=False),
-        sa.Column("created_at", Instant(), nullable=False),
+        sa.Column("created_at", UtcTimestamp(), nullable=False),
         sa.Column("created_by", sa.String(255), nullable=False),
-        sa.Column("expires_at", Instant()),
-        sa.Column("revoked_at", Instant()),
+        sa.Column("expires_at", UtcTimestamp()),
+        sa.Column("revoked_at", UtcTimestamp()),
         sa.PrimaryKeyConstraint("id", name="pk_access_token"),
     )
     op.create_index("ix_access_token_system_id", "access_token", ["system_id"])
@@ -42,23 +42,23 @@ def upgrade() -> None:
         sa.Column("system_id", sa.String(64), nullable=False),
         sa.Column("sealed", sa.LargeBinary(), nullable=False),
         sa.Column("note", sa.Text(), nullable=False),
-        sa.Column("created_at", Instant(), nullable=False),
+        sa.Column("created_at", UtcTimestamp(), nullable=False),
         sa.Column("created_by", sa.String(255), nullable=False),
-        sa.Column("expires_at", Instant()),
-        sa.Column("revoked_at", Instant()),
+        sa.Column("expires_at", UtcTimestamp()),
+        sa.Column("revoked_at", UtcTimestamp()),
         sa.PrimaryKeyConstraint("id", name="pk_access_secret"),
     )
     op.create_index("ix_access_secret_system_id", "access_secret", ["system_id"])
     op.create_table(
         "access_certificate",
-        sa.Column("id", Serial, nullable=False),
-        sa.Column("certificate_sha256", Digest, nullable=False),
+        sa.Column("id", SerialType, nullable=False),
+        sa.Column("certificate_sha256", DigestType, nullable=False),
         sa.Column("system_id", sa.String(64), nullable=False),
         sa.Column("scopes", sa.Text(), nullable=False),
-        sa.Column("created_at", Instant(), nullable=False),
+        sa.Column("created_at", UtcTimestamp(), nullable=False),
         sa.Column("created_by", sa.String(255), nullable=False),
-        sa.Column("expires_at", Instant()),
-        sa.Column("revoked_at", Instant()),
+        sa.Column("expires_at", UtcTimestamp()),
+        sa.Column("revoked_at", UtcTimestamp()),
         sa.PrimaryKeyConstraint("id", name="pk_access_certificate"),
         sa.ForeignKeyConstraint(
             ["certificate_sha256"],
@@ -72,7 +72,7 @@ def upgrade() -> None:
         sa.Column("system_id", sa.String(64), nullable=False),
         sa.Column("key", sa.String(255), nullable=False),
         sa.Column("package_id", sa.Uuid(), nullable=False),
-        sa.Column("used_at", Instant(), nullable=False),
+        sa.Column("used_at", UtcTimestamp(), nullable=False),
         sa.PrimaryKeyConstraint("system_id", "key", name="pk_idempotency_key"),
     )
     op.create_index("ix_idempotency_key_used_at", "idempotency_key", ["used_at"])

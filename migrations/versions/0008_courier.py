@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Instant
+from axis.store.tables.base import DigestType, UtcTimestamp
 
 revision = "0008_courier"
 down_revision = "0007_parts"
@@ -18,7 +18,7 @@ def upgrade() -> None:
         "webhook",
         sa.Column("system_id", sa.String(64), nullable=False),
         sa.Column("url", sa.Text(), nullable=False),
-        sa.Column("set_at", Instant(), nullable=False),
+        sa.Column("set_at", UtcTimestamp(), nullable=False),
         sa.Column("set_by", sa.String(255), nullable=False),
         sa.PrimaryKeyConstraint("system_id", name="pk_webhook"),
     )
@@ -26,10 +26,10 @@ def upgrade() -> None:
         "webhook_push",
         sa.Column("delivery_id", sa.Uuid(), nullable=False),
         sa.Column("system_id", sa.String(64), nullable=False),
-        sa.Column("asked_at", Instant(), nullable=False),
+        sa.Column("asked_at", UtcTimestamp(), nullable=False),
         sa.Column("tries", sa.Integer(), nullable=False),
-        sa.Column("due_at", Instant()),
-        sa.Column("told_at", Instant()),
+        sa.Column("due_at", UtcTimestamp()),
+        sa.Column("told_at", UtcTimestamp()),
         sa.Column("answer", sa.Text()),
         sa.PrimaryKeyConstraint("delivery_id", name="pk_webhook_push"),
     )
@@ -44,26 +44,26 @@ def upgrade() -> None:
         "webhook_health",
         sa.Column("system_id", sa.String(64), nullable=False),
         sa.Column("failures", sa.Integer(), nullable=False),
-        sa.Column("next_try_at", Instant()),
-        sa.Column("opened_at", Instant()),
+        sa.Column("next_try_at", UtcTimestamp()),
+        sa.Column("opened_at", UtcTimestamp()),
         sa.Column("reason", sa.Text(), nullable=False),
         sa.PrimaryKeyConstraint("system_id", name="pk_webhook_health"),
     )
     op.create_table(
         "enrollment",
         sa.Column("id", sa.String(12), nullable=False),
-        sa.Column("digest", Digest, nullable=False),
+        sa.Column("digest", DigestType, nullable=False),
         sa.Column("office_code", sa.String(64), nullable=False),
         sa.Column("system_id", sa.String(64), nullable=False),
         sa.Column("state", sa.String(16), nullable=False),
-        sa.Column("created_at", Instant(), nullable=False),
+        sa.Column("created_at", UtcTimestamp(), nullable=False),
         sa.Column("created_by", sa.String(255), nullable=False),
-        sa.Column("expires_at", Instant(), nullable=False),
+        sa.Column("expires_at", UtcTimestamp(), nullable=False),
         sa.Column("spki", sa.LargeBinary()),
         sa.Column("request_pem", sa.Text()),
         sa.Column("certificate_der", sa.LargeBinary()),
-        sa.Column("requested_at", Instant()),
-        sa.Column("decided_at", Instant()),
+        sa.Column("requested_at", UtcTimestamp()),
+        sa.Column("decided_at", UtcTimestamp()),
         sa.Column("decided_by", sa.String(255)),
         sa.Column("why", sa.Text()),
         sa.Column("token_id", sa.String(16)),

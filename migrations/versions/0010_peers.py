@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Instant
+from axis.store.tables.base import UtcTimestamp
 
 revision = "0010_peers"
 down_revision = "0009_people"
@@ -21,9 +21,9 @@ def upgrade() -> None:
         sa.Column("url", sa.Text, nullable=False),
         sa.Column("token_file", sa.Text, nullable=False),
         sa.Column("ca_file", sa.Text),
-        sa.Column("added_at", Instant(), nullable=False),
-        sa.Column("answered_at", Instant()),
-        sa.Column("failed_at", Instant()),
+        sa.Column("added_at", UtcTimestamp(), nullable=False),
+        sa.Column("answered_at", UtcTimestamp()),
+        sa.Column("failed_at", UtcTimestamp()),
         sa.Column("failure", sa.Text),
     )
     op.create_table(
@@ -37,9 +37,9 @@ def upgrade() -> None:
         sa.Column("system_id", sa.String(64), nullable=False),
         sa.Column("package_id", sa.Uuid, nullable=False),
         sa.Column("entry", sa.String(255), nullable=False),
-        sa.Column("accepted_at", Instant(), nullable=False),
-        sa.Column("asked_at", Instant(), nullable=False),
-        sa.Column("ask_at", Instant()),
+        sa.Column("accepted_at", UtcTimestamp(), nullable=False),
+        sa.Column("asked_at", UtcTimestamp(), nullable=False),
+        sa.Column("ask_at", UtcTimestamp()),
     )
     op.create_index(
         "ix_peer_relay_ask_at",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Facts, Instant
+from axis.store.tables.base import JsonType, UtcTimestamp
 
 revision = "0011_operations"
 down_revision = "0010_peers"
@@ -18,20 +18,20 @@ def upgrade() -> None:
     op.create_table(
         "check_result",
         sa.Column("name", sa.String(32), primary_key=True),
-        sa.Column("at", Instant(), nullable=False),
+        sa.Column("at", UtcTimestamp(), nullable=False),
         sa.Column("verdict", sa.String(16), nullable=False),
-        sa.Column("facts", Facts, nullable=False),
-        sa.Column("troubles", Facts, nullable=False),
+        sa.Column("facts", JsonType, nullable=False),
+        sa.Column("troubles", JsonType, nullable=False),
     )
     op.create_table(
         "alarm_care",
         sa.Column("code", sa.String(64), primary_key=True),
         sa.Column("subject", sa.String(512), primary_key=True),
-        sa.Column("first_at", Instant(), nullable=False),
-        sa.Column("told_at", Instant()),
+        sa.Column("first_at", UtcTimestamp(), nullable=False),
+        sa.Column("told_at", UtcTimestamp()),
         sa.Column("told", sa.SmallInteger, nullable=False),
-        sa.Column("escalated_at", Instant()),
-        sa.Column("acked_at", Instant()),
+        sa.Column("escalated_at", UtcTimestamp()),
+        sa.Column("acked_at", UtcTimestamp()),
         sa.Column("acked_by", sa.String(255)),
         sa.Column("why", sa.Text),
     )
@@ -40,8 +40,8 @@ def upgrade() -> None:
         sa.Column("id", sa.Uuid, primary_key=True),
         sa.Column("code", sa.String(64), nullable=False),
         sa.Column("subject", sa.String(512), nullable=False),
-        sa.Column("until", Instant(), nullable=False),
-        sa.Column("made_at", Instant(), nullable=False),
+        sa.Column("until", UtcTimestamp(), nullable=False),
+        sa.Column("made_at", UtcTimestamp(), nullable=False),
         sa.Column("made_by", sa.String(255), nullable=False),
         sa.Column("why", sa.Text),
     )
@@ -51,11 +51,11 @@ def upgrade() -> None:
         sa.Column("channel", sa.String(16), nullable=False),
         sa.Column("target", sa.Text, nullable=False),
         sa.Column("kind", sa.String(16), nullable=False),
-        sa.Column("alarms", Facts, nullable=False),
-        sa.Column("made_at", Instant(), nullable=False),
-        sa.Column("due_at", Instant()),
+        sa.Column("alarms", JsonType, nullable=False),
+        sa.Column("made_at", UtcTimestamp(), nullable=False),
+        sa.Column("due_at", UtcTimestamp()),
         sa.Column("tries", sa.Integer, nullable=False),
-        sa.Column("sent_at", Instant()),
+        sa.Column("sent_at", UtcTimestamp()),
         sa.Column("answer", sa.Text),
     )
     op.create_index(

@@ -6,7 +6,7 @@ import sqlalchemy as sa
 from alembic import op
 from sqlalchemy.dialects import postgresql
 
-from axis.store.tables.base import Digest, Instant
+from axis.store.tables.base import DigestType, UtcTimestamp
 
 revision = "0012_console"
 down_revision = "0011_operations"
@@ -25,17 +25,17 @@ def upgrade() -> None:
         sa.Column("totp", sa.LargeBinary),
         sa.Column("totp_step", sa.BigInteger),
         sa.Column("must_change", sa.Boolean, nullable=False),
-        sa.Column("created_at", Instant(), nullable=False),
+        sa.Column("created_at", UtcTimestamp(), nullable=False),
         sa.Column("created_by", sa.String(255), nullable=False),
-        sa.Column("removed_at", Instant()),
+        sa.Column("removed_at", UtcTimestamp()),
         sa.Column("removed_by", sa.String(255)),
     )
     op.create_table(
         "console_session",
-        sa.Column("digest", Digest, primary_key=True),
+        sa.Column("digest", DigestType, primary_key=True),
         sa.Column("account", sa.String(64), nullable=False),
-        sa.Column("created_at", Instant(), nullable=False),
-        sa.Column("seen_at", Instant(), nullable=False),
+        sa.Column("created_at", UtcTimestamp(), nullable=False),
+        sa.Column("seen_at", UtcTimestamp(), nullable=False),
     )
     op.create_index("ix_console_session_account", "console_session", ["account"])
     words = sa.Text().with_variant(postgresql.TSVECTOR(), "postgresql")
@@ -43,7 +43,7 @@ def upgrade() -> None:
     op.create_table(
         "document_search",
         sa.Column("package_id", sa.Uuid, primary_key=True),
-        sa.Column("at", Instant(), nullable=False),
+        sa.Column("at", UtcTimestamp(), nullable=False),
         sa.Column("words", words, nullable=False),
         sa.Column("offices", offices, nullable=False),
     )
@@ -57,12 +57,12 @@ def upgrade() -> None:
         )
     op.create_table(
         "traffic_hour",
-        sa.Column("hour", Instant(), primary_key=True),
-        sa.Column("counted_at", Instant(), nullable=False),
+        sa.Column("hour", UtcTimestamp(), primary_key=True),
+        sa.Column("counted_at", UtcTimestamp(), nullable=False),
     )
     op.create_table(
         "traffic",
-        sa.Column("hour", Instant(), primary_key=True),
+        sa.Column("hour", UtcTimestamp(), primary_key=True),
         sa.Column("sender_level", sa.String(16), primary_key=True),
         sa.Column("receiver_level", sa.String(16), primary_key=True),
         sa.Column("lane", sa.String(8), primary_key=True),
@@ -71,7 +71,7 @@ def upgrade() -> None:
     )
     op.create_table(
         "backlog",
-        sa.Column("hour", Instant(), primary_key=True),
+        sa.Column("hour", UtcTimestamp(), primary_key=True),
         sa.Column("office_id", sa.String(64), primary_key=True),
         sa.Column("waiting", sa.BigInteger, nullable=False),
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Instant
+from axis.store.tables.base import DigestType, UtcTimestamp
 
 revision = "0013_reports"
 down_revision = "0012_console"
@@ -19,7 +19,7 @@ def upgrade() -> None:
         "closed_report",
         sa.Column("period", sa.String(16), primary_key=True),
         sa.Column("revision", sa.SmallInteger, primary_key=True, autoincrement=False),
-        sa.Column("made_at", Instant(), nullable=False),
+        sa.Column("made_at", UtcTimestamp(), nullable=False),
         sa.Column("content", sa.LargeBinary, nullable=False),
         sa.Column("who", sa.String(255)),
         sa.Column("why", sa.Text),
@@ -30,9 +30,9 @@ def upgrade() -> None:
         sa.Column("period", sa.String(16), primary_key=True),
         sa.Column("form", sa.String(8), primary_key=True),
         sa.Column("path", sa.Text, nullable=False),
-        sa.Column("digest", Digest, nullable=False),
-        sa.Column("written_at", Instant(), nullable=False),
-        sa.Column("mailed_at", Instant()),
+        sa.Column("digest", DigestType, nullable=False),
+        sa.Column("written_at", UtcTimestamp(), nullable=False),
+        sa.Column("mailed_at", UtcTimestamp()),
     )
     op.create_index("ix_report_file_written_at", "report_file", ["written_at"])
     op.create_table(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Facts, Instant
+from axis.store.tables.base import DigestType, JsonType, UtcTimestamp
 
 revision = "0014_types"
 down_revision = "0013_reports"
@@ -28,10 +28,10 @@ def upgrade() -> None:
         sa.Column("version", sa.String(16), primary_key=True),
         sa.Column("state", sa.String(8), nullable=False),
         sa.Column("files", sa.LargeBinary, nullable=False),
-        sa.Column("digest", Digest, nullable=False),
-        sa.Column("added_at", Instant(), nullable=False),
-        sa.Column("activated_at", Instant()),
-        sa.Column("retired_at", Instant()),
+        sa.Column("digest", DigestType, nullable=False),
+        sa.Column("added_at", UtcTimestamp(), nullable=False),
+        sa.Column("activated_at", UtcTimestamp()),
+        sa.Column("retired_at", UtcTimestamp()),
     )
     op.create_table(
         "type_taker",
@@ -39,7 +39,7 @@ def upgrade() -> None:
         sa.Column("taker", sa.String(64), primary_key=True),
         sa.Column("type", sa.String(16), primary_key=True),
         sa.Column("version", sa.String(16), primary_key=True),
-        sa.Column("since", Instant(), nullable=False),
+        sa.Column("since", UtcTimestamp(), nullable=False),
     )
     op.create_table(
         "message",
@@ -50,9 +50,9 @@ def upgrade() -> None:
         sa.Column("step", sa.String(255)),
         sa.Column("order_key", sa.String(255)),
         sa.Column("revision", sa.Integer),
-        sa.Column("content", Digest, nullable=False),
-        sa.Column("due_at", Instant()),
-        sa.Column("facts", Facts),
+        sa.Column("content", DigestType, nullable=False),
+        sa.Column("due_at", UtcTimestamp()),
+        sa.Column("facts", JsonType),
         sa.UniqueConstraint(
             "type",
             "sender_office",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Instant
+from axis.store.tables.base import UtcTimestamp
 
 revision = "0015_calls"
 down_revision = "0014_types"
@@ -18,7 +18,7 @@ def upgrade() -> None:
     op.create_table(
         "system_call",
         sa.Column("system_id", sa.String(64), primary_key=True),
-        sa.Column("at", Instant(), nullable=False),
+        sa.Column("at", UtcTimestamp(), nullable=False),
         sa.Column("door", sa.String(16), nullable=False),
     )
 

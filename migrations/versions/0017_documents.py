@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Instant
+from axis.store.tables.base import UtcTimestamp
 
 revision = "0017_documents"
 down_revision = "0016_unfinished_by_office"
@@ -24,15 +24,15 @@ def upgrade() -> None:
     op.create_table(
         "scheduler_round",
         sa.Column("id", sa.SmallInteger, primary_key=True, autoincrement=False),
-        sa.Column("at", Instant, nullable=False),
-        sa.Column("resumes_at", Instant),
+        sa.Column("at", UtcTimestamp, nullable=False),
+        sa.Column("resumes_at", UtcTimestamp),
     )
     op.create_table(
         "early_recall",
         sa.Column("package_id", sa.Uuid, sa.ForeignKey("package.id"), primary_key=True),
         sa.Column("document_id", sa.String(255), nullable=False),
         sa.Column("sender_office", sa.String(64), nullable=False),
-        sa.Column("received_at", Instant, nullable=False),
+        sa.Column("received_at", UtcTimestamp, nullable=False),
     )
     op.create_index("ix_early_recall_document_id", "early_recall", ["document_id"])
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Instant
+from axis.store.tables.base import UtcTimestamp
 
 revision = "0018_peer_refusals"
 down_revision = "0017_documents"
@@ -28,8 +28,8 @@ def upgrade() -> None:
         sa.Column("title", sa.Text, nullable=False),
         sa.Column("hint", sa.Text, nullable=False),
         sa.Column("tries", sa.Integer, nullable=False),
-        sa.Column("refused_at", Instant(), nullable=False),
-        sa.Column("again_at", Instant(), nullable=False),
+        sa.Column("refused_at", UtcTimestamp(), nullable=False),
+        sa.Column("again_at", UtcTimestamp(), nullable=False),
         sa.Column("absent", sa.Boolean, nullable=False),
     )
 

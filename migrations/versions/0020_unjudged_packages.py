@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Instant
+from axis.store.tables.base import DigestType, UtcTimestamp
 
 revision = "0020_unjudged_packages"
 down_revision = "0019_upload_metadata"
@@ -19,16 +19,16 @@ def upgrade() -> None:
         "unjudged_package",
         sa.Column("package_id", sa.Uuid(), primary_key=True),
         sa.Column("system_id", sa.String(64), nullable=False),
-        sa.Column("digest", Digest, nullable=False),
+        sa.Column("digest", DigestType, nullable=False),
         sa.Column("size_bytes", sa.BigInteger(), nullable=False),
         sa.Column("door", sa.String(16), nullable=False),
-        sa.Column("received_at", Instant(), nullable=False),
+        sa.Column("received_at", UtcTimestamp(), nullable=False),
         sa.Column("relayed", sa.Text()),
         sa.Column("stored", sa.Boolean(), nullable=False),
-        sa.Column("published_at", Instant(), nullable=False),
+        sa.Column("published_at", UtcTimestamp(), nullable=False),
         sa.Column("tries", sa.SmallInteger(), nullable=False),
         sa.Column("cause", sa.String(64)),
-        sa.Column("set_aside_at", Instant()),
+        sa.Column("set_aside_at", UtcTimestamp()),
         sa.Column("times_set_aside", sa.SmallInteger(), nullable=False),
         sa.Column("answer", sa.Text()),
     )

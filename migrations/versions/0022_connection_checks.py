@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Instant
+from axis.store.tables.base import UtcTimestamp
 
 revision = "0022_connection_checks"
 down_revision = "0021_overview"
@@ -18,7 +18,7 @@ _COLUMNS = ("fetched_at", "confirmed_at", "answers_checks", "checked_at", "answe
 def upgrade() -> None:
     """Add the columns."""
     for name in _COLUMNS:
-        kind = sa.Boolean() if name == "answers_checks" else Instant()
+        kind = sa.Boolean() if name == "answers_checks" else UtcTimestamp()
         op.add_column("system_call", sa.Column(name, kind))
 
 

@@ -12,7 +12,7 @@ from typing import Any
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Facts, Instant
+from axis.store.tables.base import DigestType, JsonType, UtcTimestamp
 
 revision = "0023_readings"
 down_revision = "0022_connection_checks"
@@ -33,7 +33,7 @@ def upgrade() -> None:
     op.create_table(
         "reading",
         sa.Column("id", sa.Uuid, primary_key=True),
-        sa.Column("at", Instant(), nullable=False),
+        sa.Column("at", UtcTimestamp(), nullable=False),
         sa.Column("who", sa.String(255), nullable=False),
         sa.Column("action", sa.String(64), nullable=False),
         sa.Column("package_id", sa.Uuid),
@@ -87,7 +87,7 @@ def without_secrets(command: str, arguments: dict[str, Any]) -> dict[str, Any]:
 def _remove_secrets(name: str) -> list[Any]:
     """Remove the secrets from a table of commands, and return the ids of the changed rows."""
     table = sa.table(
-        name, sa.column("id", sa.Uuid), sa.column("command"), sa.column("arguments", Facts)
+        name, sa.column("id", sa.Uuid), sa.column("command"), sa.column("arguments", JsonType)
     )
     commands = ("cert register", "system secret new", "system webhook set")
     connection = op.get_bind()
@@ -105,14 +105,17 @@ def _remove_secrets(name: str) -> list[Any]:
 def _forget_digests(requests: list[Any]) -> None:
     """Remove the plain digests of these requests, by which their secrets could be guessed."""
     connection = op.get_bind()
-    request = sa.table("admin_request", sa.column("id", sa.Uuid), sa.column("digest", Digest))
+    request = sa.table("admin_request", sa.column("id", sa.Uuid), sa.column("digest", DigestType))
     for request_id in requests:
         nothing = request_id.bytes + bytes(16)  # it fits no command: who still waits asks again
         connection.execute(
             sa.update(request).where(request.c.id == request_id).values(digest=nothing)
         )
     act = sa.table(
-        "admin_act", sa.column("id", sa.Uuid), sa.column("command"), sa.column("arguments", Facts)
+        "admin_act",
+        sa.column("id", sa.Uuid),
+        sa.column("command"),
+        sa.column("arguments", JsonType),
     )
     answers = sa.select(act).where(act.c.command.in_(("admin approve", "admin refuse")))
     ids = {str(request_id) for request_id in requests}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Instant
+from axis.store.tables.base import UtcTimestamp
 
 revision = "0024_bound_identities"
 down_revision = "0023_readings"
@@ -23,7 +23,7 @@ def upgrade() -> None:
         "part_upload",
         sa.Column("reserved_bytes", sa.BigInteger, nullable=False, server_default="0"),
     )
-    op.add_column("part_upload", sa.Column("expires_at", Instant()))
+    op.add_column("part_upload", sa.Column("expires_at", UtcTimestamp()))
 
 
 def downgrade() -> None:

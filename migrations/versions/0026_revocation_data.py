@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from alembic import op
 
-from axis.store.tables.base import Digest, Instant
+from axis.store.tables.base import DigestType, UtcTimestamp
 
 revision = "0026_revocation_data"
 down_revision = "0025_updates_without_original"
@@ -26,17 +26,17 @@ def upgrade() -> None:
         "revocation_list",
         sa.Column("url", sa.Text, primary_key=True),
         sa.Column("version", sa.BigInteger, nullable=False),
-        sa.Column("next_update", Instant, nullable=False),
+        sa.Column("next_update", UtcTimestamp, nullable=False),
         sa.Column("der", sa.LargeBinary, nullable=False),
     )
     op.create_table(
         "ocsp_response",
-        sa.Column("certificate_sha256", Digest, primary_key=True),
+        sa.Column("certificate_sha256", DigestType, primary_key=True),
         sa.Column("serial", sa.Text, nullable=False),
         sa.Column("version", sa.BigInteger, nullable=False),
-        sa.Column("this_update", Instant, nullable=False),
-        sa.Column("next_update", Instant, nullable=False),
-        sa.Column("refresh_at", Instant, nullable=False),
+        sa.Column("this_update", UtcTimestamp, nullable=False),
+        sa.Column("next_update", UtcTimestamp, nullable=False),
+        sa.Column("refresh_at", UtcTimestamp, nullable=False),
         sa.Column("der", sa.LargeBinary, nullable=False),
     )
     op.create_index("ix_ocsp_response_version", "ocsp_response", ["version"])

@@ -13,18 +13,18 @@ import pytest
 from aiormq.abc import ChannelFrame
 from aiormq.channel import Channel
 
-from axis.broker.connection import connected, open_channel
-from axis.broker.consumer import BatchConsumer, Taken
+from axis.broker.connection import open_channel, open_connection
+from axis.broker.consumer import BatchConsumer, ConsumedMessage
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError, PublishUnconfirmedError
 from axis.broker.notices import (
     IntakeNotice,
     VerdictNotice,
+    decode_result,
     encode_notice,
     encode_result,
     parse_notice,
-    result_of,
 )
-from axis.broker.publisher import Publisher
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import (
     DELIVERY_EXCHANGE,
     INTAKE_QUEUE,
@@ -32,9 +32,9 @@ from axis.broker.topology import (
     UNROUTED_QUEUE,
     declare_system_queues,
     declare_topology,
-    system_queue,
+    get_system_queue,
 )
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 from axis.delivery.values import Package
 from axis.errors import AxisError
 from tests.support.ports import REFUSING
@@ -42,7 +42,7 @@ from tests.support.ports import REFUSING
 
 @asynccontextmanager
 async def channels(url: str) -> AsyncIterator[tuple[Channel, Channel]]:
-    async with connected(url, name="test") as connection:
+    async with open_connection(url, name="test") as connection:
         publishing = await open_channel(connection, confirms=True)
         await declare_topology(publishing)
         yield publishing, await open_channel(connection, confirms=False)
@@ -50,12 +50,12 @@ async def channels(url: str) -> AsyncIterator[tuple[Channel, Channel]]:
 
 async def take(
     channel: Channel, queue: str, count: int, *, size: int = 100
-) -> tuple[BatchConsumer, list[list[Taken]]]:
+) -> tuple[BatchConsumer, list[list[ConsumedMessage]]]:
     consumer = BatchConsumer(channel, queue, prefetch=500)
     await consumer.start()
-    batches: list[list[Taken]] = []
+    batches: list[list[ConsumedMessage]] = []
     async with asyncio.timeout(120):
-        async for batch in consumer.batches(size=size, gather_s=0.05, stop=asyncio.Event()):
+        async for batch in consumer.iter_batches(size=size, gather_s=0.05, stop=asyncio.Event()):
             batches.append(list(batch))
             if sum(map(len, batches)) >= count:
                 break
@@ -73,8 +73,8 @@ async def until_depth(channel: Channel, queue: str, expected: int) -> None:
             await asyncio.sleep(0.05)
 
 
-def publisher(channel: Channel, timeout_s: float = 10.0) -> Publisher:
-    return Publisher(channel, window=50, timeout_s=timeout_s)
+def publisher(channel: Channel, timeout_s: float = 10.0) -> NoticePublisher:
+    return NoticePublisher(channel, window=50, timeout_s=timeout_s)
 
 
 async def test_many_notices_are_confirmed_and_taken_in_order(amqp_url: str) -> None:
@@ -98,7 +98,7 @@ async def test_a_notice_that_no_queue_takes_is_a_failure_not_a_confirmation(amqp
 
 async def test_a_delivery_to_a_system_without_queues_is_kept_and_seen(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, _):
-        key = system_queue("absent", Lane.NORMAL)
+        key = get_system_queue("absent", PriorityLane.NORMAL)
         await publisher(publishing).publish(b"x", exchange=DELIVERY_EXCHANGE, routing_key=key)
         await until_depth(publishing, UNROUTED_QUEUE, 1)
 
@@ -129,13 +129,13 @@ async def test_a_full_queue_refuses_and_keeps_what_it_confirmed(amqp_url: str) -
 async def test_each_lane_of_a_system_has_its_own_queue(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, _):
         await declare_system_queues(publishing, ["h41"])
-        for lane in Lane:
+        for lane in PriorityLane:
             await publisher(publishing).publish(
                 lane.value.encode(),
                 exchange=DELIVERY_EXCHANGE,
-                routing_key=system_queue("h41", lane),
+                routing_key=get_system_queue("h41", lane),
             )
-            await until_depth(publishing, system_queue("h41", lane), 1)
+            await until_depth(publishing, get_system_queue("h41", lane), 1)
 
 
 async def test_what_failed_comes_again_and_the_rest_does_not(amqp_url: str) -> None:
@@ -146,7 +146,7 @@ async def test_what_failed_comes_again_and_the_rest_does_not(amqp_url: str) -> N
         batch = [taken for batch in batches for taken in batch]
         await consumer.acknowledge(batch, failed=[batch[1]])
         async with asyncio.timeout(120):
-            async for again in consumer.batches(size=10, gather_s=0.05, stop=asyncio.Event()):
+            async for again in consumer.iter_batches(size=10, gather_s=0.05, stop=asyncio.Event()):
                 assert [(taken.body, taken.redelivered) for taken in again] == [(b"b", True)]
                 await consumer.acknowledge(again)
                 break
@@ -160,7 +160,7 @@ async def test_a_message_that_came_back_often_is_worked_on_alone(amqp_url: str) 
         await consumer.start()
         sizes = []
         async with asyncio.timeout(120):
-            async for batch in consumer.batches(size=10, gather_s=0.3, stop=asyncio.Event()):
+            async for batch in consumer.iter_batches(size=10, gather_s=0.3, stop=asyncio.Event()):
                 suspect = [taken for taken in batch if taken.body == b"suspect"]
                 if suspect:
                     sizes.append((suspect[0].tries, len(batch)))
@@ -176,7 +176,7 @@ async def test_messages_that_come_one_by_one_do_not_wait_for_more(amqp_url: str)
     async with channels(amqp_url) as (publishing, consuming):
         consumer = BatchConsumer(consuming, INTAKE_QUEUE, prefetch=50)
         await consumer.start()
-        batches = consumer.batches(size=10, gather_s=1000, stop=asyncio.Event())
+        batches = consumer.iter_batches(size=10, gather_s=1000, stop=asyncio.Event())
         async with asyncio.timeout(120):
             for body in (b"a", b"b", b"c"):
                 await publisher(publishing).publish(body, routing_key=INTAKE_QUEUE)
@@ -195,7 +195,7 @@ async def test_a_message_past_its_delivery_limit_is_parked(amqp_url: str) -> Non
 
         async def refuse() -> None:
             nonlocal tries
-            async for batch in consumer.batches(size=10, gather_s=0.0, stop=stop):
+            async for batch in consumer.iter_batches(size=10, gather_s=0.0, stop=stop):
                 tries += 1
                 await consumer.acknowledge(batch, failed=batch)
 
@@ -215,11 +215,11 @@ async def test_a_message_that_ends_its_worker_takes_no_neighbours_along(amqp_url
         done: list[bytes] = []
         async with asyncio.timeout(120):
             while await depth(publishing, PARKED_QUEUE) == 0:
-                async with connected(amqp_url, name="worker") as connection:
+                async with open_connection(amqp_url, name="worker") as connection:
                     channel = await open_channel(connection, confirms=False)
                     consumer = BatchConsumer(channel, INTAKE_QUEUE, prefetch=750)
                     await consumer.start()
-                    batches = consumer.batches(size=10, gather_s=0.1, stop=asyncio.Event())
+                    batches = consumer.iter_batches(size=10, gather_s=0.1, stop=asyncio.Event())
                     with suppress(TimeoutError):
                         async with asyncio.timeout(2):  # nothing arrives once the killer is parked
                             async for batch in batches:
@@ -235,7 +235,7 @@ async def test_what_came_back_often_waits_until_its_neighbours_are_done(amqp_url
     async with channels(amqp_url) as (publishing, consuming):
         consumer = BatchConsumer(consuming, INTAKE_QUEUE, prefetch=50)
         await consumer.start()
-        batches = consumer.batches(size=10, gather_s=0.3, stop=asyncio.Event())
+        batches = consumer.iter_batches(size=10, gather_s=0.3, stop=asyncio.Event())
         for body in (b"first", b"suspect"):
             await publisher(publishing).publish(body, routing_key=INTAKE_QUEUE)
         async with asyncio.timeout(60):
@@ -264,7 +264,7 @@ async def test_a_consumer_that_the_broker_dropped_is_noticed(amqp_url: str) -> N
         consumer = BatchConsumer(consuming, "short-lived", prefetch=5)
         await consumer.start()
         await publishing.queue_delete("short-lived")
-        batches = consumer.batches(size=1, gather_s=0, stop=asyncio.Event())
+        batches = consumer.iter_batches(size=1, gather_s=0, stop=asyncio.Event())
         async with asyncio.timeout(120):
             with pytest.raises(BusUnavailableError) as caught:
                 await anext(batches)
@@ -274,25 +274,25 @@ async def test_a_consumer_that_the_broker_dropped_is_noticed(amqp_url: str) -> N
 async def test_what_may_be_lost_is_told_without_confirms(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, consuming):
         telling = await open_channel(publishing.connection, confirms=False)
-        publisher = Publisher(publishing, window=5, timeout_s=20, telling=telling)
+        publisher = NoticePublisher(publishing, window=5, timeout_s=20, telling=telling)
         queue = (await consuming.queue_declare(exclusive=True)).queue or ""
         consumer = BatchConsumer(consuming, queue, prefetch=5)
         await consumer.start()
-        publisher.tell_all([("", "nobody", b"lost"), ("", queue, b"told")])
-        taken = await consumer.take(timeout_s=60)
+        publisher.publish_unconfirmed([("", "nobody", b"lost"), ("", queue, b"told")])
+        taken = await consumer.get_message(timeout_s=60)
         assert taken is not None
         assert taken.body == b"told"
         await telling.close()
-        publisher.tell_all([("", queue, b"lost, too")])
+        publisher.publish_unconfirmed([("", queue, b"lost, too")])
         await publisher.publish(b"kept", routing_key=queue)
-        taken = await consumer.take(timeout_s=60)
+        taken = await consumer.get_message(timeout_s=60)
         assert taken is not None
         assert taken.body == b"kept"
 
 
 async def test_nobody_at_the_address_is_an_outage_not_a_crash() -> None:
     with pytest.raises(BusUnavailableError):
-        async with connected(f"amqp://guest:guest@127.0.0.1:{REFUSING}/", name="test"):
+        async with open_connection(f"amqp://guest:guest@127.0.0.1:{REFUSING}/", name="test"):
             pass
 
 
@@ -325,13 +325,13 @@ def test_relays_and_gateways_of_different_versions_understand_a_verdict() -> Non
     told = msgspec.structs.replace(verdict, result=encode_result((package, ())))
     notice = parse_notice(encode_notice(told), queue="q")
     assert isinstance(notice, VerdictNotice)
-    assert result_of(notice) == (package, ())
+    assert decode_result(notice) == (package, ())
     # One without a result, and one in a form that this version does not know.
-    assert result_of(verdict) is None
+    assert decode_result(verdict) is None
     other = msgspec.structs.replace(verdict, result=msgspec.Raw(b'[{"id":7},[]]'))
     parsed = parse_notice(encode_notice(other), queue="q")
     assert isinstance(parsed, VerdictNotice)
-    assert (parsed.accepted, result_of(parsed)) == (True, None)
+    assert (parsed.accepted, decode_result(parsed)) == (True, None)
 
 
 @pytest.mark.parametrize("body", [b"", b"{}", b"<xml/>", b'{"type":"intake"}', b"\xff", b"[1]"])

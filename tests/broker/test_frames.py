@@ -10,7 +10,7 @@ from pamqp import commands
 from pamqp.body import ContentBody
 from pamqp.header import ContentHeader
 
-from axis.broker.frames import notice_frames
+from axis.broker.frames import iter_notice_frames
 
 MESSAGE_ID = "0123456789abcdef" * 2
 
@@ -37,5 +37,5 @@ def test_the_frames_are_those_of_the_library(
     channel: int, route: tuple[str, str], size: int
 ) -> None:
     body = bytes(number % 251 for number in range(size))
-    ours = b"".join(notice_frames(channel, *route, MESSAGE_ID, body, largest=4000))
+    ours = b"".join(iter_notice_frames(channel, *route, MESSAGE_ID, body, largest=4000))
     assert ours == by_the_library(channel, *route, body, 4000)

@@ -10,8 +10,8 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner, Result
 
-from axis.errors import AxisError, catalogue
-from axis.store.alarms import raise_alarm
+from axis.errors import AxisError, load_error_catalogue
+from axis.store.alarms import save_alarm
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 from cli import axis
@@ -37,7 +37,7 @@ class Shell:
 def shell(tmp_path: Path, engine: sa.Engine) -> Shell:
     with transaction(engine) as connection:
         for minutes in (0, 5):
-            raise_alarm(
+            save_alarm(
                 connection,
                 DatabaseUnavailableError(reason="no route").refusal,
                 "db-2",
@@ -51,9 +51,9 @@ def test_an_alarm_is_listed_with_its_start_count_and_next_step(shell: Shell) -> 
     assert (row["code"], row["subject"], row["times"]) == ("store.unavailable", "db-2", 2)
     assert row["since"] == "2026-03-02T01:00:00Z"
     assert "no route" in row["text"]
-    assert row["next"] == catalogue()["store.unavailable"].hint_en
+    assert row["next"] == load_error_catalogue()["store.unavailable"].hint_en
     told = shell("--lang", "vi", "alert", "list").stdout
-    assert catalogue()["store.unavailable"].vi.split("{")[0].split()[0] in told
+    assert load_error_catalogue()["store.unavailable"].vi.split("{")[0].split()[0] in told
 
 
 def test_an_alarm_that_was_ended_can_be_raised_again(shell: Shell, engine: sa.Engine) -> None:
@@ -64,7 +64,7 @@ def test_an_alarm_that_was_ended_can_be_raised_again(shell: Shell, engine: sa.En
     assert isinstance(error, AxisError)
     assert error.code == "alert.unknown"
     with transaction(engine) as connection:
-        raise_alarm(connection, DatabaseUnavailableError(reason="again").refusal, "db-2", at=NOW)
+        save_alarm(connection, DatabaseUnavailableError(reason="again").refusal, "db-2", at=NOW)
     assert [row["times"] for row in shell.rows("list", code=1)] == [1]
 
 

@@ -7,24 +7,24 @@ from datetime import UTC, datetime, timedelta
 import click
 import pytest
 
-from axis.commands.office.directory import instant_of, parse_until
-from axis.commands.support.dates import DAY
-from axis.commands.support.selection import Age
+from axis.commands.office.directory import parse_time_option, parse_until_option
+from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.selection import DurationParamType
 
 
 def test_a_day_is_taken_in_every_usual_form() -> None:
     for text in ("2026-11-01", "1/11/2026", "01-11-2026", "20261101", "1.11.26"):
-        assert DAY.convert(text, None, None).date().isoformat() == "2026-11-01"
+        assert DATE_PARAM_TYPE.convert(text, None, None).date().isoformat() == "2026-11-01"
     for text in ("31/11/2026", "hôm qua"):
         with pytest.raises(click.BadParameter):
-            DAY.convert(text, None, None)
+            DATE_PARAM_TYPE.convert(text, None, None)
 
 
 def test_a_length_of_time_is_taken_in_words_too() -> None:
     for text in ("2h", "2 H", "2 giờ", "120m", "120 phút"):
-        assert Age().convert(text, None, None) == timedelta(hours=2)
+        assert DurationParamType().convert(text, None, None) == timedelta(hours=2)
     with pytest.raises(click.BadParameter):
-        Age().convert("2 tuần", None, None)
+        DurationParamType().convert("2 tuần", None, None)
 
 
 def test_an_hour_without_an_offset_is_vietnams() -> None:
@@ -35,13 +35,13 @@ def test_an_hour_without_an_offset_is_vietnams() -> None:
         "14:30 01/07/2025 giờ Việt Nam",
         "2025-07-01T07:30:00Z",
     ):
-        assert instant_of(text) == at
+        assert parse_time_option(text) == at
     with pytest.raises(click.BadParameter):
-        instant_of("25h 1/7/2025")
+        parse_time_option("25h 1/7/2025")
 
 
 def test_a_range_includes_its_last_day_but_ends_at_its_last_instant() -> None:
-    assert parse_until("1/7/2025") == instant_of("2/7/2025")
-    assert parse_until("14h30 1/7/2025") == instant_of("14h30 1/7/2025")
-    assert parse_until("2025-07-01T00:00:00+07:00") == instant_of("1/7/2025")
-    assert (DAY.convert("9999-12-31", None, None) + timedelta(days=1)).year == 9999
+    assert parse_until_option("1/7/2025") == parse_time_option("2/7/2025")
+    assert parse_until_option("14h30 1/7/2025") == parse_time_option("14h30 1/7/2025")
+    assert parse_until_option("2025-07-01T00:00:00+07:00") == parse_time_option("1/7/2025")
+    assert (DATE_PARAM_TYPE.convert("9999-12-31", None, None) + timedelta(days=1)).year == 9999

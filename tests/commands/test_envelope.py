@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from axis.envelope.package import parse
-from axis.envelope.reader import attachment_bytes
+from axis.envelope.package import parse_package
+from axis.envelope.reader import iter_attachment_bytes
 from axis.envelope.values import (
     BusinessType,
     DocumentEnvelope,
@@ -63,7 +63,7 @@ def run(*words: str) -> Result:
 def made(*words: str) -> DocumentEnvelope | StatusEnvelope:
     result = run("new", *words, "--out", "new.edxml")
     assert result.exit_code == 0, result.output + repr(result.exception)
-    return parse(Path("new.edxml").read_bytes()).envelope
+    return parse_package(Path("new.edxml").read_bytes()).envelope
 
 
 def refusal(*words: str) -> AxisError:
@@ -86,14 +86,14 @@ def test_a_document_is_made_from_options_and_files(order: str):
     assert envelope.priority == 3
     assert envelope.manifest[0].attachment_name == "7816.pdf"
     assert envelope.manifest[0].content_type == "application/pdf"
-    tree = parse(Path("new.edxml").read_bytes()).tree
-    assert b"".join(attachment_bytes(tree, envelope.manifest[0].content_id)) == PDF
+    tree = parse_package(Path("new.edxml").read_bytes()).tree
+    assert b"".join(iter_attachment_bytes(tree, envelope.manifest[0].content_id)) == PDF
 
 
 def test_without_out_the_package_goes_to_stdout():
     result = run("new", *DOCUMENT)
     assert result.exit_code == 0
-    assert parse(result.stdout_bytes).envelope
+    assert parse_package(result.stdout_bytes).envelope
 
 
 @pytest.mark.parametrize("suffix", ["toml", "json"])

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from axis.commands.support.files import as_on_disk, refusal_of
+from axis.commands.support.files import convert_file_error, normalize_path_argument
 
 
 def test_a_name_from_a_mac_is_found_as_it_is_typed(
@@ -19,9 +19,9 @@ def test_a_name_from_a_mac_is_found_as_it_is_typed(
     saved.parent.mkdir()
     saved.touch()
     for typed in ("Tài liệu/danh sách xã.csv", str(tmp_path / "Tài liệu/danh sách xã.csv")):
-        assert Path(as_on_disk(typed)).exists()
+        assert Path(normalize_path_argument(typed)).exists()
     for word in ("danh sách", "Tài liệu/khác.csv", "--why", "/", "định\0trung"):
-        assert as_on_disk(word) == word
+        assert normalize_path_argument(word) == word
 
 
 @pytest.mark.parametrize(
@@ -34,16 +34,16 @@ def test_a_file_that_cannot_be_written_is_refused_with_the_cause(
     (tmp_path / "a").touch()
     with pytest.raises(OSError) as caught:
         (tmp_path / path).write_bytes(b"")
-    refused = refusal_of(caught.value, ["export", f"--output={tmp_path / path}"])
+    refused = convert_file_error(caught.value, ["export", f"--output={tmp_path / path}"])
     assert refused is not None
     assert refused.facts["problem"] == problem
-    assert refusal_of(caught.value, ["export", "other.csv"]) is None  # a bug
+    assert convert_file_error(caught.value, ["export", "other.csv"]) is None  # a bug
 
 
 @pytest.mark.parametrize(
     ("number", "problem"), [(errno.EACCES, "file.no-right"), (errno.ENOSPC, "file.no-room")]
 )
 def test_a_full_or_closed_disk_is_named(number: int, problem: str) -> None:
-    refused = refusal_of(OSError(number, "–", "a.csv"), ["a.csv"])
+    refused = convert_file_error(OSError(number, "–", "a.csv"), ["a.csv"])
     assert refused is not None
     assert refused.facts["problem"] == problem

@@ -8,7 +8,7 @@ import re
 import pytest
 from click.testing import CliRunner, Result
 
-from axis.commands.support.language import language_of_call, speaking, translate
+from axis.commands.support.language import activate_language, detect_requested_language, translate
 from cli import axis
 from tests.support.project import commands, examples
 
@@ -45,7 +45,7 @@ def test_the_lists_of_commands_and_subcommands_are_vietnamese():
 
 def test_examples_are_the_same_calls_in_both_languages():
     english = {words: examples(command) for words, command in commands()}
-    with speaking("vi"):
+    with activate_language("vi"):
         for words, command in commands():
             spoken = (command.help or "").replace("Ví dụ:", "Examples:")
             command.help = spoken
@@ -83,7 +83,7 @@ def test_an_unsupported_language_is_a_usage_error():
 
 def test_the_language_of_a_call_does_not_affect_the_next_one():
     before = os.environ.get("LANGUAGE")
-    with speaking("vi"):
+    with activate_language("vi"):
         assert translate("yes") == "có"
     assert translate("yes") == "yes"
     assert os.environ.get("LANGUAGE") == before
@@ -92,6 +92,6 @@ def test_the_language_of_a_call_does_not_affect_the_next_one():
 def test_an_argument_of_a_command_does_not_set_the_language(monkeypatch: pytest.MonkeyPatch):
     for name in ("AXIS_LANG", "LC_ALL", "LC_MESSAGES", "LANG"):
         monkeypatch.delenv(name, raising=False)
-    assert language_of_call(["send", "--lang", "vi"]) == "en"
-    assert language_of_call(["--config", "axis.toml", "--lang", "vi", "send"]) == "vi"
-    assert language_of_call(["--lang"]) == "en"
+    assert detect_requested_language(["send", "--lang", "vi"]) == "en"
+    assert detect_requested_language(["--config", "axis.toml", "--lang", "vi", "send"]) == "vi"
+    assert detect_requested_language(["--lang"]) == "en"

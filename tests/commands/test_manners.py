@@ -19,7 +19,7 @@ import pytest
 from click.testing import CliRunner
 
 from axis.commands.support.confirmation import with_confirmation
-from axis.commands.support.output import paged, rows_option, show_rows
+from axis.commands.support.output import add_output_format_options, print_rows, use_pager
 from cli import axis
 from tests.support.edxml import document_bytes
 from tests.support.paths import CHECKOUT
@@ -36,9 +36,9 @@ ROWS: list[dict[str, Any]] = [
 
 @click.command
 @click.argument("count", type=int, default=len(ROWS))
-@rows_option
+@add_output_format_options
 def listing(count: int, as_json: bool) -> None:
-    show_rows(ROWS[:count], as_json=as_json, columns=("sign", "digest"))
+    print_rows(ROWS[:count], as_json=as_json, columns=("sign", "digest"))
 
 
 def test_rows_as_csv_have_all_columns_with_values_as_in_json():
@@ -65,9 +65,9 @@ def test_a_filter_without_matches_is_named_in_a_message():
     @click.command
     @click.option("--system")
     @click.option("--limit", type=int)
-    @rows_option
+    @add_output_format_options
     def filtered(system: str | None, limit: int | None, as_json: bool) -> None:
-        show_rows([], as_json=as_json, columns=("sign",))
+        print_rows([], as_json=as_json, columns=("sign",))
 
     runner = CliRunner()
     narrow = runner.invoke(filtered, ["--system", "vpcp", "--limit", "3"])
@@ -132,12 +132,12 @@ def test_an_irrevocable_command_asks_for_confirmation_on_a_terminal(
 
 PAGES = """
 import click
-from axis.commands.support.output import paged, pager_option
+from axis.commands.support.output import use_pager, pager_option
 @click.command
 @click.argument("lines", type=int)
 @pager_option
 def tell(lines):
-    with paged() as out:
+    with use_pager() as out:
         for n in range(lines): click.echo(f"line {n}", file=out)
 tell()
 """
@@ -232,6 +232,6 @@ def _on_a_terminal(
 
 
 def test_outside_a_command_output_is_not_paged(capsys: pytest.CaptureFixture[str]):
-    with paged() as out:
+    with use_pager() as out:
         out.write("text\n")
     assert capsys.readouterr().out == "text\n"

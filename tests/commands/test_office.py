@@ -11,8 +11,8 @@ import sqlalchemy as sa
 from click.testing import CliRunner, Result
 
 from axis.errors import AxisError
-from axis.services.installation.key_files import make_notary_key
-from axis.services.packages.sending import system_of_sender
+from axis.services.installation.key_files import create_notary_key
+from axis.services.packages.sending import get_sender_system_id
 from cli import axis
 from tests.support.directory import COUNTRY
 
@@ -63,7 +63,7 @@ def filled(shell: Shell, country_file: str) -> Shell:
 )
 def test_a_package_of_an_office_without_a_system_is_not_sent(filled, sqlite_engine, sender, code):
     with pytest.raises(AxisError) as refused:
-        system_of_sender(sqlite_engine, sender, now=datetime.now(UTC))
+        get_sender_system_id(sqlite_engine, sender, now=datetime.now(UTC))
     assert refused.value.code == code
 
 
@@ -192,7 +192,7 @@ def test_offices_are_searched_and_followed(filled):
 
 
 def test_the_whole_list_is_sealed_for_systems_to_carry_away(filled, tmp_path):
-    make_notary_key(tmp_path / "notary.key")
+    create_notary_key(tmp_path / "notary.key")
     (answer,) = filled.read("office", "snapshot", str(tmp_path / "directory.axis"))
     assert answer["offices"] == 5
     assert (tmp_path / "directory.axis").read_bytes().startswith(b"axis directory v1\n1\n")

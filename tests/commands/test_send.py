@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from axis.workers.relay.run import work
-from axis.workers.serve.supervise import Supervisor
+from axis.workers.relay.run import run_relay_worker
+from axis.workers.serve.supervise import ProcessSupervisor
 from tests.support.commands import axis_command
 from tests.support.documents import G22, H14, document, package
 from tests.support.installation import Installation
@@ -21,7 +21,7 @@ def test_packages_are_sent_received_and_traced_on_the_command_line(
     good.write_bytes(axis.sign(G22, package(document(to=(H14,)))))
     broken = package(document()).replace(b"Subject>", b"Subjekt>").replace(b">1</", b">x</", 1)
     bad.write_bytes(axis.sign(G22, broken))
-    supervisor = Supervisor(axis.settings, {"relay": work})
+    supervisor = ProcessSupervisor(axis.settings, {"relay": run_relay_worker})
     supervisor.start()
     try:
         sent = axis_command(axis, "send", str(good), "--json")

@@ -18,15 +18,19 @@ from click.testing import CliRunner
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from axis.commands.support.output import rows_option, show_rows
-from axis.delivery.states import State
-from axis.directory.change import Facts
+from axis.commands.support.output import add_output_format_options, print_rows
+from axis.delivery.states import DeliveryState
+from axis.directory.change import DirectoryFacts
 from axis.directory.exporting import export_offices
-from axis.directory.importing import plan_import
+from axis.directory.importing import plan_office_import
 from axis.directory.snapshot import Directory
-from axis.formats.writing import new_workbook, read_cell, write_csv, write_sheet
-from axis.services.deliveries.reconciliation import DeliveredDocument, compare, read_register
-from axis.services.reports.statistics.feed import COLUMNS, Row, as_csv
+from axis.formats.writing import create_workbook, unescape_csv_cell, write_csv, write_sheet
+from axis.services.deliveries.reconciliation import (
+    DeliveredDocument,
+    find_discrepancies,
+    read_register,
+)
+from axis.services.reports.statistics.feed import FEED_COLUMNS, Row, format_statistics_csv
 
 BEGINS = ("=1+1", "-1+1", "+84 24 38 000 000", "@SUM(1)", "\t=1", "\r1", "\uff1d1", "'=1")
 
@@ -38,14 +42,14 @@ def cells_of(text: str) -> list[list[str]]:
 @pytest.mark.parametrize("text", BEGINS)
 def test_a_text_that_looks_like_a_formula_stays_text_in_csv(text: str) -> None:
     @click.command
-    @rows_option
+    @add_output_format_options
     def command(as_json: bool) -> None:
-        show_rows([{"subject": text, "change": -2}], as_json=as_json, columns=("subject",))
+        print_rows([{"subject": text, "change": -2}], as_json=as_json, columns=("subject",))
 
     assert cells_of(CliRunner().invoke(command, ["--csv"]).stdout)[1] == [f"'{text}", "-2"]
-    counts = dict.fromkeys(COLUMNS[5:], 0)
+    counts = dict.fromkeys(FEED_COLUMNS[5:], 0)
     row = Row(hour="2026-11-20T03:00Z", level="", office="H1", name=text, type="", **counts)
-    assert f"'{text}" in cells_of(as_csv([row]).decode())[1]
+    assert f"'{text}" in cells_of(format_statistics_csv([row]).decode())[1]
 
 
 @given(st.text(st.sampled_from("'=+-@\t\r\n a1,;\"")))
@@ -55,7 +59,7 @@ def test_csv_is_read_back_as_it_was_written(text: str) -> None:
     write_csv(file, [["x", text]])
     ((_, cell),) = cells_of(file.getvalue())
     assert not cell.startswith(tuple("=+-@\t\r\n"))
-    assert read_cell(cell) == text
+    assert unescape_csv_cell(cell) == text
     # Where lists are separated by semicolons, Excel divides the lines there.
     parts = chain(*csv.reader(file.getvalue().splitlines(), delimiter=";"))
     assert not any(part.startswith(tuple("=+-@\t")) for part in parts)
@@ -68,16 +72,16 @@ def test_exported_offices_are_imported_as_they_were() -> None:
         "H1,- UBND xã Một,commune,+84 24 38 000 000\n"
         "H2,'Hai',commune,024 38 000 000\n"
     )
-    empty = Directory.build(0, Facts())
-    country = empty.advance(plan_import(empty, text.encode(), now, source="a").change, 1)
+    empty = Directory.build(0, DirectoryFacts())
+    country = empty.advance(plan_office_import(empty, text.encode(), now, source="a").change, 1)
     exported = export_offices(country, now)
     assert exported.startswith(b"\xef\xbb\xbf")  # Excel shows the right letters
     assert b"H1,'- UBND" in exported
     assert b"'+84 24" in exported
-    again = empty.advance(plan_import(empty, exported, now, source="b").change, 1)
+    again = empty.advance(plan_office_import(empty, exported, now, source="b").change, 1)
     assert export_offices(again, now) == exported
     workbook = export_offices(country, now, as_workbook=True)
-    third = empty.advance(plan_import(empty, workbook, now, source="c").change, 1)
+    third = empty.advance(plan_office_import(empty, workbook, now, source="c").change, 1)
     assert export_offices(third, now) == exported
     offices = [again.find(code, now) for code in ("H1", "H2")]
     assert [office and office.name for office in offices] == ["- UBND xã Một", "'Hai'"]
@@ -92,16 +96,16 @@ def test_a_register_may_have_been_written_by_the_axis() -> None:
         document_id="-7/BC",
         sign=None,
         address="H1",
-        state=State.CONFIRMED,
+        state=DeliveryState.CONFIRMED,
     )
-    assert compare(read_register(file.getvalue().encode(), source="")[0], [given_]) == []
+    assert find_discrepancies(read_register(file.getvalue().encode(), source="")[0], [given_]) == []
 
 
 def test_a_list_saved_to_a_file_opens_in_excel_and_a_pipe_stays_plain(tmp_path: Path) -> None:
     def printed(out: int | IO[bytes]) -> bytes:
         code = (
-            "from axis.commands.support.output import _show_csv\n"
-            "_show_csv([{'name': 'Xã Đồi'}], ['name'])"
+            "from axis.commands.support.output import _print_csv\n"
+            "_print_csv([{'name': 'Xã Đồi'}], ['name'])"
         )
         done = subprocess.run([sys.executable, "-c", code], stdout=out, check=True)
         return done.stdout or b""
@@ -116,7 +120,7 @@ def test_a_list_saved_to_a_file_opens_in_excel_and_a_pipe_stays_plain(tmp_path: 
 
 def test_a_workbook_has_filters_and_text_that_stays_text() -> None:
     file = io.BytesIO()
-    with new_workbook(file) as book:
+    with create_workbook(file) as book:
         write_sheet(book, "Danh sách", ["Mã", "Tên"], [["00025", "=1+1"], ["1", "x" * 40]])
     sheet = openpyxl.load_workbook(file)["Danh sách"]
     assert [cell.value for cell in sheet[2]] == ["00025", "=1+1"]

@@ -8,14 +8,14 @@ from datetime import UTC, datetime, timedelta
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.directory.systems import plan_add, plan_assign
-from axis.directory.values import ReceivesBy
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
-from axis.store.delivery_search import Filter, choose
+from axis.store.delivery_search import DeliveryFilter, select_deliveries
 from axis.store.directory import load_directory
-from axis.store.directory_changes import change_directory
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
 from axis.store.tables.delivery import DELIVERY
 from tests.support.bulk_deliveries import put
@@ -29,18 +29,18 @@ COMMUNE = "000.09.09.H41"
 def test_deliveries_held_for_an_unconnected_system_are_listed(axis: Installation) -> None:
     now = datetime.now(UTC)
     for name in ("not-yet", "another"):
-        change_directory(
+        update_directory(
             axis.engine,
-            lambda directory, name=name: plan_add(
-                directory, name, name=name, receives_by=ReceivesBy.POLL, connected=False
+            lambda directory, name=name: plan_add_system(
+                directory, name, name=name, receives_by=ReceiveMethod.POLL, connected=False
             ),
             kind="system",
             by="test",
             at=now,
         )
-    change_directory(
+    update_directory(
         axis.engine,
-        lambda directory: plan_assign(directory, "not-yet", [COMMUNE], start=None, now=now),
+        lambda directory: plan_assign_offices(directory, "not-yet", [COMMUNE], start=None, now=now),
         kind="system",
         by="test",
         at=now,
@@ -51,7 +51,7 @@ def test_deliveries_held_for_an_unconnected_system_are_listed(axis: Installation
             1,
             at=now,
             system=None,
-            state=State.HELD,
+            state=DeliveryState.HELD,
             address=COMMUNE,
             first=n,
             held_reason=why,
@@ -59,11 +59,12 @@ def test_deliveries_held_for_an_unconnected_system_are_listed(axis: Installation
         for n, why in enumerate(("no-system", "divided"))
     ]
     with transaction(axis.engine) as connection:
-        (office,) = load_directory(connection).holders(COMMUNE)
+        (office,) = load_directory(connection).get_code_holders(COMMUNE)
         connection.execute(sa.update(DELIVERY).values(office_id=office.office_id))
         held = {
             name: [
-                match.delivery.id for match in choose(connection, Filter(system_id=name), limit=9)
+                match.delivery.id
+                for match in select_deliveries(connection, DeliveryFilter(system_id=name), limit=9)
             ]
             for name in ("not-yet", "another", "nghean")
         }
@@ -84,14 +85,24 @@ def test_stuck_deliveries_are_counted_by_cause_system_office_and_province(
 ) -> None:
     now = datetime.now(UTC)
     long_ago = now - timedelta(days=9)
-    put(axis, 3, at=now, system=None, state=State.HELD, address=COMMUNE, held_reason="no-system")
-    put(axis, 2, at=long_ago, system="khac", address=H14, lane=Lane.EXPRESS, first=3)
-    put(axis, 1, at=now, address=H41, state=State.PARKED, held_reason="by-operator", first=5)
+    put(
+        axis,
+        3,
+        at=now,
+        system=None,
+        state=DeliveryState.HELD,
+        address=COMMUNE,
+        held_reason="no-system",
+    )
+    put(axis, 2, at=long_ago, system="khac", address=H14, lane=PriorityLane.EXPRESS, first=3)
+    put(
+        axis, 1, at=now, address=H41, state=DeliveryState.PARKED, held_reason="by-operator", first=5
+    )
     put(axis, 4, at=now, address=H41, first=6)  # on their way as they should be
     with transaction(axis.engine) as connection:
         directory = load_directory(connection)
         for code in (COMMUNE, H14, H41):
-            (office,) = directory.holders(code)
+            (office,) = directory.get_code_holders(code)
             connection.execute(
                 sa.update(DELIVERY)
                 .where(DELIVERY.c.address == code)
@@ -122,18 +133,18 @@ def test_stuck_deliveries_are_counted_by_cause_system_office_and_province(
     assert counts("cause", "--office", H41) == {"waits-routed": (4, 4, 0), "by-operator": (1, 1, 0)}
     assert counts("office", "--document", "0/VPCP-TTĐT") == {COMMUNE: (1, 1, 0)}
 
-    change_directory(
+    update_directory(
         axis.engine,
-        lambda directory: plan_add(
-            directory, "not-yet", name="", receives_by=ReceivesBy.POLL, connected=False
+        lambda directory: plan_add_system(
+            directory, "not-yet", name="", receives_by=ReceiveMethod.POLL, connected=False
         ),
         kind="system",
         by="test",
         at=now,
     )
-    change_directory(
+    update_directory(
         axis.engine,
-        lambda directory: plan_assign(directory, "not-yet", [COMMUNE], start=None, now=now),
+        lambda directory: plan_assign_offices(directory, "not-yet", [COMMUNE], start=None, now=now),
         kind="system",
         by="test",
         at=now,
@@ -147,15 +158,15 @@ def test_stuck_deliveries_are_counted_by_cause_system_office_and_province(
 def test_a_person_sees_the_causes_first_and_a_program_every_delivery(
     axis: Installation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from axis.commands import deliveries as operate
+    from axis.commands import deliveries
 
     old = datetime.now(UTC) - timedelta(days=3)
     put(axis, 3, at=old, system="khac", address=H14)
     put(axis, 1, at=old, system="nghean", address=H41, first=3)
     assert len(call(axis, "stuck", "--json").stdout.splitlines()) == 4
-    monkeypatch.setattr(operate, "is_table_on_terminal", lambda: True)
+    monkeypatch.setattr(deliveries, "is_table_on_terminal", lambda: True)
     assert "0/VPCP-TTĐT" in call(axis, "stuck").stdout
-    monkeypatch.setattr(operate, "_LISTED", 3)
+    monkeypatch.setattr(deliveries, "_MAX_LISTED_DELIVERIES", 3)
     counted = call(axis, "stuck")
     assert "waits-routed" in counted.stdout
     assert "0/VPCP-TTĐT" not in counted.stdout
@@ -179,7 +190,7 @@ def test_a_circular_that_many_offices_lack_for_one_reason_says_it_once(
     reason = "hộp thư"
     each = call(axis, "--lang", "vi", "trace", "0/VPCP-TTĐT").stdout
     assert each.count(reason) == 3
-    monkeypatch.setattr(summary, "TOLD_ONE_BY_ONE", 2)
+    monkeypatch.setattr(summary, "MAX_DETAILED_RECEIVERS", 2)
     told = call(axis, "--lang", "vi", "trace", "0/VPCP-TTĐT").stdout
     assert told.count(reason) == 1
     assert all(told.count(address) == 1 for address in (H14, H41, COMMUNE))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from axis.delivery.status_rules import ANSWERING, COURSE, Effect
+from axis.delivery.status_rules import ANSWER_RULES, STATUS_RULES, StatusEffect
 from tests.support.paths import CHECKOUT
 
 PAGE = CHECKOUT / "docs" / "delivery.md"
@@ -12,20 +12,20 @@ PAGE = CHECKOUT / "docs" / "delivery.md"
 
 def course_table() -> str:
     """Return every cell of the tables of business statuses."""
-    codes = list(COURSE[None])
+    codes = list(STATUS_RULES[None])
     rows = [
         [before or "none", *(_cell(row[comes]) for comes in codes)]
-        for before, row in COURSE.items()
+        for before, row in STATUS_RULES.items()
     ]
     answers = [
         [outcome.value if outcome else "no request", *(_cell(row[c]) for c in ("15", "16"))]
-        for outcome, row in ANSWERING.items()
+        for outcome, row in ANSWER_RULES.items()
     ]
     return _table(["at \\ comes", *codes], rows) + "\n\n" + _table(["request", "15", "16"], answers)
 
 
-def _cell(cell: Effect | str) -> str:
-    return cell.value if isinstance(cell, Effect) else f"`{cell}`"
+def _cell(cell: StatusEffect | str) -> str:
+    return cell.value if isinstance(cell, StatusEffect) else f"`{cell}`"
 
 
 def _table(head: list[str], rows: list[list[str]]) -> str:

@@ -9,19 +9,19 @@ from uuid import UUID, uuid5
 import pytest
 from msgspec import structs
 
-from axis.delivery.changes import Known, Plan, named_in, plan_change
-from axis.delivery.documents import Addressed
-from axis.delivery.states import State
-from axis.delivery.status_rules import Kind
+from axis.delivery.changes import ChangeContext, ChangePlan, list_referenced_documents, plan_change
+from axis.delivery.documents import DocumentDelivery
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import ChangeKind
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
     DocumentEnvelope,
     DocumentId,
     OrganId,
-    Receiver,
+    ReceiverChange,
     ReceiverType,
-    Replacement,
+    ReplacementInfo,
     ResponseFor,
 )
 from axis.errors import AxisError
@@ -32,9 +32,9 @@ OLD, OTHER = DocumentId("old"), DocumentId("other")
 
 def sent(
     address: str, *, document_id: str = OLD, by: str = "g22", package: str = "first", business=0
-) -> Addressed:
+) -> DocumentDelivery:
     package_id = uuid5(UUID(int=3), f"{document_id} {package}")
-    return Addressed(
+    return DocumentDelivery(
         package_id=package_id,
         delivery_id=uuid5(package_id, address),
         document_id=document_id,
@@ -50,19 +50,21 @@ def change(kind: BusinessType, *, to=("H41", "H14"), answers=(), **business) -> 
     return structs.replace(
         document(to=to),
         document_id=DocumentId("own"),
-        business=Business(doc_type=kind, **business),
+        business=BusinessInfo(doc_type=kind, **business),
         response_for=tuple(ResponseFor(document_id=document_id) for document_id in answers),
     )
 
 
-def plan(envelope: DocumentEnvelope, *sent: Addressed, senders=("g22",), **known) -> Plan:
-    by_id: dict[str, list[Addressed]] = {}
+def plan(
+    envelope: DocumentEnvelope, *sent: DocumentDelivery, senders=("g22",), **known
+) -> ChangePlan:
+    by_id: dict[str, list[DocumentDelivery]] = {}
     for delivery in sent:
         by_id.setdefault(delivery.document_id, []).append(delivery)
-    return plan_change(envelope, senders=senders, known=Known(deliveries=by_id, **known))
+    return plan_change(envelope, senders=senders, known=ChangeContext(deliveries=by_id, **known))
 
 
-def concerned(plan: Plan) -> dict[str, str]:
+def concerned(plan: ChangePlan) -> dict[str, str]:
     return {asked.target.address: asked.kind.value for asked in plan.asked}
 
 
@@ -111,7 +113,10 @@ def test_a_recall_of_a_recall_is_none() -> None:
     ],
 )
 def test_a_target_is_named_or_answered_or_the_documents_own(
-    named: DocumentId | None, answers: tuple, known: tuple[Addressed, ...], target: str | None
+    named: DocumentId | None,
+    answers: tuple,
+    known: tuple[DocumentDelivery, ...],
+    target: str | None,
 ) -> None:
     changes = plan(change(BusinessType.RECALL, document_id=named, answers=answers), *known)
     if target is None:
@@ -129,7 +134,7 @@ def test_a_target_is_named_or_answered_or_the_documents_own(
     ],
 )
 def test_somebody_elses_document_is_neither_recalled_nor_updated(
-    kind: BusinessType, named: DocumentId | None, known: Addressed
+    kind: BusinessType, named: DocumentId | None, known: DocumentDelivery
 ) -> None:
     with pytest.raises(AxisError) as caught:
         plan(change(kind, document_id=named), known)
@@ -149,9 +154,9 @@ def test_an_update_adds_and_removes_receivers_and_asks_the_others() -> None:
         document_id=OLD,
         to=("H41", "H14", "H77"),
         receivers=(
-            Receiver(organ_id=OrganId("H14"), receiver_type=ReceiverType.REMOVED),
-            Receiver(organ_id=OrganId("H77"), receiver_type=ReceiverType.ADDED),
-            Receiver(organ_id=OrganId("H41"), receiver_type=ReceiverType.ADDED),
+            ReceiverChange(organ_id=OrganId("H14"), receiver_type=ReceiverType.REMOVED),
+            ReceiverChange(organ_id=OrganId("H77"), receiver_type=ReceiverType.ADDED),
+            ReceiverChange(organ_id=OrganId("H41"), receiver_type=ReceiverType.ADDED),
         ),
     )
     original = sent("H41")
@@ -169,9 +174,9 @@ def test_who_was_taken_off_and_is_added_again_gets_the_version_of_now() -> None:
         to=("H41",),
         document_id=OLD,
         receivers=(
-            Receiver(organ_id=OrganId("H14"), receiver_type=ReceiverType.ADDED),
-            Receiver(organ_id=OrganId("H41"), receiver_type=ReceiverType.ADDED),
-            Receiver(organ_id=OrganId("G17"), receiver_type=ReceiverType.ADDED),
+            ReceiverChange(organ_id=OrganId("H14"), receiver_type=ReceiverType.ADDED),
+            ReceiverChange(organ_id=OrganId("H41"), receiver_type=ReceiverType.ADDED),
+            ReceiverChange(organ_id=OrganId("G17"), receiver_type=ReceiverType.ADDED),
         ),
     )
     changes = plan(update, gone, there, taken_off={gone.delivery_id})
@@ -184,7 +189,7 @@ def test_who_was_taken_off_and_is_added_again_gets_the_version_of_now() -> None:
 def test_only_the_office_that_goes_on_with_a_closed_one_changes_its_documents(
     kind: BusinessType,
 ) -> None:
-    named = {"replacements": (Replacement(document_id=OLD),)}
+    named = {"replacements": (ReplacementInfo(document_id=OLD),)}
     envelope = change(kind, **(named if kind is BusinessType.REPLACE else {"document_id": OLD}))
     theirs = sent("H41", by="ended")
     changes = plan(envelope, theirs, senders={"heir", "ended"})
@@ -198,9 +203,9 @@ def test_a_replacement_concerns_whom_it_names_of_each_document() -> None:
     replacement = change(
         BusinessType.REPLACE,
         replacements=(
-            Replacement(document_id=OLD, organ_ids=(OrganId("H41"),)),
-            Replacement(document_id=OTHER),
-            Replacement(document_id=DocumentId("never seen")),
+            ReplacementInfo(document_id=OLD, organ_ids=(OrganId("H41"),)),
+            ReplacementInfo(document_id=OTHER),
+            ReplacementInfo(document_id=DocumentId("never seen")),
         ),
     )
     changes = plan(
@@ -211,14 +216,14 @@ def test_a_replacement_concerns_whom_it_names_of_each_document() -> None:
         sent("H14", document_id=OTHER),
     )
     assert [(a.target.document_id, a.target.address, a.kind) for a in changes.asked] == [
-        (OLD, "H41", Kind.REPLACE),
-        (OTHER, "H41", Kind.REPLACE),
-        (OTHER, "H14", Kind.REPLACE),
+        (OLD, "H41", ChangeKind.REPLACE),
+        (OTHER, "H41", ChangeKind.REPLACE),
+        (OTHER, "H14", ChangeKind.REPLACE),
     ]
 
 
 def test_somebody_elses_document_is_not_replaced() -> None:
-    replacement = change(BusinessType.REPLACE, replacements=(Replacement(document_id=OLD),))
+    replacement = change(BusinessType.REPLACE, replacements=(ReplacementInfo(document_id=OLD),))
     with pytest.raises(AxisError) as caught:
         plan(replacement, sent("H41", by="h14"))
     assert caught.value.code == "change.not-sender"
@@ -226,27 +231,31 @@ def test_somebody_elses_document_is_not_replaced() -> None:
 
 def test_every_name_that_may_be_meant_is_looked_up() -> None:
     update = change(BusinessType.UPDATE, document_id=OLD, answers=(OTHER, None))
-    assert named_in(update) == ("own", OLD, OTHER)
+    assert list_referenced_documents(update) == ("own", OLD, OTHER)
 
 
 def test_an_update_that_lists_an_office_as_removed_and_added_leaves_it_there() -> None:
-    both = tuple(Receiver(organ_id=OrganId("H14"), receiver_type=kind) for kind in ReceiverType)
+    both = tuple(
+        ReceiverChange(organ_id=OrganId("H14"), receiver_type=kind) for kind in ReceiverType
+    )
     update = change(BusinessType.UPDATE, document_id=OLD, to=("H41",), receivers=both)
     changes = plan(update, sent("H41"), sent("H14"))
     assert concerned(changes) == {"H41": "update", "H14": "update"}
     assert (changes.added, changes.back) == ((), ())
 
 
-@pytest.mark.parametrize("state", [State.EXPIRED, State.REFUSED, State.RECALLED])
-def test_an_update_gives_its_own_package_to_who_missed_the_document(state: State) -> None:
-    added = (Receiver(organ_id=OrganId("H14"), receiver_type=ReceiverType.ADDED),)
+@pytest.mark.parametrize(
+    "state", [DeliveryState.EXPIRED, DeliveryState.REFUSED, DeliveryState.RECALLED]
+)
+def test_an_update_gives_its_own_package_to_who_missed_the_document(state: DeliveryState) -> None:
+    added = (ReceiverChange(organ_id=OrganId("H14"), receiver_type=ReceiverType.ADDED),)
     update = change(BusinessType.UPDATE, document_id=OLD, to=("H41",), receivers=added)
     changes = plan(update, sent("H41"), replace(sent("H14"), state=state))
     assert (changes.added, changes.back) == ((), ("H14",))
 
 
 def test_an_update_gives_its_own_package_where_the_earlier_bytes_were_removed() -> None:
-    added = (Receiver(organ_id=OrganId("H14"), receiver_type=ReceiverType.ADDED),)
+    added = (ReceiverChange(organ_id=OrganId("H14"), receiver_type=ReceiverType.ADDED),)
     update = change(BusinessType.UPDATE, document_id=OLD, to=("H41",), receivers=added)
     there = sent("H41")
     assert plan(update, there).added == ((there, "H14"),)
@@ -255,17 +264,17 @@ def test_an_update_gives_its_own_package_where_the_earlier_bytes_were_removed() 
 
 def test_an_update_adds_nobody_whom_this_axis_does_not_serve() -> None:
     added = tuple(
-        Receiver(organ_id=OrganId(code), receiver_type=ReceiverType.ADDED)
+        ReceiverChange(organ_id=OrganId(code), receiver_type=ReceiverType.ADDED)
         for code in ("H14", "G17")
     )
     update = change(BusinessType.UPDATE, document_id=OLD, to=("H41",), receivers=added)
     there = sent("H41")
-    known = Known(deliveries={OLD: [there]})
+    known = ChangeContext(deliveries={OLD: [there]})
     changes = plan_change(update, senders={"g22"}, known=known, reachable=["H14"])
     assert changes.added == ((there, "H14"),)
 
 
-def two_meetings(**changed) -> tuple[Addressed, Addressed]:
+def two_meetings(**changed) -> tuple[DocumentDelivery, DocumentDelivery]:
     """Two documents without a number, to one office."""
     first, second = (
         replace(sent("H41", package=day), sign="N/A/N/A", subject=day, **changed)
@@ -315,7 +324,7 @@ def test_a_recall_concerns_only_what_came_before_it() -> None:
     at = datetime(2026, 7, 1, tzinfo=UTC)
     wrong = replace(sent("H41"), received_at=at)
     corrected = replace(sent("H41", package="corrected"), received_at=at + timedelta(seconds=2))
-    known = Known(deliveries={OLD: [wrong, corrected]})
+    known = ChangeContext(deliveries={OLD: [wrong, corrected]})
     sent_between = at + timedelta(seconds=1)
     changes = plan_change(recall, senders={"g22"}, known=known, received_at=sent_between)
     assert [asked.target for asked in changes.asked] == [wrong]

@@ -4,10 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-from axis.delivery.errors import DeliveryOverError, TransitionRefusedError
-from axis.delivery.lanes import Lane, lane_of
-from axis.delivery.progress import Sum, sum_up
-from axis.delivery.states import FINAL, OPEN, OVER, TRANSITIONS, UNDELIVERED, Event, State, advance
+from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
+from axis.delivery.lanes import PriorityLane, get_priority_lane
+from axis.delivery.progress import DocumentProgress, summarize_progress
+from axis.delivery.states import (
+    ENDED_STATES,
+    FINAL_STATES,
+    OPEN_STATES,
+    TRANSITIONS,
+    UNDELIVERED_STATES,
+    DeliveryEvent,
+    DeliveryState,
+    get_next_state,
+)
 
 #: Rows: states; columns: events; a dash means that the event is refused.
 TABLE = """
@@ -26,31 +35,35 @@ parked         routed   -          -          confirmed  -        expired  recal
 """  # noqa: E501
 _HEAD, *_ROWS = TABLE.strip().splitlines()
 CELLS = {
-    (State(row.split()[0]), Event(event)): cell
+    (DeliveryState(row.split()[0]), DeliveryEvent(event)): cell
     for row in _ROWS
     for event, cell in zip(_HEAD.split(), row.split()[1:], strict=True)
 }
 
 
-@pytest.mark.parametrize("state", State)
-@pytest.mark.parametrize("event", Event)
-def test_each_step_leads_where_the_table_says_or_is_refused(state: State, event: Event) -> None:
+@pytest.mark.parametrize("state", DeliveryState)
+@pytest.mark.parametrize("event", DeliveryEvent)
+def test_each_step_leads_where_the_table_says_or_is_refused(
+    state: DeliveryState, event: DeliveryEvent
+) -> None:
     after = CELLS[state, event]
     if after != "-":
-        assert advance(state, event) is State(after)
+        assert get_next_state(state, event) is DeliveryState(after)
         return
-    with pytest.raises((TransitionRefusedError, DeliveryOverError)) as caught:
-        advance(state, event)
-    assert caught.value.code == ("delivery.over" if state in OVER else "delivery.transition")
+    with pytest.raises((TransitionRefusedError, DeliveryEndedError)) as caught:
+        get_next_state(state, event)
+    assert caught.value.code == (
+        "delivery.over" if state in ENDED_STATES else "delivery.transition"
+    )
 
 
 def test_every_state_stands_in_the_table() -> None:
-    assert set(TRANSITIONS) == set(State)
-    assert len(CELLS) == len(State) * len(Event)
+    assert set(TRANSITIONS) == set(DeliveryState)
+    assert len(CELLS) == len(DeliveryState) * len(DeliveryEvent)
 
 
 def test_the_axis_waits_for_nobody_in_a_final_state() -> None:
-    assert {state.value for state in FINAL} == {
+    assert {state.value for state in FINAL_STATES} == {
         "confirmed",
         "refused",
         "expired",
@@ -58,44 +71,50 @@ def test_the_axis_waits_for_nobody_in_a_final_state() -> None:
         "undeliverable",
         "redirected",
     }
-    assert not FINAL & (OPEN | UNDELIVERED)
-    assert set(State) == FINAL | OPEN | UNDELIVERED
+    assert not FINAL_STATES & (OPEN_STATES | UNDELIVERED_STATES)
+    assert set(DeliveryState) == FINAL_STATES | OPEN_STATES | UNDELIVERED_STATES
 
 
 def test_what_is_not_delivered_can_be_recalled_and_what_was_given_out_cannot() -> None:
-    for state in State:
-        recallable = TRANSITIONS[state].get(Event.RECALL) is State.RECALLED
-        assert recallable == (state in UNDELIVERED or state is State.RECALLED)
+    for state in DeliveryState:
+        recallable = TRANSITIONS[state].get(DeliveryEvent.RECALL) is DeliveryState.RECALLED
+        assert recallable == (state in UNDELIVERED_STATES or state is DeliveryState.RECALLED)
 
 
 @pytest.mark.parametrize(
     ("states", "expected"),
     [
-        ("", Sum.NOWHERE),
-        ("routed", Sum.UNDER_WAY),
-        ("held parked", Sum.UNDER_WAY),
-        ("fetched recalled", Sum.UNDER_WAY),
-        ("confirmed routed", Sum.PARTLY),
-        ("confirmed parked expired", Sum.PARTLY),
-        ("confirmed", Sum.DELIVERED),
-        ("confirmed redirected confirmed", Sum.DELIVERED),
-        ("confirmed expired", Sum.ENDED),
-        ("confirmed recalled", Sum.ENDED),
-        ("refused expired", Sum.FAILED),
-        ("undeliverable", Sum.FAILED),
-        ("recalled expired", Sum.FAILED),
-        ("recalled recalled", Sum.RECALLED),
-        ("redirected", Sum.NOWHERE),
-        ("redirected held", Sum.UNDER_WAY),
+        ("", DocumentProgress.NOWHERE),
+        ("routed", DocumentProgress.UNDER_WAY),
+        ("held parked", DocumentProgress.UNDER_WAY),
+        ("fetched recalled", DocumentProgress.UNDER_WAY),
+        ("confirmed routed", DocumentProgress.PARTLY),
+        ("confirmed parked expired", DocumentProgress.PARTLY),
+        ("confirmed", DocumentProgress.DELIVERED),
+        ("confirmed redirected confirmed", DocumentProgress.DELIVERED),
+        ("confirmed expired", DocumentProgress.ENDED),
+        ("confirmed recalled", DocumentProgress.ENDED),
+        ("refused expired", DocumentProgress.FAILED),
+        ("undeliverable", DocumentProgress.FAILED),
+        ("recalled expired", DocumentProgress.FAILED),
+        ("recalled recalled", DocumentProgress.RECALLED),
+        ("redirected", DocumentProgress.NOWHERE),
+        ("redirected held", DocumentProgress.UNDER_WAY),
     ],
 )
-def test_a_document_is_the_sum_of_its_deliveries(states: str, expected: Sum) -> None:
-    assert sum_up([State(state) for state in states.split()]) is expected
+def test_a_document_is_the_sum_of_its_deliveries(states: str, expected: DocumentProgress) -> None:
+    assert summarize_progress([DeliveryState(state) for state in states.split()]) is expected
 
 
 @pytest.mark.parametrize(
     ("priority", "lane"),
-    [(0, Lane.NORMAL), (1, Lane.EXPRESS), (2, Lane.EXPRESS), (3, Lane.EXPRESS), (4, Lane.EXPRESS)],
+    [
+        (0, PriorityLane.NORMAL),
+        (1, PriorityLane.EXPRESS),
+        (2, PriorityLane.EXPRESS),
+        (3, PriorityLane.EXPRESS),
+        (4, PriorityLane.EXPRESS),
+    ],
 )
-def test_whatever_is_urgent_goes_express(priority: int, lane: Lane) -> None:
-    assert lane_of(priority) is lane
+def test_whatever_is_urgent_goes_express(priority: int, lane: PriorityLane) -> None:
+    assert get_priority_lane(priority) is lane

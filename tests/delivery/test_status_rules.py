@@ -7,18 +7,18 @@ from uuid import UUID
 
 import pytest
 
-from axis.delivery.states import FINAL, State
+from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.status_rules import (
-    ANSWERING,
-    COURSE,
-    NEVER_GIVEN_OUT,
-    Effect,
-    Kind,
-    Outcome,
-    Request,
-    answer,
-    follow,
-    initial_outcome,
+    ANSWER_RULES,
+    NOT_HANDED_OVER_STATES,
+    STATUS_RULES,
+    ChangeKind,
+    ChangeOutcome,
+    ChangeRequest,
+    StatusEffect,
+    evaluate_change_answer,
+    evaluate_status,
+    get_initial_outcome,
 )
 from axis.errors import AxisError
 
@@ -55,25 +55,25 @@ ANSWER_CELLS = [
 ]
 
 
-def request(outcome: str, number: int = 1) -> Request:
+def request(outcome: str, number: int = 1) -> ChangeRequest:
     package_id = UUID(int=number)
-    return Request(
+    return ChangeRequest(
         package_id=package_id,
         target_package_id=package_id,
         delivery_id=package_id,
-        kind=Kind.RECALL,
-        outcome=Outcome(outcome),
+        kind=ChangeKind.RECALL,
+        outcome=ChangeOutcome(outcome),
     )
 
 
 @pytest.mark.parametrize(("before", "comes", "cell"), CELLS)
 def test_a_status_advances_repeats_or_is_refused(before: str | None, comes: str, cell: str) -> None:
-    facts = {"state": State.CONFIRMED, "document_id": "d", "reporter": "H41"}
-    if cell in set(Effect):
-        assert follow(before, comes=comes, **facts) is Effect(cell)
+    facts = {"state": DeliveryState.CONFIRMED, "document_id": "d", "reporter": "H41"}
+    if cell in set(StatusEffect):
+        assert evaluate_status(before, comes=comes, **facts) is StatusEffect(cell)
         return
     with pytest.raises(AxisError) as caught:
-        follow(before, comes=comes, **facts)
+        evaluate_status(before, comes=comes, **facts)
     assert caught.value.code == f"status.{cell}"
 
 
@@ -82,99 +82,107 @@ def test_an_answer_answers_a_request_or_is_refused(
     outcome: str | None, comes: str, cell: str
 ) -> None:
     requests = [request(outcome)] if outcome else []
-    if cell in set(Effect):
-        effect, meant = answer(requests, comes=comes, document_id="d", reporter="H41")
-        assert (effect, meant) == (Effect(cell), requests[0])
+    if cell in set(StatusEffect):
+        effect, meant = evaluate_change_answer(
+            requests, comes=comes, document_id="d", reporter="H41"
+        )
+        assert (effect, meant) == (StatusEffect(cell), requests[0])
         return
     with pytest.raises(AxisError) as caught:
-        answer(requests, comes=comes, document_id="d", reporter="H41")
+        evaluate_change_answer(requests, comes=comes, document_id="d", reporter="H41")
     assert caught.value.code == f"status.{cell}"
 
 
 def test_the_tables_have_no_other_cells() -> None:
-    assert len(CELLS) == sum(len(row) for row in COURSE.values())
-    assert len(ANSWER_CELLS) == sum(len(row) for row in ANSWERING.values())
+    assert len(CELLS) == sum(len(row) for row in STATUS_RULES.values())
+    assert len(ANSWER_CELLS) == sum(len(row) for row in ANSWER_RULES.values())
 
 
 def test_the_latest_request_that_waits_is_answered_first() -> None:
     requests = [request("pending", 1), request("pending", 2), request("agreed", 3)]
-    assert answer(requests, comes="16", document_id="d", reporter="H41")[1] == requests[1]
+    assert (
+        evaluate_change_answer(requests, comes="16", document_id="d", reporter="H41")[1]
+        == requests[1]
+    )
 
 
 def test_the_same_answer_again_is_a_repeat_whatever_else_was_answered() -> None:
     requests = [request("refused", 1), request("agreed", 2)]
     for comes in ("15", "16"):
-        assert answer(requests, comes=comes, document_id="d", reporter="H41")[0] is Effect.REPEAT
+        assert (
+            evaluate_change_answer(requests, comes=comes, document_id="d", reporter="H41")[0]
+            is StatusEffect.REPEAT
+        )
 
 
-@pytest.mark.parametrize("state", sorted(NEVER_GIVEN_OUT))
-def test_no_status_on_what_was_never_given_out(state: State) -> None:
+@pytest.mark.parametrize("state", sorted(NOT_HANDED_OVER_STATES))
+def test_no_status_on_what_was_never_given_out(state: DeliveryState) -> None:
     with pytest.raises(AxisError) as caught:
-        follow(None, comes="01", state=state, document_id="d", reporter="H41")
+        evaluate_status(None, comes="01", state=state, document_id="d", reporter="H41")
     assert caught.value.code == "status.never-given"
-    assert follow("03", comes="04", state=state, document_id="d", reporter="H41")
+    assert evaluate_status("03", comes="04", state=state, document_id="d", reporter="H41")
 
 
 @pytest.mark.parametrize(
     ("state", "status_code", "expected"),
     [
-        (State.HELD, None, Outcome.STOPPED),
-        (State.ROUTED, None, Outcome.STOPPED),
-        (State.OFFERED, None, Outcome.STOPPED),
-        (State.PARKED, None, Outcome.STOPPED),
-        (State.RECALLED, None, Outcome.STOPPED),
-        (State.FETCHED, None, Outcome.PENDING),
-        (State.CONFIRMED, None, Outcome.PENDING),
-        (State.CONFIRMED, "06", Outcome.PENDING),
-        (State.ROUTED, "01", Outcome.PENDING),
-        (State.EXPIRED, None, Outcome.MOOT),
-        (State.REFUSED, None, Outcome.MOOT),
-        (State.UNDELIVERABLE, None, Outcome.MOOT),
-        (State.REDIRECTED, None, Outcome.MOOT),
+        (DeliveryState.HELD, None, ChangeOutcome.STOPPED),
+        (DeliveryState.ROUTED, None, ChangeOutcome.STOPPED),
+        (DeliveryState.OFFERED, None, ChangeOutcome.STOPPED),
+        (DeliveryState.PARKED, None, ChangeOutcome.STOPPED),
+        (DeliveryState.RECALLED, None, ChangeOutcome.STOPPED),
+        (DeliveryState.FETCHED, None, ChangeOutcome.PENDING),
+        (DeliveryState.CONFIRMED, None, ChangeOutcome.PENDING),
+        (DeliveryState.CONFIRMED, "06", ChangeOutcome.PENDING),
+        (DeliveryState.ROUTED, "01", ChangeOutcome.PENDING),
+        (DeliveryState.EXPIRED, None, ChangeOutcome.MOOT),
+        (DeliveryState.REFUSED, None, ChangeOutcome.MOOT),
+        (DeliveryState.UNDELIVERABLE, None, ChangeOutcome.MOOT),
+        (DeliveryState.REDIRECTED, None, ChangeOutcome.MOOT),
     ],
 )
 def test_a_recall_stops_what_nobody_has_and_asks_who_has_it(
-    state: State, status_code: str | None, expected: Outcome
+    state: DeliveryState, status_code: str | None, expected: ChangeOutcome
 ) -> None:
-    assert initial_outcome(Kind.RECALL, state, status_code) is expected
-    assert initial_outcome(Kind.TAKE_BACK, state, status_code) is expected
+    assert get_initial_outcome(ChangeKind.RECALL, state, status_code) is expected
+    assert get_initial_outcome(ChangeKind.TAKE_BACK, state, status_code) is expected
 
 
 @pytest.mark.parametrize(
     ("state", "expected"),
     [
-        (State.ROUTED, Outcome.PENDING),
-        (State.HELD, Outcome.PENDING),
-        (State.CONFIRMED, Outcome.PENDING),
-        (State.RECALLED, Outcome.MOOT),
-        (State.EXPIRED, Outcome.MOOT),
+        (DeliveryState.ROUTED, ChangeOutcome.PENDING),
+        (DeliveryState.HELD, ChangeOutcome.PENDING),
+        (DeliveryState.CONFIRMED, ChangeOutcome.PENDING),
+        (DeliveryState.RECALLED, ChangeOutcome.MOOT),
+        (DeliveryState.EXPIRED, ChangeOutcome.MOOT),
     ],
 )
-def test_an_update_stops_nothing(state: State, expected: Outcome) -> None:
-    assert initial_outcome(Kind.UPDATE, state, None) is expected
+def test_an_update_stops_nothing(state: DeliveryState, expected: ChangeOutcome) -> None:
+    assert get_initial_outcome(ChangeKind.UPDATE, state, None) is expected
 
 
 @pytest.mark.parametrize(
     ("one", "other", "same"),
     [
-        (Kind.RECALL, Kind.TAKE_BACK, True),
-        (Kind.REMOVAL, Kind.RECALL, True),
-        (Kind.UPDATE, Kind.RECALL, False),
-        (Kind.UPDATE, Kind.REPLACE, False),
+        (ChangeKind.RECALL, ChangeKind.TAKE_BACK, True),
+        (ChangeKind.REMOVAL, ChangeKind.RECALL, True),
+        (ChangeKind.UPDATE, ChangeKind.RECALL, False),
+        (ChangeKind.UPDATE, ChangeKind.REPLACE, False),
     ],
 )
 def test_one_answer_answers_all_that_asks_for_the_document_back(
-    one: Kind, other: Kind, same: bool
+    one: ChangeKind, other: ChangeKind, same: bool
 ) -> None:
     first = replace(request("pending", 1), kind=one)
     second = replace(request("pending", 2), kind=other)
-    assert first.goes_with(second) is same
-    assert first.goes_with(replace(second, package_id=first.package_id))
+    assert first.is_answered_with(second) is same
+    assert first.is_answered_with(replace(second, package_id=first.package_id))
 
 
 def test_every_final_state_has_an_outcome() -> None:
-    assert {initial_outcome(Kind.RECALL, state, None) for state in FINAL} == {
-        Outcome.STOPPED,
-        Outcome.PENDING,
-        Outcome.MOOT,
+    assert {get_initial_outcome(ChangeKind.RECALL, state, None) for state in FINAL_STATES} == {
+        ChangeOutcome.STOPPED,
+        ChangeOutcome.PENDING,
+        ChangeOutcome.MOOT,
     }

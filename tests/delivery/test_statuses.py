@@ -7,10 +7,10 @@ from uuid import UUID, uuid5
 
 import pytest
 
-from axis.delivery.documents import Addressed
-from axis.delivery.states import State
-from axis.delivery.status_rules import Effect, Kind, Outcome, Request
-from axis.delivery.statuses import Meaning, relate
+from axis.delivery.documents import DocumentDelivery
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome, ChangeRequest, StatusEffect
+from axis.delivery.statuses import StatusMatch, match_status
 from axis.errors import AxisError
 
 NAMESPACE = UUID(int=7)
@@ -24,10 +24,10 @@ def addressed(
     package: str = "first",
     status: str | None = None,
     business: int = 0,
-    state: State = State.CONFIRMED,
-) -> Addressed:
+    state: DeliveryState = DeliveryState.CONFIRMED,
+) -> DocumentDelivery:
     package_id = uuid5(NAMESPACE, package)
-    return Addressed(
+    return DocumentDelivery(
         package_id=package_id,
         delivery_id=uuid5(package_id, office),
         document_id=DOCUMENT,
@@ -45,12 +45,12 @@ def about(
     status: str,
     reporter: str,
     target: str | None,
-    *deliveries: Addressed,
-    requests: tuple[Request, ...] = (),
+    *deliveries: DocumentDelivery,
+    requests: tuple[ChangeRequest, ...] = (),
     inherited: tuple[str, ...] = (),
     sign: str | None = None,
-) -> Meaning:
-    return relate(
+) -> StatusMatch:
+    return match_status(
         status_code=status,
         document_id=DOCUMENT,
         reporter=reporter,
@@ -66,7 +66,7 @@ def about(
 def test_the_code_in_the_status_tells_which_delivery_of_a_successor_is_meant() -> None:
     own, taken_over = addressed("heir"), replace(addressed("old"), office_id="heir")
     for code, delivery in (("HEIR", own), ("OLD", taken_over)):
-        meaning = relate(
+        meaning = match_status(
             status_code="03",
             document_id=DOCUMENT,
             reporter=code,
@@ -83,7 +83,7 @@ def test_the_code_in_the_status_tells_which_delivery_of_a_successor_is_meant() -
 def test_an_addressee_reports_on_its_own_delivery(status: str) -> None:
     delivery = addressed("h41")
     meaning = about(status, "h41", "g22", addressed("h14"), delivery)
-    assert (meaning.delivery_id, meaning.effect) == (delivery.delivery_id, Effect.ADVANCE)
+    assert (meaning.delivery_id, meaning.effect) == (delivery.delivery_id, StatusEffect.ADVANCE)
 
 
 def test_the_sender_asks_one_addressee_for_its_document_back() -> None:
@@ -114,17 +114,17 @@ def test_a_status_that_the_latest_package_has_seen_is_about_the_one_before() -> 
 
 def test_a_late_arrival_is_recorded_and_changes_nothing() -> None:
     delivery = addressed("h41", status="06")
-    assert about("01", "h41", "g22", delivery).effect is Effect.REPEAT
+    assert about("01", "h41", "g22", delivery).effect is StatusEffect.REPEAT
 
 
 def test_an_answer_is_about_the_delivery_that_was_asked_for() -> None:
     delivery = addressed("h41")
-    asked = Request(
+    asked = ChangeRequest(
         package_id=UUID(int=1),
         target_package_id=delivery.package_id,
         delivery_id=delivery.delivery_id,
-        kind=Kind.RECALL,
-        outcome=Outcome.PENDING,
+        kind=ChangeKind.RECALL,
+        outcome=ChangeOutcome.PENDING,
     )
     meaning = about("15", "h41", "g22", delivery, requests=(asked,))
     assert (meaning.delivery_id, meaning.request) == (delivery.delivery_id, asked)
@@ -133,7 +133,7 @@ def test_an_answer_is_about_the_delivery_that_was_asked_for() -> None:
 def test_an_heir_reports_on_what_its_predecessor_got() -> None:
     old = addressed("old", status="03")
     meaning = about("06", "heir", "g22", addressed("h14"), old, inherited=("old",))
-    assert (meaning.delivery_id, meaning.effect) == (old.delivery_id, Effect.ADVANCE)
+    assert (meaning.delivery_id, meaning.effect) == (old.delivery_id, StatusEffect.ADVANCE)
     with pytest.raises(AxisError) as caught:
         about("06", "another", "g22", old, inherited=("older",))
     assert caught.value.code == "status.not-addressed"
@@ -147,12 +147,12 @@ def test_an_heir_reports_first_of_all_on_what_it_got_itself() -> None:
 
 def test_an_heir_answers_what_its_predecessor_was_asked() -> None:
     old = addressed("old")
-    asked = Request(
+    asked = ChangeRequest(
         package_id=UUID(int=1),
         target_package_id=old.package_id,
         delivery_id=old.delivery_id,
-        kind=Kind.RECALL,
-        outcome=Outcome.PENDING,
+        kind=ChangeKind.RECALL,
+        outcome=ChangeOutcome.PENDING,
     )
     meaning = about("15", "heir", "g22", old, requests=(asked,), inherited=("old",))
     assert (meaning.delivery_id, meaning.request) == (old.delivery_id, asked)
@@ -174,18 +174,24 @@ def test_an_heir_answers_what_its_predecessor_was_asked() -> None:
         ("06", "h41", "g22", [addressed("h41")], "status.before-registration"),
         ("03", "h41", "g22", [addressed("h41", status="02")], "status.refused-before"),
         ("02", "h41", "g22", [addressed("h41", status="05")], "status.registered-before"),
-        ("01", "h41", "g22", [addressed("h41", state=State.RECALLED)], "status.never-given"),
+        (
+            "01",
+            "h41",
+            "g22",
+            [addressed("h41", state=DeliveryState.RECALLED)],
+            "status.never-given",
+        ),
     ],
 )
 def test_what_a_status_cannot_be_about_is_refused(
-    status: str, reporter: str, target: str | None, deliveries: list[Addressed], code: str
+    status: str, reporter: str, target: str | None, deliveries: list[DocumentDelivery], code: str
 ) -> None:
     with pytest.raises(AxisError) as caught:
         about(status, reporter, target, *deliveries)
     assert caught.value.code == code
 
 
-def without_number(package: str, **changed) -> Addressed:
+def without_number(package: str, **changed) -> DocumentDelivery:
     """A document without a number, which can be identified only by its subject."""
     return replace(addressed("h41", package=package), sign="N/A/N/A", subject=package, **changed)
 
@@ -217,8 +223,8 @@ def test_of_several_documents_the_latest_that_was_fetched_is_registered() -> Non
 
 
 def test_a_clerk_reports_on_what_its_system_fetched_before_it_was_parked() -> None:
-    parked = addressed("h41", state=State.PARKED)
-    assert about("03", "h41", "g22", replace(parked, fetched=True)).effect is Effect.ADVANCE
+    parked = addressed("h41", state=DeliveryState.PARKED)
+    assert about("03", "h41", "g22", replace(parked, fetched=True)).effect is StatusEffect.ADVANCE
     with pytest.raises(AxisError) as caught:
         about("03", "h41", "g22", parked)
     assert caught.value.code == "status.never-given"

@@ -6,11 +6,16 @@ from datetime import date, datetime, timedelta
 
 import pytest
 
-from axis.delivery.lanes import Lane
-from axis.delivery.workdays import VIETNAM, Workdays, due_at, is_sent_late
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.workdays import (
+    VIETNAM_TIMEZONE,
+    WorkdayCalendar,
+    compute_delivery_deadline,
+    is_sent_late,
+)
 from axis.settings import parse_settings
 
-DAYS = Workdays()
+DAYS = WorkdayCalendar()
 
 
 @pytest.mark.parametrize(
@@ -38,7 +43,7 @@ DAYS = Workdays()
 def test_the_calendar_knows_holidays_and_the_days_that_make_up_for_them(
     day: str, works: bool
 ) -> None:
-    assert DAYS.is_working(date.fromisoformat(day)) is works
+    assert DAYS.is_working_day(date.fromisoformat(day)) is works
 
 
 @pytest.mark.parametrize(
@@ -57,13 +62,15 @@ def test_the_calendar_knows_holidays_and_the_days_that_make_up_for_them(
 def test_the_days_of_the_settings_override_the_calendar(
     text: str, variables: dict[str, str]
 ) -> None:
-    workdays = Workdays.of(parse_settings(text, variables, source="axis.toml").workdays)
-    assert not workdays.is_working(date(2026, 11, 20))
-    assert workdays.is_working(date(2026, 11, 21))
-    assert workdays.next_after(date(2026, 11, 19)) == date(2026, 11, 21)
+    workdays = WorkdayCalendar.from_settings(
+        parse_settings(text, variables, source="axis.toml").workdays
+    )
+    assert not workdays.is_working_day(date(2026, 11, 20))
+    assert workdays.is_working_day(date(2026, 11, 21))
+    assert workdays.get_next_working_day(date(2026, 11, 19)) == date(2026, 11, 21)
     # A day off that was moved after the library's release.
-    assert not workdays.is_working(date(2026, 8, 22))
-    assert workdays.is_working(date(2026, 8, 31))
+    assert not workdays.is_working_day(date(2026, 8, 22))
+    assert workdays.is_working_day(date(2026, 8, 31))
 
 
 @pytest.mark.parametrize(
@@ -83,19 +90,24 @@ def test_the_days_of_the_settings_override_the_calendar(
 def test_a_document_is_sent_by_the_next_working_morning(
     signed: str, received: str, late: bool
 ) -> None:
-    at = datetime.fromisoformat(received).replace(tzinfo=VIETNAM)
+    at = datetime.fromisoformat(received).replace(tzinfo=VIETNAM_TIMEZONE)
     assert is_sent_late(date.fromisoformat(signed), at, days=DAYS) is late
 
 
 def test_what_is_urgent_is_due_at_once_and_what_is_not_by_the_next_morning() -> None:
-    friday = datetime(2026, 11, 20, 16, 30, tzinfo=VIETNAM)
+    friday = datetime(2026, 11, 20, 16, 30, tzinfo=VIETNAM_TIMEZONE)
     hour = timedelta(hours=1)
-    assert due_at(Lane.EXPRESS, friday, express=hour, days=DAYS) == friday + hour
-    assert due_at(Lane.NORMAL, friday, express=hour, days=DAYS) == datetime(
-        2026, 11, 23, 12, tzinfo=VIETNAM
+    assert (
+        compute_delivery_deadline(PriorityLane.EXPRESS, friday, express=hour, days=DAYS)
+        == friday + hour
     )
+    assert compute_delivery_deadline(
+        PriorityLane.NORMAL, friday, express=hour, days=DAYS
+    ) == datetime(2026, 11, 23, 12, tzinfo=VIETNAM_TIMEZONE)
 
 
 def test_a_reminder_comes_before_the_holidays() -> None:
-    monday = datetime(2027, 2, 1, 10, tzinfo=VIETNAM)  # the last week before Tết
-    assert Workdays().later(monday, 3) == datetime(2027, 2, 11, 10, tzinfo=VIETNAM)
+    monday = datetime(2027, 2, 1, 10, tzinfo=VIETNAM_TIMEZONE)  # the last week before Tết
+    assert WorkdayCalendar().add_working_days(monday, 3) == datetime(
+        2027, 2, 11, 10, tzinfo=VIETNAM_TIMEZONE
+    )

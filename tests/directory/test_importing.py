@@ -6,20 +6,20 @@ from datetime import datetime
 
 import pytest
 
-from axis.directory.change import Facts
+from axis.directory.change import DirectoryFacts
 from axis.directory.errors import DirectoryRefusedError
-from axis.directory.importing import plan_import
+from axis.directory.importing import plan_office_import
 from axis.directory.snapshot import Directory
 from tests.support.directory import COUNTRY
 
-EMPTY = Directory.build(0, Facts())
+EMPTY = Directory.build(0, DirectoryFacts())
 HEADER = "code,name,level,parent_code,kind,scheme,other_codes,state,valid_from,valid_to\n"
 
 
 def problems_of(text: str | bytes, now: datetime, directory: Directory = EMPTY) -> list[tuple]:
     data = text if isinstance(text, bytes) else text.encode()
     with pytest.raises(DirectoryRefusedError) as caught:
-        plan_import(directory, data, now, source="offices.csv")
+        plan_office_import(directory, data, now, source="offices.csv")
     assert caught.value.code == "directory.refused"
     assert caught.value.facts["count"] == len(caught.value.problems)
     return [
@@ -39,20 +39,20 @@ def test_the_country_is_imported_with_codes_names_levels_and_parents(country, be
 
 
 def test_importing_again_is_no_change(country, before):
-    plan = plan_import(country, COUNTRY.encode(), before, source="country.csv")
+    plan = plan_office_import(country, COUNTRY.encode(), before, source="country.csv")
     assert not plan.change
     assert (plan.added, plan.unchanged) == (0, 5)
 
 
 def test_a_byte_order_mark_and_crlf_are_no_difference(country, before):
     data = b"\xef\xbb\xbf" + COUNTRY.replace("\n", "\r\n").encode()
-    assert not plan_import(country, data, before, source="country.csv").change
+    assert not plan_office_import(country, data, before, source="country.csv").change
 
 
 def test_lines_may_stand_in_any_order(before):
     lines = COUNTRY.splitlines()
     text = "\n".join([lines[0], *reversed(lines[1:])])
-    plan = plan_import(EMPTY, text.encode(), before, source="x.csv")
+    plan = plan_office_import(EMPTY, text.encode(), before, source="x.csv")
     assert EMPTY.advance(plan.change, 1).find("H62.1", before).parent_id is not None
 
 
@@ -122,7 +122,9 @@ def test_a_code_of_another_office_is_refused(country, before):
 
 def test_codes_may_follow_each_other_in_one_file(before, after):
     text = HEADER + ("05,Cũ,provincial,,,,,,,2025-07-01\n" + "05,Mới,provincial,,,,,,2025-07-01,\n")
-    directory = EMPTY.advance(plan_import(EMPTY, text.encode(), before, source="x").change, 1)
+    directory = EMPTY.advance(
+        plan_office_import(EMPTY, text.encode(), before, source="x").change, 1
+    )
     assert directory.find("05", before).name == "Cũ"
     assert directory.find("05", after).name == "Mới"
 
@@ -132,18 +134,20 @@ def test_both_forms_of_a_code_are_one_office(before):
         "code,name,level,parent_code\n000.00.00.H41,Nghệ An,provincial,\n"
         "H41,Nghệ An,provincial,\n000.01.01.H41,Xã Kim Liên,commune,H41\n"
     )
-    plan = plan_import(EMPTY, text.encode(), before, source="x")
+    plan = plan_office_import(EMPTY, text.encode(), before, source="x")
     assert [remark.code for remark in plan.warnings] == ["directory.one-office"]
     both = EMPTY.advance(plan.change, 1)
-    assert len(list(both.records())) == plan.added == 2
+    assert len(list(both.iter_records())) == plan.added == 2
     province = both.find("H41", before)
     assert both.find("000.00.00.H41", before) == province
     assert both.find("000.01.01.H41", before).parent_id == province.office_id
-    assert not plan_import(both, text.encode(), before, source="x").change
+    assert not plan_office_import(both, text.encode(), before, source="x").change
     # A list that writes the other form finds the office, and so does an address.
     short = "code,name,level\nH41,Nghệ An,provincial\n"
-    one = EMPTY.advance(plan_import(EMPTY, short.encode(), before, source="x").change, 1)
-    again = plan_import(one, short.replace("H41", "000.00.00.H41").encode(), before, source="x")
+    one = EMPTY.advance(plan_office_import(EMPTY, short.encode(), before, source="x").change, 1)
+    again = plan_office_import(
+        one, short.replace("H41", "000.00.00.H41").encode(), before, source="x"
+    )
     assert (again.added, again.unchanged) == (0, 1)
     assert one.resolve("000.00.00.H41", before).office_id == one.find("H41", before).office_id
     assert one.find("000.00.01.H41", before) is None
@@ -151,6 +155,6 @@ def test_both_forms_of_a_code_are_one_office(before):
 
 def test_an_odd_code_is_a_warning_and_works(before):
     text = "code,name,level\nvxp.saas.03,Nền tảng,central\n"
-    plan = plan_import(EMPTY, text.encode(), before, source="x")
+    plan = plan_office_import(EMPTY, text.encode(), before, source="x")
     assert [warning.code for warning in plan.warnings] == ["directory.odd-code"]
     assert EMPTY.advance(plan.change, 1).find("vxp.saas.03", before) is not None

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from axis.directory.inheritance import inherited_offices
+from axis.directory.inheritance import find_inherited_offices
 from tests.support.directory import act, reorganise
 
 
 def holders_before(directory, code, at):
-    return inherited_offices(directory, directory.find(code, at).office_id, at)
+    return find_inherited_offices(directory, directory.find(code, at).office_id, at)
 
 
 def test_whoever_an_office_was_merged_into_is_its_successor_from_then_on(

@@ -9,29 +9,40 @@ import sqlalchemy as sa
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from axis.directory.errors import DirectoryRefusedError, GroupUnknownError
-from axis.directory.groups import expand, parse_rule
-from axis.directory.importing import plan_import
-from axis.directory.listing import entry_of, open_seal, page_of, seal
-from axis.directory.reorganisations import Act, Successor
-from axis.directory.rules import plan_rules
-from axis.directory.search import NameIndex
+from axis.directory.groups import expand_group, parse_group_rule
+from axis.directory.importing import plan_office_import
+from axis.directory.listing import (
+    build_listing_entry,
+    build_listing_page,
+    sign_listing,
+    verify_signed_listing,
+)
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
+from axis.directory.rules import plan_split_rules
+from axis.directory.search import OfficeNameIndex
 from axis.directory.succession import plan_reorganisation
-from axis.directory.values import SuccessionKind, micros
+from axis.directory.values import SuccessionKind, to_micros
 from axis.errors import AxisError
-from axis.formats.spelling import fold, is_same_name
+from axis.formats.spelling import fold_diacritics, is_same_name
 from axis.ledger.note import NoteSigner
-from axis.store.directory import load_directory, touched_offices
-from axis.store.directory_changes import change_directory, history_of, revoke_change
-from axis.store.directory_groups import load_groups, set_group
+from axis.store.directory import find_changed_offices, load_directory
+from axis.store.directory_changes import (
+    list_office_history,
+    revert_directory_change,
+    update_directory,
+)
+from axis.store.directory_groups import load_office_groups, save_office_group
 from axis.store.engine import transaction
 from tests.support.directory import COUNTRY
 
 
 @pytest.fixture
 def filled(engine: sa.Engine, before):
-    change_directory(
+    update_directory(
         engine,
-        lambda directory: plan_import(directory, COUNTRY.encode(), before, source="country.csv"),
+        lambda directory: plan_office_import(
+            directory, COUNTRY.encode(), before, source="country.csv"
+        ),
         kind="import",
         by="test",
         at=before,
@@ -40,15 +51,15 @@ def filled(engine: sa.Engine, before):
 
 
 def reorganise(engine, at, kind, old, *new, **rest):
-    act = Act(
+    act = OfficeReorganisation(
         kind=SuccessionKind(kind),
         old=(old,),
-        at=micros(at),
+        at=to_micros(at),
         legal_basis="NQ 202/2025/QH15",
-        new=tuple(Successor(code=code) for code in new),
+        new=tuple(SuccessorOffice(code=code) for code in new),
         **rest,
     )
-    return change_directory(
+    return update_directory(
         engine,
         lambda directory: plan_reorganisation(directory, [act], source="act"),
         kind=kind,
@@ -67,7 +78,7 @@ def load(engine):
 
 
 def test_a_name_is_found_without_diacritics(country, before, after):
-    index = NameIndex(country)
+    index = OfficeNameIndex(country)
     assert [office.code for office in index.search("xa hy cuong", before)] == ["H44.1"]
     assert [office.code for office in index.search("CƯƠNG hy", before)] == ["H44.1"]
     assert [office.code for office in index.search("dinh tr", before)] == ["H62.1"]
@@ -77,11 +88,11 @@ def test_a_name_is_found_without_diacritics(country, before, after):
 
 
 def test_any_code_ever_valid_finds_the_office(country, before):
-    assert [office.code for office in NameIndex(country).search("26", before)] == ["H62"]
+    assert [office.code for office in OfficeNameIndex(country).search("26", before)] == ["H62"]
 
 
 def test_spellings_of_one_name_are_one():
-    assert fold("Xã Hòa Tiến") == fold("XÃ HOÀ TIẾN") == "xa hoa tien"
+    assert fold_diacritics("Xã Hòa Tiến") == fold_diacritics("XÃ HOÀ TIẾN") == "xa hoa tien"
     assert is_same_name("Tỉnh Khánh Hoà", "Tỉnh Khánh Hòa")
     assert not is_same_name("Xã Hoa", "Xã Hòa")
     assert not is_same_name("Xã Đắc Lua", "Xã Đak Lua")
@@ -96,10 +107,10 @@ def test_a_system_learns_only_what_changed(filled, reform, after):
     reorganise(filled, reform, "close", "H62.1")
     directory = load(filled)
     with transaction(filled) as connection:
-        everything = touched_offices(connection, since=0, until=directory.version)
-        touched = touched_offices(connection, since=version, until=directory.version)
+        everything = find_changed_offices(connection, since=0, until=directory.version)
+        touched = find_changed_offices(connection, since=version, until=directory.version)
     assert len(everything) == 5
-    page = page_of(directory, touched, at=after, limit=10)
+    page = build_listing_page(directory, touched, at=after, limit=10)
     assert [(entry.name, entry.state, entry.version) for entry in page.entries] == [
         ("Phường Hy Cương", "active", 2),
         ("Xã Định Trung", "closed", 3),
@@ -110,10 +121,10 @@ def test_a_system_learns_only_what_changed(filled, reform, after):
 def test_pages_join_without_gap_or_overlap(filled, after):
     directory = load(filled)
     with transaction(filled) as connection:
-        touched = touched_offices(connection, since=0, until=directory.version)
+        touched = find_changed_offices(connection, since=0, until=directory.version)
     seen, next_page = [], None
     for _ in range(3):
-        page = page_of(directory, touched, at=after, limit=2, after=next_page)
+        page = build_listing_page(directory, touched, at=after, limit=2, after=next_page)
         seen += [entry.office_id for entry in page.entries]
         next_page = page.next
     assert next_page is None
@@ -122,9 +133,9 @@ def test_pages_join_without_gap_or_overlap(filled, after):
 
 def test_the_same_answer_has_the_same_tag(country, before):
     touched = {record.office_id: 1 for record in country.records()}
-    page = page_of(country, touched, at=before, limit=10)
-    assert page.etag == page_of(country, touched, at=before, limit=10).etag
-    assert page.etag != page_of(country, touched, at=before, limit=2).etag
+    page = build_listing_page(country, touched, at=before, limit=10)
+    assert page.etag == build_listing_page(country, touched, at=before, limit=10).etag
+    assert page.etag != build_listing_page(country, touched, at=before, limit=2).etag
 
 
 # --- sealed lists ---
@@ -137,13 +148,15 @@ def signer():
 
 @pytest.fixture
 def sealed(country, before, signer):
-    entries = [entry_of(country, record.office_id, 1, before) for record in country.records()]
+    entries = [
+        build_listing_entry(country, record.office_id, 1, before) for record in country.records()
+    ]
     until = before + timedelta(days=30)
-    return seal(entries, signer, version=1, made_at=before, valid_until=until)
+    return sign_listing(entries, signer, version=1, made_at=before, valid_until=until)
 
 
 def test_a_sealed_list_is_opened_with_the_key_alone(sealed, signer, before):
-    opened = open_seal(sealed, [signer.verifier], before)
+    opened = verify_signed_listing(sealed, [signer.verifier], before)
     assert (opened.version, len(opened.entries)) == (1, 5)
     assert opened.entries[0].codes == ["000.00.00.G22", "G22"]
 
@@ -157,7 +170,7 @@ def test_a_sealed_list_is_refused_when_it_is_old_or_changed(sealed, signer, befo
         (sealed, other, before, "ledger.note-signature"),
     ):
         with pytest.raises(AxisError) as caught:
-            open_seal(data, [keys.verifier], now)
+            verify_signed_listing(data, [keys.verifier], now)
         assert caught.value.code == code
 
 
@@ -167,11 +180,11 @@ def test_a_sealed_list_is_refused_when_it_is_old_or_changed(sealed, signer, befo
 def test_a_mistake_is_taken_back_and_stays_in_the_history(filled, reform, after):
     version = reorganise(filled, reform, "merge", "H62.1", "H44.1")
     office_id = load(filled).resolve("H62.1", after).written_office_id
-    revoke_change(filled, version, by="Bà A", at=after, basis="ghi nhầm")
+    revert_directory_change(filled, version, by="Bà A", at=after, basis="ghi nhầm")
     directory = load(filled)
     assert directory.resolve("H62.1", after).code == "H62.1"
     with transaction(filled) as connection:
-        lines = history_of(connection, office_id)
+        lines = list_office_history(connection, office_id)
     (succession,) = [line for line in lines if hasattr(line.fact, "successor_id")]
     assert succession.told.recorded_by == "Bà A"
     assert succession.told.legal_basis == "NQ 202/2025/QH15"
@@ -188,27 +201,29 @@ def test_a_change_that_a_later_one_rests_on_is_not_taken_back(filled, reform, af
     first = reorganise(filled, reform, "recode", "H44.1", "H44.2")
     reorganise(filled, after, "close", "H44.2")
     with pytest.raises(AxisError) as caught:
-        revoke_change(filled, first, by="test", at=after, basis="")
+        revert_directory_change(filled, first, by="test", at=after, basis="")
     assert caught.value.code == "directory.built-upon"
     with pytest.raises(AxisError) as caught:
-        revoke_change(filled, 1, by="test", at=after, basis="")
+        revert_directory_change(filled, 1, by="test", at=after, basis="")
     assert caught.value.code == "directory.built-upon"
     with pytest.raises(AxisError) as caught:
-        revoke_change(filled, 99, by="test", at=after, basis="")
+        revert_directory_change(filled, 99, by="test", at=after, basis="")
     assert caught.value.code == "directory.change-unknown"
 
 
 def test_an_import_that_was_taken_back_can_be_made_again(filled, before, after):
-    revoke_change(filled, 1, by="test", at=after, basis="nhầm tệp")
+    revert_directory_change(filled, 1, by="test", at=after, basis="nhầm tệp")
     assert len(load(filled)) == 0
     with transaction(filled) as connection:
-        assert touched_offices(connection, since=0, until=2) == {}
-        touched = touched_offices(connection, since=1, until=2)
-    page = page_of(load(filled), touched, at=after, limit=10)
+        assert find_changed_offices(connection, since=0, until=2) == {}
+        touched = find_changed_offices(connection, since=1, until=2)
+    page = build_listing_page(load(filled), touched, at=after, limit=10)
     assert {entry.state for entry in page.entries} == {"withdrawn"}
-    change_directory(
+    update_directory(
         filled,
-        lambda directory: plan_import(directory, COUNTRY.encode(), before, source="country.csv"),
+        lambda directory: plan_office_import(
+            directory, COUNTRY.encode(), before, source="country.csv"
+        ),
         kind="import",
         by="test",
         at=before,
@@ -223,9 +238,11 @@ def test_an_import_that_was_taken_back_can_be_made_again(filled, before, after):
 def test_a_rule_set_later_releases_what_was_held(filled, reform, after):
     reorganise(filled, reform, "split", "H62.1", "H44", "H44.1", hold="Ông C")
     assert load(filled).resolve("H62.1", after).assigned_to == "Ông C"
-    change_directory(
+    update_directory(
         filled,
-        lambda directory: plan_rules(directory, "H62.1", start=micros(after), default="H44.1"),
+        lambda directory: plan_split_rules(
+            directory, "H62.1", start=to_micros(after), default="H44.1"
+        ),
         kind="rule",
         by="test",
         at=after,
@@ -246,7 +263,7 @@ def test_a_rule_set_later_releases_what_was_held(filled, reform, after):
 )
 def test_a_rule_that_cannot_be_is_refused(country, reform, code, rules, problem):
     with pytest.raises(DirectoryRefusedError) as caught:
-        plan_rules(country, code, start=micros(reform), **rules)
+        plan_split_rules(country, code, start=to_micros(reform), **rules)
     assert [refusal.code for refusal in caught.value.problems] == [problem]
 
 
@@ -255,13 +272,15 @@ def test_a_rule_that_cannot_be_is_refused(country, reform, code, rules, problem)
 
 def members_of(engine, group_id, at):
     with transaction(engine) as connection:
-        offices = expand(load_directory(connection), load_groups(connection), group_id, at)
+        offices = expand_group(
+            load_directory(connection), load_office_groups(connection), group_id, at
+        )
     return [office.code for office in offices]
 
 
 def make(engine, group_id, at, **wanted):
     wanted = {"name": "", "rule": "", "members": (), "left_out": ()} | wanted
-    return set_group(engine, group_id, start=at, by="test", at=at, **wanted)
+    return save_office_group(engine, group_id, start=at, by="test", at=at, **wanted)
 
 
 def test_a_group_by_rule_follows_the_country(filled, before, reform, after):
@@ -287,7 +306,7 @@ def test_a_group_that_changed_is_still_known_as_it_was(filled, before, after):
 def test_a_group_without_meaning_is_refused(filled, before):
     for rule in ("colour=red", "level=planet", "level", "level=commune level=district"):
         with pytest.raises(AxisError, match=r"^group\.bad-rule:") as caught:
-            parse_rule(rule)
+            parse_group_rule(rule)
         assert caught.value.code == "group.bad-rule"
     with pytest.raises(AxisError) as caught:
         make(filled, "g", before, members=("H99",))

@@ -12,15 +12,15 @@ from pathlib import Path
 
 import pytest
 
-from axis.directory.change import Change, Facts
-from axis.directory.dry_run import Undelivered, rehearse
-from axis.directory.importing import plan_import
+from axis.directory.change import DirectoryChange, DirectoryFacts
+from axis.directory.dry_run import UndeliveredDocument, preview_reorganisation
+from axis.directory.importing import plan_office_import
 from axis.directory.snapshot import Directory
-from axis.directory.succession import plan_file
-from axis.directory.values import Held, Served
-from axis.directory.vn2025 import COLUMNS, read_files
-from axis.directory.vn2025_facts import facts_of
-from axis.formats.problems import Problems
+from axis.directory.succession import plan_reorganisation_file
+from axis.directory.values import HeldAddress, ResolvedAddress
+from axis.directory.vn2025 import COLUMNS_BY_FILE, read_reform_files
+from axis.directory.vn2025_facts import iter_reform_facts
+from axis.formats.problems import TableErrorCollector
 from axis.formats.spelling import is_same_name
 
 JUNE = datetime(2025, 6, 30, 3, tzinfo=UTC)
@@ -31,9 +31,11 @@ BASIS = "NQ 202/2025/QH15"
 
 @pytest.fixture(scope="module")
 def files(shared: Path):
-    problems = Problems()
-    contents = {name: (shared / "data" / "directory" / name).read_bytes() for name in COLUMNS}
-    files = read_files(contents, problems)
+    problems = TableErrorCollector()
+    contents = {
+        name: (shared / "data" / "directory" / name).read_bytes() for name in COLUMNS_BY_FILE
+    }
+    files = read_reform_files(contents, problems)
     assert not problems
     return files
 
@@ -61,8 +63,8 @@ def before(pairs) -> Directory:
         rows[district] = quoted(district, cells["old_district"], "district", province)
         rows[full(cells)] = quoted(full(cells), cells["old_commune"], "commune", district)
     text = "\n".join(["code,name,level,parent_code", *rows.values()])
-    empty = Directory.build(0, Facts())
-    return empty.advance(plan_import(empty, text.encode(), JUNE, source="before").change, 1)
+    empty = Directory.build(0, DirectoryFacts())
+    return empty.advance(plan_office_import(empty, text.encode(), JUNE, source="before").change, 1)
 
 
 @pytest.fixture(scope="module")
@@ -95,25 +97,27 @@ def plan(pairs) -> str:
 
 
 def test_a_plan_of_acts_leads_where_the_import_leads(files, pairs, before, plan):
-    planned = plan_file(before, plan.encode(), source="plan")
+    planned = plan_reorganisation_file(before, plan.encode(), source="plan")
     after = before.advance(planned.change, 2)
-    imported = Directory.build(0, Facts()).advance(Change(added=tuple(facts_of(files))), 1)
+    imported = Directory.build(0, DirectoryFacts()).advance(
+        DirectoryChange(added=tuple(iter_reform_facts(files))), 1
+    )
     served = held = 0
     for address in dict.fromkeys(full(cells) for cells in pairs):
         planned_answer, imported_answer = (
             after.resolve(address, JULY),
             imported.resolve(address, JULY),
         )
-        if isinstance(planned_answer, Held):
-            assert isinstance(imported_answer, Held)
+        if isinstance(planned_answer, HeldAddress):
+            assert isinstance(imported_answer, HeldAddress)
             assert len(planned_answer.candidates) == len(imported_answer.candidates)
             held += 1
         else:
-            assert isinstance(imported_answer, Served)
+            assert isinstance(imported_answer, ResolvedAddress)
             assert planned_answer.code == imported_answer.code
             assert is_same_name(
                 after.office(planned_answer.office_id, JULY).name,
-                imported.office(imported_answer.office_id, JULY).name,
+                imported.get_office(imported_answer.office_id, JULY).name,
             )
             served += 1
     assert planned.draft.resolve("H62", JULY).code == "H44"
@@ -133,17 +137,17 @@ def _ways(pairs):
 
 
 def test_the_rehearsal_tells_of_every_document_in_flight(pairs, before, plan):
-    planned = plan_file(before, plan.encode(), source="plan")
+    planned = plan_reorganisation_file(before, plan.encode(), source="plan")
     addresses = list(dict.fromkeys(full(cells) for cells in pairs))
     waiting = [
-        Undelivered(
+        UndeliveredDocument(
             delivery_id=str(number),
             address=address,
             office_id=before.find(address, JUNE).office_id,
         )
         for number, address in enumerate(addresses)
     ]
-    rehearsal = rehearse(
+    rehearsal = preview_reorganisation(
         before, planned.draft, on=JULY, grace=timedelta(days=90), undelivered=waiting
     )
     outcomes = {outcome.outcome for outcome in rehearsal.redirections}

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from axis.directory.change import Change
-from axis.directory.dry_run import CertificateHeld, Undelivered, rehearse
-from axis.directory.succession import plan_file
-from axis.directory.values import ALWAYS, FOREVER, ActingFact, SystemFact
+from axis.directory.change import DirectoryChange
+from axis.directory.dry_run import OfficeCertificateRef, UndeliveredDocument, preview_reorganisation
+from axis.directory.succession import plan_reorganisation_file
+from axis.directory.values import MAX_TIMESTAMP, MIN_TIMESTAMP, ActingFact, SystemFact
 
 PLAN = """\
 kind,from,to,effective,legal_basis,system
@@ -21,24 +21,24 @@ def test_a_rehearsal_answers_what_an_administrator_fears(country, before, reform
     key = {code: country.find(code, before).office_id for code in ("G22", "H44", "H62", "H62.1")}
     systems = {"G22": "vpcp", "H44": "phutho", "H62": "vinhphuc", "H62.1": "vinhphuc"}
     facts = [SystemFact(s, s, "poll", "active", True) for s in ("vpcp", "phutho", "vinhphuc")]
-    facts += [ActingFact(key[code], s, ALWAYS, FOREVER) for code, s in systems.items()]
-    directory = country.advance(Change(added=tuple(facts)), 2)
-    plan = plan_file(directory, PLAN.encode(), source="plan.csv")
+    facts += [ActingFact(key[code], s, MIN_TIMESTAMP, MAX_TIMESTAMP) for code, s in systems.items()]
+    directory = country.advance(DirectoryChange(added=tuple(facts)), 2)
+    plan = plan_reorganisation_file(directory, PLAN.encode(), source="plan.csv")
 
-    rehearsal = rehearse(
+    rehearsal = preview_reorganisation(
         directory,
         plan.draft,
         on=after,
         grace=timedelta(days=90),
         undelivered=[
-            Undelivered(delivery_id="1", address="H62", office_id=key["H62"]),
-            Undelivered(delivery_id="2", address="H44", office_id=key["H44"]),
-            Undelivered(delivery_id="3", address="G22", office_id=key["G22"]),
-            Undelivered(delivery_id="4", address="H99", office_id="gone"),
+            UndeliveredDocument(delivery_id="1", address="H62", office_id=key["H62"]),
+            UndeliveredDocument(delivery_id="2", address="H44", office_id=key["H44"]),
+            UndeliveredDocument(delivery_id="3", address="G22", office_id=key["G22"]),
+            UndeliveredDocument(delivery_id="4", address="H99", office_id="gone"),
         ],
         certificates=[
-            CertificateHeld(certificate="aa", office_id=key["H62"]),
-            CertificateHeld(certificate="bb", office_id=key["H44"]),
+            OfficeCertificateRef(certificate="aa", office_id=key["H62"]),
+            OfficeCertificateRef(certificate="bb", office_id=key["H44"]),
         ],
     )
 
@@ -67,5 +67,5 @@ def test_a_rehearsal_answers_what_an_administrator_fears(country, before, reform
 
 
 def test_a_rehearsal_leaves_the_directory_as_it_was(country, after):
-    plan_file(country, PLAN.replace("phutho", "").encode(), source="plan.csv")
+    plan_reorganisation_file(country, PLAN.replace("phutho", "").encode(), source="plan.csv")
     assert country.resolve("H62", after).code == "H62"

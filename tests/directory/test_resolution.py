@@ -6,18 +6,18 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from axis.directory.change import Change
+from axis.directory.change import DirectoryChange
 from axis.directory.errors import OfficeUnknownError, RecipientUnknownError
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
     CodeFact,
-    Held,
+    HeldAddress,
     RuleFact,
     StandingFact,
     SuccessionFact,
-    micros,
+    to_micros,
 )
 
 
@@ -26,12 +26,12 @@ def close(
 ) -> Directory:
     """Close the office with a code, and add its successors."""
     office = directory.find(code, at - timedelta(seconds=1))
-    record = directory.record(office.office_id)
-    t = micros(at)
-    (standing,) = [fact for fact in record.standings if fact.end == FOREVER]
+    record = directory.get_record(office.office_id)
+    t = to_micros(at)
+    (standing,) = [fact for fact in record.standings if fact.end == MAX_TIMESTAMP]
     added = [
         StandingFact(office.office_id, standing.level, "active", standing.start, t),
-        StandingFact(office.office_id, standing.level, "closed", t, FOREVER),
+        StandingFact(office.office_id, standing.level, "closed", t, MAX_TIMESTAMP),
     ]
     added += [CodeFact(c.office_id, c.code, c.scheme, c.start, t) for c in record.codes]
     for successor in into:
@@ -40,7 +40,8 @@ def close(
             SuccessionFact(office.office_id, f"s-{code}", "merge", other.office_id, t, basis)
         )
     return directory.advance(
-        Change(added=tuple(added), retired=(standing, *record.codes)), directory.version + 1
+        DirectoryChange(added=tuple(added), retired=(standing, *record.codes)),
+        directory.version + 1,
     )
 
 
@@ -86,7 +87,7 @@ def test_a_chain_of_successions_is_followed_to_its_end(country, reform, after):
 def test_a_divided_office_is_held_with_the_candidates(country, reform, after):
     directory = close(country, "H62.1", reform, "H44", "H44.1")
     held = directory.resolve("H62.1", after)
-    assert isinstance(held, Held)
+    assert isinstance(held, HeldAddress)
     assert held.reason == "divided"
     assert set(held.candidates) == {
         country.find("H44", after).office_id,
@@ -97,8 +98,8 @@ def test_a_divided_office_is_held_with_the_candidates(country, reform, after):
 def rule(directory: Directory, code: str, at, kind: str, matches: str, to: str | None) -> Directory:
     office = directory.find(code, at)
     target = directory.find(to, at).office_id if to else None
-    fact = RuleFact(office.office_id, kind, matches, target, ALWAYS, FOREVER)
-    return directory.advance(Change(added=(fact,)), directory.version + 1)
+    fact = RuleFact(office.office_id, kind, matches, target, MIN_TIMESTAMP, MAX_TIMESTAMP)
+    return directory.advance(DirectoryChange(added=(fact,)), directory.version + 1)
 
 
 def test_rules_choose_by_subunit_then_document_type_then_default(country, before, reform, after):
@@ -128,8 +129,8 @@ def test_an_office_closed_without_successor_is_held_never_dropped(country, refor
 def test_a_code_in_force_names_its_holder_and_not_the_former_one(country, reform, after):
     directory = close(country, "H62", reform, "H44")
     new = directory.find("H44", after).office_id
-    code = CodeFact(new, "26", "statistics", micros(reform), FOREVER)
-    directory = directory.advance(Change(added=(code,)), 9)
+    code = CodeFact(new, "26", "statistics", to_micros(reform), MAX_TIMESTAMP)
+    directory = directory.advance(DirectoryChange(added=(code,)), 9)
     assert directory.resolve("26", after).via == ()
     assert directory.resolve("26", after).code == "26"
 
@@ -137,8 +138,8 @@ def test_a_code_in_force_names_its_holder_and_not_the_former_one(country, reform
 def test_a_suspended_office_is_held(country, before):
     office = country.find("H62.1", before)
     (active,) = country.record(office.office_id).standings
-    stopped = StandingFact(office.office_id, "commune", "suspended", ALWAYS, FOREVER)
-    directory = country.advance(Change(added=(stopped,), retired=(active,)), 2)
+    stopped = StandingFact(office.office_id, "commune", "suspended", MIN_TIMESTAMP, MAX_TIMESTAMP)
+    directory = country.advance(DirectoryChange(added=(stopped,), retired=(active,)), 2)
     assert directory.resolve("H62.1", before).reason == "suspended"
 
 
@@ -149,8 +150,10 @@ def test_an_unknown_code_is_refused(country, before):
 
 
 def test_a_code_that_takes_effect_later_is_refused_with_the_day(country, before, after):
-    code = CodeFact(country.find("H44", before).office_id, "H77", "qd20", micros(after), FOREVER)
-    directory = country.advance(Change(added=(code,)), 2)
+    code = CodeFact(
+        country.find("H44", before).office_id, "H77", "qd20", to_micros(after), MAX_TIMESTAMP
+    )
+    directory = country.advance(DirectoryChange(added=(code,)), 2)
     with pytest.raises(RecipientUnknownError) as caught:
         directory.resolve("H77", before)
     assert caught.value.code == "recipient.not-yet"
@@ -176,5 +179,5 @@ def test_an_answer_is_given_again_only_until_something_changes(country, before, 
 
 def test_an_unknown_office_is_told_with_the_day_in_vietnam(country):
     with pytest.raises(OfficeUnknownError) as unknown:
-        country.office_with("H99", datetime(2026, 1, 31, 20, 30, tzinfo=UTC))
+        country.require_office("H99", datetime(2026, 1, 31, 20, 30, tzinfo=UTC))
     assert "01/02/2026" in unknown.value.refusal.text("vi")

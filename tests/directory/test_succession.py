@@ -6,22 +6,33 @@ from datetime import timedelta
 
 import pytest
 
-from axis.directory.change import Change
-from axis.directory.difference import differences, successors_of
+from axis.directory.change import DirectoryChange
+from axis.directory.difference import find_successor_chains, iter_differences
 from axis.directory.errors import DirectoryRefusedError
-from axis.directory.grace import signatories
-from axis.directory.reorganisations import Act, Successor, read_plan
+from axis.directory.grace import list_signing_offices
+from axis.directory.reorganisations import (
+    OfficeReorganisation,
+    SuccessorOffice,
+    read_reorganisation_plan,
+)
 from axis.directory.snapshot import Directory
-from axis.directory.succession import plan_file, plan_reorganisation
-from axis.directory.values import ALWAYS, FOREVER, ActingFact, Level, Served, SystemFact
+from axis.directory.succession import plan_reorganisation, plan_reorganisation_file
+from axis.directory.values import (
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
+    ActingFact,
+    OfficeLevel,
+    ResolvedAddress,
+    SystemFact,
+)
 from axis.errors import AxisError
-from axis.formats.problems import Problems
+from axis.formats.problems import TableErrorCollector
 from tests.support.directory import BASIS, act, reorganise
 
 GRACE = timedelta(days=90)
 
 
-def refusals(directory: Directory, *acts: Act) -> list[str]:
+def refusals(directory: Directory, *acts: OfficeReorganisation) -> list[str]:
     with pytest.raises(DirectoryRefusedError) as caught:
         plan_reorganisation(directory, acts, source="test")
     return [problem.code for problem in caught.value.problems]
@@ -69,8 +80,8 @@ def test_a_divided_office_follows_its_rules(country, reform, after):
     )
     assert directory.resolve("H62.1", after).code == "H62.2"
     assert directory.resolve("H62.1", after, document_type="Báo cáo").code == "H44.1"
-    record = directory.record(directory.resolve("H62.1", after).written_office_id)
-    assert len(successors_of(directory, record, after)) == 2
+    record = directory.get_record(directory.resolve("H62.1", after).written_office_id)
+    assert len(find_successor_chains(directory, record, after)) == 2
 
 
 def test_a_divided_office_that_goes_on_stays_served(country, reform, after):
@@ -95,7 +106,7 @@ def test_letters_to_a_code_that_was_changed_still_arrive(country, reform, before
 
 def test_an_office_moves_to_another_parent_and_level(country, reform, before, after):
     directory = reorganise(
-        country, act("move", "H62.1", reform, parent="H44", level=Level.DISTRICT)
+        country, act("move", "H62.1", reform, parent="H44", level=OfficeLevel.DISTRICT)
     )
     assert directory.find("H62.1", after).level == "district"
     assert directory.find("H62.1", before).level == "commune"
@@ -117,7 +128,7 @@ def test_acts_of_one_plan_build_on_each_other(country, reform, after):
         act("merge", "H44.9", later, "H44"),
     )
     served = directory.resolve("H62.1", later)
-    assert isinstance(served, Served)
+    assert isinstance(served, ResolvedAddress)
     assert (served.code, len(served.via)) == ("H44", 2)
 
 
@@ -171,16 +182,16 @@ def test_an_office_is_not_moved_under_itself(country, reform):
 def served_by(directory: Directory, **systems: str) -> Directory:
     facts: list = [SystemFact(name, name, "poll", "active", True) for name in set(systems.values())]
     for code, system in systems.items():
-        (holder,) = directory.holders(code.replace("_", "."))
-        facts.append(ActingFact(holder.office_id, system, ALWAYS, FOREVER))
-    return directory.advance(Change(added=tuple(facts)), directory.version + 1)
+        (holder,) = directory.get_code_holders(code.replace("_", "."))
+        facts.append(ActingFact(holder.office_id, system, MIN_TIMESTAMP, MAX_TIMESTAMP))
+    return directory.advance(DirectoryChange(added=tuple(facts)), directory.version + 1)
 
 
 def test_a_founded_office_is_served_by_the_system_of_its_predecessors(country, reform, after):
     directory = served_by(country, H44_1="s1", H62_1="s1")
     directory = reorganise(directory, act("merge", "H44.1 H62.1", reform, "H44.9=Chín"))
     office_id = directory.find("H44.9", after).office_id
-    assert directory.system_of(office_id, after).system_id == "s1"
+    assert directory.get_office_system(office_id, after).system_id == "s1"
 
 
 def test_a_plan_that_would_orphan_a_queue_is_refused(country, reform, after):
@@ -189,7 +200,10 @@ def test_a_plan_that_would_orphan_a_queue_is_refused(country, reform, after):
     assert refusals(directory, merge) == ["directory.orphan-queue"]
     named = act("merge", "H44.1 H62.1", reform, "H44.9=Chín", system="s2")
     directory = reorganise(directory, named)
-    assert directory.system_of(directory.find("H44.9", after).office_id, after).system_id == "s2"
+    assert (
+        directory.get_office_system(directory.find("H44.9", after).office_id, after).system_id
+        == "s2"
+    )
 
 
 def test_an_unknown_system_is_refused(country, reform):
@@ -200,24 +214,24 @@ def test_an_unknown_system_is_refused(country, reform):
 def test_an_old_office_may_sign_during_its_grace_and_no_longer(country, reform, before, after):
     directory = reorganise(country, act("merge", "H62", reform, "H44"))
     old_id = country.find("H62", before).office_id
-    (now,) = signatories(directory, "H62", before, GRACE)
+    (now,) = list_signing_offices(directory, "H62", before, GRACE)
     assert (now.office_id, now.until) == (old_id, reform + GRACE)
-    (late,) = signatories(directory, "H62", after, GRACE)
+    (late,) = list_signing_offices(directory, "H62", after, GRACE)
     assert (late.office_id, late.closed_at, late.until) == (old_id, reform, reform + GRACE)
     with pytest.raises(AxisError, match=r"^sender\.closed:") as caught:
-        signatories(directory, "H62", reform + GRACE, GRACE)
+        list_signing_offices(directory, "H62", reform + GRACE, GRACE)
     assert caught.value.code == "sender.closed"
     assert caught.value.facts["successor"] == "H44"
     assert caught.value.facts["closed_at"] == "2025-06-30T17:00:00Z"
-    assert signatories(directory, "H99", after, GRACE) == ()
+    assert list_signing_offices(directory, "H99", after, GRACE) == ()
 
 
 def test_under_a_code_that_passed_on_both_may_sign_for_a_while(country, reform, before, after):
     directory = reorganise(country, act("merge", "H44.1 H62.1", reform, "H44.1=Mới"))
-    new, old = signatories(directory, "H44.1", after, GRACE)
+    new, old = list_signing_offices(directory, "H44.1", after, GRACE)
     assert new.office_id == directory.find("H44.1", after).office_id
     assert old.office_id == country.find("H44.1", before).office_id
-    assert len(signatories(directory, "H44.1", after + GRACE, GRACE)) == 1
+    assert len(list_signing_offices(directory, "H44.1", after + GRACE, GRACE)) == 1
 
 
 def test_the_difference_of_two_days_tells_every_change(country, reform, before, after):
@@ -228,7 +242,9 @@ def test_the_difference_of_two_days_tells_every_change(country, reform, before, 
         act("recode", "H62.1", reform, "H44.2"),
         act("split", "G22", reform, "G22", "G99=Mới"),
     )
-    changes = {(d.code, d.what): (d.before, d.after) for d in differences(directory, before, after)}
+    changes = {
+        (d.code, d.what): (d.before, d.after) for d in iter_differences(directory, before, after)
+    }
     assert changes == {
         ("H62", "closed"): ("Tỉnh Vĩnh Phúc", "H44"),
         ("H44.1", "name"): ("Xã Hy Cương", "Phường Hy Cương"),
@@ -236,7 +252,7 @@ def test_the_difference_of_two_days_tells_every_change(country, reform, before, 
         ("H44.2", "code"): ("H62.1", "H44.2"),
         ("G99", "founded"): (None, "Mới"),
     }
-    assert not list(differences(directory, after, after + timedelta(days=9)))
+    assert not list(iter_differences(directory, after, after + timedelta(days=9)))
 
 
 PLAN = """\
@@ -248,7 +264,7 @@ rename,H44.1,,2025-07-01T00:00:00+07:00,NQ 1676,Phường Một,
 
 
 def test_a_plan_is_read_from_a_file(country, after):
-    plan = plan_file(country, PLAN.encode(), source="plan.csv")
+    plan = plan_reorganisation_file(country, PLAN.encode(), source="plan.csv")
     assert plan.summary() == {"founded": 1, "closed": 2, "successions": 4, "acts": 3}
     directory = country.advance(plan.change, 2)
     assert directory.resolve("H62.1", after).assigned_to == "Bà C"
@@ -263,14 +279,14 @@ def test_codes_and_successors_are_divided_by_any_usual_sign():
         "tách;H62.1;H44.1, H44.2;1/7/2025;NQ 1;\n"
         "đổi tên;H62.1;Xã Mới;1/7/2025;NQ 1;\n"
     )
-    problems = Problems()
-    merge, found, split, rename = read_plan(text.encode(), problems)[0]
+    problems = TableErrorCollector()
+    merge, found, split, rename = read_reorganisation_plan(text.encode(), problems)[0]
     assert not problems
     assert merge.old == ("H62.1", "H62.2", "H62.3", "H62.4")
     assert found.old == ("Xã Định Trung",)
     assert [(new.code, new.name) for new in found.new] == [("H44.5", "Xã A, B"), ("H44.6", "Xã C")]
     assert found.document_types == {"Báo cáo": "H44.5", "Đơn, thư": "H44.6"}
-    assert split.new == (Successor(code="H44.1"), Successor(code="H44.2"))
+    assert split.new == (SuccessorOffice(code="H44.1"), SuccessorOffice(code="H44.2"))
     assert (rename.name, rename.new) == ("Xã Mới", ())
 
 
@@ -286,7 +302,7 @@ def test_every_problem_of_a_plan_is_listed_with_its_place(country):
         "close,H62.1,,2025-07-01,,,\n"
     )
     with pytest.raises(DirectoryRefusedError) as caught:
-        plan_file(country, text.encode(), source="plan.csv")
+        plan_reorganisation_file(country, text.encode(), source="plan.csv")
     assert [(p.code, p.place.line, p.place.column) for p in caught.value.problems] == [
         ("directory.unknown-value", 2, 1),
         ("directory.missing-value", 3, 3),

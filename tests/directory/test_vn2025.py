@@ -9,16 +9,23 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
-from axis.directory.change import Change, Facts
+from axis.directory.change import DirectoryChange, DirectoryFacts
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.snapshot import Directory
-from axis.directory.values import Held, Served, State
-from axis.directory.vn2025 import COLUMNS, COMMUNES, PROVINCES, SUCCESSION, Files, read_files
-from axis.directory.vn2025_export import sources_of
-from axis.directory.vn2025_facts import facts_of
-from axis.formats.problems import Problems
+from axis.directory.values import HeldAddress, OfficeState, ResolvedAddress
+from axis.directory.vn2025 import (
+    COLUMNS_BY_FILE,
+    COMMUNES_FILE,
+    PROVINCES_FILE,
+    SUCCESSION_FILE,
+    ReformDataFiles,
+    read_reform_files,
+)
+from axis.directory.vn2025_export import iter_source_rows
+from axis.directory.vn2025_facts import iter_reform_facts
+from axis.formats.problems import TableErrorCollector
 from axis.store.directory import load_directory
-from axis.store.directory_source import export_vn2025, import_vn2025
+from axis.store.directory_source import export_vn2025_files, import_vn2025_files
 from axis.store.engine import transaction
 
 SECOND_OF_JULY = datetime(2025, 7, 2, 3, tzinfo=UTC)
@@ -28,24 +35,24 @@ TODAY = datetime(2026, 8, 1, tzinfo=UTC)
 
 @pytest.fixture(scope="module")
 def contents(shared: Path) -> dict[str, bytes]:
-    return {name: (shared / "data" / "directory" / name).read_bytes() for name in COLUMNS}
+    return {name: (shared / "data" / "directory" / name).read_bytes() for name in COLUMNS_BY_FILE}
 
 
 @pytest.fixture(scope="module")
-def files(contents) -> Files:
-    problems = Problems()
-    files = read_files(contents, problems)
+def files(contents) -> ReformDataFiles:
+    problems = TableErrorCollector()
+    files = read_reform_files(contents, problems)
     assert not problems
     return files
 
 
 @pytest.fixture(scope="module")
 def directory(files) -> Directory:
-    empty = Directory.build(0, Facts())
-    return empty.advance(Change(added=tuple(facts_of(files))), 1)
+    empty = Directory.build(0, DirectoryFacts())
+    return empty.advance(DirectoryChange(added=tuple(iter_reform_facts(files))), 1)
 
 
-def old_codes(files: Files) -> dict[str, str]:
+def old_codes(files: ReformDataFiles) -> dict[str, str]:
     """Each old commune's code and the same code written in full."""
     return {
         cells["old_commune_code"]: ".".join(
@@ -73,15 +80,15 @@ def test_a_letter_to_every_old_commune_is_accounted_for(directory, files, capsys
     counts: Counter[str] = Counter()
     for full in old_codes(files).values():
         before = directory.resolve(full, LAST_OF_JUNE)
-        assert isinstance(before, Served)
+        assert isinstance(before, ResolvedAddress)
         assert before.via == ()
         answer = directory.resolve(full, SECOND_OF_JULY)
-        if isinstance(answer, Held):
+        if isinstance(answer, HeldAddress):
             assert answer.reason == "divided"
             assert len(answer.candidates) >= 2
             counts["held: divided"] += 1
         else:
-            assert directory.office(answer.office_id, SECOND_OF_JULY).state == State.ACTIVE
+            assert directory.office(answer.office_id, SECOND_OF_JULY).state == OfficeState.ACTIVE
             assert directory.find(answer.code, SECOND_OF_JULY).office_id == answer.office_id
             kind = "the same office" if answer.office_id == before.office_id else "its successor"
             counts[f"served: {kind}"] += 1
@@ -100,7 +107,7 @@ def test_a_short_code_that_was_given_to_a_new_commune_names_the_new_one(director
     counts: Counter[str] = Counter()
     for code in old_codes(files):
         answer = directory.resolve(code, SECOND_OF_JULY)
-        if isinstance(answer, Held):
+        if isinstance(answer, HeldAddress):
             counts["held: divided"] += 1
             continue
         former = answer.formerly
@@ -126,7 +133,7 @@ def test_every_office_of_today_is_found_by_its_codes(directory, files):
     levels = Counter(
         directory.office(record.office_id, TODAY).level
         for record in directory.records()
-        if directory.office(record.office_id, TODAY).state == State.ACTIVE
+        if directory.office(record.office_id, TODAY).state == OfficeState.ACTIVE
     )
     assert levels == {"provincial": 34, "commune": 3_321}
 
@@ -135,7 +142,7 @@ def test_the_country_before_the_reform_is_whole(directory):
     levels = Counter(
         office.level
         for record in directory.records()
-        if (office := directory.office(record.office_id, LAST_OF_JUNE)).state == State.ACTIVE
+        if (office := directory.office(record.office_id, LAST_OF_JUNE)).state == OfficeState.ACTIVE
     )
     assert levels == {"provincial": 63, "district": 696, "commune": 10_035}
 
@@ -163,25 +170,31 @@ def test_names_change_when_the_law_says(directory):
 
 def test_only_remarks_and_spellings_are_kept_beside_the_facts(directory, files):
     kept = Counter(
-        (source.file, column) for source in sources_of(directory, files) for column in source.rest
+        (source.file, column)
+        for source in iter_source_rows(directory, files)
+        for column in source.rest
     )
     remarks = ("old_hdnd_k_code_inferred", "h_code_status_under_QD09_2025", "h_code_evidence")
-    assert all(kept.pop((PROVINCES, column)) == 63 for column in remarks)
-    assert kept == {(COMMUNES, "commune_code"): 1, (COMMUNES, "full_name"): 1}
+    assert all(kept.pop((PROVINCES_FILE, column)) == 63 for column in remarks)
+    assert kept == {(COMMUNES_FILE, "commune_code"): 1, (COMMUNES_FILE, "full_name"): 1}
 
 
 def test_the_files_are_recorded_and_given_back_to_the_byte(engine: sa.Engine, contents):
-    done = import_vn2025(engine, contents, by="test", at=TODAY, dry_run=False)
+    done = import_vn2025_files(engine, contents, by="test", at=TODAY, dry_run=False)
     assert (done.provinces, done.communes, done.edges) == (63, 3_321, 10_602)
     assert (done.facts, done.version) == (103_079, 1)
-    again = import_vn2025(engine, contents, by="test", at=TODAY, dry_run=False)
+    again = import_vn2025_files(engine, contents, by="test", at=TODAY, dry_run=False)
     assert (again.facts, again.version) == (0, 1)
     with transaction(engine) as connection:
         assert len(load_directory(connection)) == 13_988
-        assert export_vn2025(connection) == contents
-    other = contents[COMMUNES].replace("Phường Hoàn Kiếm".encode(), "Phường Hoàn kiếm".encode(), 1)
+        assert export_vn2025_files(connection) == contents
+    other = contents[COMMUNES_FILE].replace(
+        "Phường Hoàn Kiếm".encode(), "Phường Hoàn kiếm".encode(), 1
+    )
     with pytest.raises(DirectoryRefusedError) as caught:
-        import_vn2025(engine, {**contents, COMMUNES: other}, by="test", at=TODAY, dry_run=False)
+        import_vn2025_files(
+            engine, {**contents, COMMUNES_FILE: other}, by="test", at=TODAY, dry_run=False
+        )
     (problem,) = caught.value.problems
     assert (problem.code, problem.place.line) == ("directory.contradiction", 5)
 
@@ -189,47 +202,52 @@ def test_the_files_are_recorded_and_given_back_to_the_byte(engine: sa.Engine, co
 @pytest.mark.parametrize(
     ("name", "old", "new", "code"),
     [
-        (PROVINCES, "H02,K02,24", "H01,K02,24", "directory.duplicate-code"),
-        (PROVINCES, "24,Tỉnh Bắc Giang,H05", "24,Tỉnh Bắc Giang,H99", "directory.parent-missing"),
-        (PROVINCES, "H01,91,Tỉnh An Giang", "H01,91,Tỉnh Giang An", "directory.contradiction"),
-        (COMMUNES, "00004,Phường Ba Đình", "00008,Phường Ba Đình", "directory.duplicate-code"),
-        (COMMUNES, "Phường,01,", "Phường,03,", "directory.parent-missing"),
-        (COMMUNES, "Phường,01,", "Xã,01,", "directory.contradiction"),
-        (SUCCESSION, "00097,Thành phố", "99999,Thành phố", "directory.parent-missing"),
-        (SUCCESSION, "Phường Hồng Hà", "Phường Hà Hồng", "directory.contradiction"),
-        (SUCCESSION, "True,True", "True,False", "directory.contradiction"),
-        (SUCCESSION, "old_district_code", "district", "directory.wrong-columns"),
-        (SUCCESSION, "00001,Thành phố", ",Thành phố", "directory.contradiction"),
+        (PROVINCES_FILE, "H02,K02,24", "H01,K02,24", "directory.duplicate-code"),
+        (
+            PROVINCES_FILE,
+            "24,Tỉnh Bắc Giang,H05",
+            "24,Tỉnh Bắc Giang,H99",
+            "directory.parent-missing",
+        ),
+        (PROVINCES_FILE, "H01,91,Tỉnh An Giang", "H01,91,Tỉnh Giang An", "directory.contradiction"),
+        (COMMUNES_FILE, "00004,Phường Ba Đình", "00008,Phường Ba Đình", "directory.duplicate-code"),
+        (COMMUNES_FILE, "Phường,01,", "Phường,03,", "directory.parent-missing"),
+        (COMMUNES_FILE, "Phường,01,", "Xã,01,", "directory.contradiction"),
+        (SUCCESSION_FILE, "00097,Thành phố", "99999,Thành phố", "directory.parent-missing"),
+        (SUCCESSION_FILE, "Phường Hồng Hà", "Phường Hà Hồng", "directory.contradiction"),
+        (SUCCESSION_FILE, "True,True", "True,False", "directory.contradiction"),
+        (SUCCESSION_FILE, "old_district_code", "district", "directory.wrong-columns"),
+        (SUCCESSION_FILE, "00001,Thành phố", ",Thành phố", "directory.contradiction"),
     ],
 )
 def test_a_contradiction_is_refused_with_its_place(contents, name, old, new, code):
     changed = {**contents, name: contents[name].replace(old.encode(), new.encode(), 1)}
     assert changed[name] != contents[name]
-    problems = Problems()
-    read_files(changed, problems)
+    problems = TableErrorCollector()
+    read_reform_files(changed, problems)
     reported = problems.sorted()
     assert code in {problem.code for problem in reported}
     assert all(problem.place and problem.place.line for problem in reported)
 
 
 def test_a_folder_without_one_of_the_files_is_refused(contents):
-    problems = Problems()
-    read_files({name: contents[name] for name in (PROVINCES, COMMUNES)}, problems)
+    problems = TableErrorCollector()
+    read_reform_files({name: contents[name] for name in (PROVINCES_FILE, COMMUNES_FILE)}, problems)
     assert [problem.code for problem in problems.sorted()] == ["directory.file-missing"]
 
 
 def test_codes_that_another_office_has_are_refused(sqlite_engine, contents):
-    from axis.directory.importing import plan_import
-    from axis.store.directory_changes import change_directory
+    from axis.directory.importing import plan_office_import
+    from axis.store.directory_changes import update_directory
 
     text = "code,name,level\n00004,Cơ quan khác,commune\n"
-    change_directory(
+    update_directory(
         sqlite_engine,
-        lambda directory: plan_import(directory, text.encode(), TODAY, source="x"),
+        lambda directory: plan_office_import(directory, text.encode(), TODAY, source="x"),
         kind="import",
         by="test",
         at=TODAY,
     )
     with pytest.raises(DirectoryRefusedError) as caught:
-        import_vn2025(sqlite_engine, contents, by="test", at=TODAY, dry_run=False)
+        import_vn2025_files(sqlite_engine, contents, by="test", at=TODAY, dry_run=False)
     assert {problem.code for problem in caught.value.problems} == {"directory.code-taken"}

@@ -15,11 +15,11 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from axis.envelope import rules, schema
-from axis.envelope.package import parse
-from axis.envelope.prescan import prescan
-from axis.envelope.reader import read
+from axis.envelope.package import parse_package
+from axis.envelope.prescan import prescan_package
+from axis.envelope.reader import read_envelope
 from axis.envelope.tree import parse_tree
-from axis.envelope.writer import attach, encode
+from axis.envelope.writer import describe_attachment, encode_package
 from tests.support.edxml import document, status_bytes
 
 SIZES = {"7 kB": 7_000, "30 kB": 30_000, "300 kB": 300_000, "5 MB": 5_000_000, "50 MB": 50_000_000}
@@ -28,10 +28,10 @@ KIB = 1024
 
 def package_of(size: int) -> bytes:
     """Return a package with one attachment, with about this many bytes."""
-    empty = encode(document(), {"209": b""})
+    empty = encode_package(document(), {"209": b""})
     data = bytes(range(256)) * ((max(size - len(empty), 4) * 3 // 4) // 256 + 1)
-    reference, _ = attach("209", "a.pdf", b"", content_type="application/pdf")
-    return encode(replace(document(), manifest=(reference,)), {"209": data})
+    reference, _ = describe_attachment("209", "a.pdf", b"", content_type="application/pdf")
+    return encode_package(replace(document(), manifest=(reference,)), {"209": data})
 
 
 def times_of(body: bytes, runs: int) -> dict[str, float]:
@@ -40,15 +40,15 @@ def times_of(body: bytes, runs: int) -> dict[str, float]:
     whole: list[float] = []
     for _ in range(runs):
         marks = [time.perf_counter()]
-        prescan(body)
+        prescan_package(body)
         marks.append(time.perf_counter())
         tree = parse_tree(body)
         marks.append(time.perf_counter())
-        schema.validate(tree)
+        schema.validate_schema(tree)
         marks.append(time.perf_counter())
-        envelope = read(tree)
+        envelope = read_envelope(tree)
         marks.append(time.perf_counter())
-        rules.check(tree, envelope, attachments_apart=rules.is_manifest_signed(tree))
+        rules.check_package_rules(tree, envelope, attachments_apart=rules.is_manifest_signed(tree))
         marks.append(time.perf_counter())
         del tree, envelope
         marks.append(time.perf_counter())
@@ -62,10 +62,10 @@ def times_of(body: bytes, runs: int) -> dict[str, float]:
 
 def peak_of(path: Path) -> tuple[float, float]:
     """Return package size and the memory that reading it adds, in MiB, in this process."""
-    parse(package_of(7_000))
+    parse_package(package_of(7_000))
     idle = high_water_kib()
     body = path.read_bytes()
-    parse(body)
+    parse_package(body)
     return len(body) / KIB / KIB, (high_water_kib() - idle) / KIB
 
 

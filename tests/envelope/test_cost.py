@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from axis.envelope.diagnosis import diagnose
+from axis.envelope.diagnosis import diagnose_package
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.package import parse
+from axis.envelope.package import parse_package
 from tests.envelope.hostile import HOSTILE
 from tests.envelope.make_bad import SCHEMA
 from tests.envelope.measure import peak_in_a_fresh_process
@@ -33,9 +33,9 @@ def test_threads_see_only_their_own_faults():
     good = document_bytes()
 
     def examine(name: str) -> tuple[str, str]:
-        assert parse(good).envelope == document()
+        assert parse_package(good).envelope == document()
         with pytest.raises(EnvelopeError) as caught:
-            parse(bad[name][1])
+            parse_package(bad[name][1])
         return name, caught.value.code
 
     switch = sys.getswitchinterval()
@@ -51,7 +51,7 @@ def test_threads_see_only_their_own_faults():
 @pytest.mark.parametrize("name", HOSTILE)
 def test_the_worst_packages_cost_less_than_a_second_of_work(name: str):
     body = HOSTILE[name]()
-    for work in (parse, diagnose):
+    for work in (parse_package, diagnose_package):
 
         def examine(work: Callable[[bytes], object] = work) -> None:
             with contextlib.suppress(EnvelopeError):

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from axis.envelope.dates import parse_date, parse_time, write_date, write_time
+from axis.envelope.dates import format_edxml_date, format_edxml_time, parse_date, parse_time
 
 
 def test_a_date_in_the_standards_form():
@@ -84,7 +84,7 @@ def test_a_zone_that_does_not_exist_is_no_fault(zone: str):
 
 @given(st.dates())
 def test_a_date_that_is_written_is_read(day: date):
-    assert parse_date(write_date(day).raw) == write_date(day)
+    assert parse_date(format_edxml_date(day).raw) == format_edxml_date(day)
 
 
 @given(
@@ -95,7 +95,7 @@ def test_a_date_that_is_written_is_read(day: date):
     )
 )
 def test_an_instant_that_is_written_is_read_to_the_second(at: datetime):
-    written = write_time(at)
+    written = format_edxml_time(at)
     assert parse_time(written.raw) == written
     assert written.at is not None
     assert timedelta() <= at - written.at < timedelta(seconds=1)

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from axis.envelope.diagnosis import diagnose
+from axis.envelope.diagnosis import diagnose_package
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.package import parse
+from axis.envelope.package import parse_package
 from tests.support.edxml import document_bytes, put, swap
 
 SECRET = "only in a file of this machine"
@@ -58,8 +58,8 @@ def with_doctype(inside: str) -> bytes:
 def refusal(body: bytes) -> str:
     """Return the error code, after checking that the error does not contain the secret."""
     with pytest.raises(EnvelopeError) as caught:
-        parse(body)
-    refusals = [caught.value.refusal, *diagnose(body)]
+        parse_package(body)
+    refusals = [caught.value.refusal, *diagnose_package(body)]
     shown = " ".join(
         f"{refusal.text('en')} {refusal.text('vi')} {refusal.facts}" for refusal in refusals
     )

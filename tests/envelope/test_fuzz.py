@@ -16,21 +16,21 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from axis.envelope.diagnosis import diagnose
+from axis.envelope.diagnosis import diagnose_package
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.lint import lint
-from axis.envelope.package import parse
-from axis.envelope.reader import read
+from axis.envelope.lint import lint_package
+from axis.envelope.package import parse_package
+from axis.envelope.reader import read_envelope
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import BusinessType
-from axis.envelope.writer import Order
-from axis.errors import Fault
+from axis.envelope.writer import SdkProfile
+from axis.errors import FaultCategory
 from tests.support.edxml import document_bytes, signature, status_bytes
 
 XSI = "http://www.w3.org/2001/XMLSchema-instance"
 SEEDS = (
     *(document_bytes(kind) for kind in BusinessType),
-    document_bytes(order=Order.JAVA).replace(
+    document_bytes(order=SdkProfile.JAVA).replace(
         b"</edXML:edXMLHeader>", signature("#e", "cid:209") + b"</edXML:edXMLHeader>"
     ),
     status_bytes(),
@@ -126,18 +126,18 @@ def mutate_tree(body: bytes, chance: random.Random) -> bytes:
 def answer(body: bytes) -> str:
     """Return the answer to a package; everything but a value and a refusal raises."""
     try:
-        parse(body)
+        parse_package(body)
     except EnvelopeError as error:
         refusal = error
     else:
-        lint(body)
-        assert diagnose(body) == []
+        lint_package(body)
+        assert diagnose_package(body) == []
         return "accepted"
-    assert refusal.fault is Fault.INPUT
+    assert refusal.fault is FaultCategory.INPUT
     assert refusal.refusal.text("en") != refusal.refusal.text("vi")
-    assert refusal.code in {reason.code for reason in diagnose(body)}
+    assert refusal.code in {reason.code for reason in diagnose_package(body)}
     with contextlib.suppress(EnvelopeError):
-        read(parse_tree(body))  # the reader alone, without schema validation
+        read_envelope(parse_tree(body))  # the reader alone, without schema validation
     return refusal.code
 
 

@@ -7,8 +7,15 @@ import re
 
 import pytest
 
-from axis.envelope.inlining import encode_pieces, encoded_bytes, head_of, most_bytes, seam_of, tail
-from axis.envelope.reader import attachment_bytes
+from axis.envelope.inlining import (
+    build_attachment_prefix,
+    compute_base64_length,
+    compute_max_inlined_size,
+    encode_base64_chunks,
+    find_insertion_point,
+    get_attachment_suffix,
+)
+from axis.envelope.reader import iter_attachment_bytes
 from axis.envelope.tree import parse_tree
 from tests.support.documents import document, package
 
@@ -19,10 +26,10 @@ WHOLE = package(document(), CONTENT)
 
 
 def inlined(body: bytes, name: str = "van-ban.pdf", size: int = 7) -> bytes:
-    seam = seam_of(body[at : at + size] for at in range(0, len(body), size))
-    head = head_of(seam, "1", name, "application/pdf")
-    text = b"".join(encode_pieces([CONTENT[:5], CONTENT[5:6], b"", CONTENT[6:]]))
-    middle = seam.before + head + text + tail() + seam.after
+    seam = find_insertion_point(body[at : at + size] for at in range(0, len(body), size))
+    head = build_attachment_prefix(seam, "1", name, "application/pdf")
+    text = b"".join(encode_base64_chunks([CONTENT[:5], CONTENT[5:6], b"", CONTENT[6:]]))
+    middle = seam.before + head + text + get_attachment_suffix() + seam.after
     return body[: seam.start] + middle + body[seam.end :]
 
 
@@ -48,9 +55,9 @@ def test_an_attachment_is_found_where_it_was_put(instead: bytes, before: bytes, 
     assert envelope is not None
     assert envelope[0] in made
     assert len(re.findall(rb"<(?:\w+:)?AttachmentEncoded", made)) == 1
-    assert len(made) <= most_bytes(len(body), [len(CONTENT)])
+    assert len(made) <= compute_max_inlined_size(len(body), [len(CONTENT)])
     root = parse_tree(made)
-    assert b"".join(attachment_bytes(root, "1")) == CONTENT
+    assert b"".join(iter_attachment_bytes(root, "1")) == CONTENT
 
 
 def test_it_has_the_name_that_the_manifest_gives_it() -> None:
@@ -61,12 +68,14 @@ def test_it_has_the_name_that_the_manifest_gives_it() -> None:
 
 
 def test_a_name_as_long_as_names_may_be_is_within_what_is_reckoned() -> None:
-    seam = seam_of([WHOLE])
-    assert len(head_of(seam, "c" * 128, "&" * 200, "&" * 100) + tail()) <= most_bytes(0, [0])
+    seam = find_insertion_point([WHOLE])
+    assert len(
+        build_attachment_prefix(seam, "c" * 128, "&" * 200, "&" * 100) + get_attachment_suffix()
+    ) <= compute_max_inlined_size(0, [0])
 
 
 @pytest.mark.parametrize("size", range(10))
 def test_the_length_of_base64_is_known_beforehand(size: int) -> None:
-    text = b"".join(encode_pieces([bytes(1)] * size))
+    text = b"".join(encode_base64_chunks([bytes(1)] * size))
     assert text == base64.b64encode(bytes(size))
-    assert len(text) == encoded_bytes(size)
+    assert len(text) == compute_base64_length(size)

@@ -15,18 +15,18 @@ from msgspec import structs
 
 from axis.envelope import counting
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import DEFAULT, Limits
-from axis.envelope.package import parse
-from axis.envelope.prescan import prescan
-from axis.envelope.values import OrganId, Organization
-from axis.envelope.vocabulary import Kind, vocabulary
-from axis.envelope.writer import attach, encode
+from axis.envelope.limits import DEFAULT_LIMITS, PackageLimits
+from axis.envelope.package import parse_package
+from axis.envelope.prescan import prescan_package
+from axis.envelope.values import EnvelopeOrganization, OrganId
+from axis.envelope.vocabulary import PackageKind, load_vocabulary
+from axis.envelope.writer import describe_attachment, encode_package
 from tests.support.edxml import PDF, document, document_bytes, put, swap
 
 GOOD = document_bytes()
-COUNTED = counting.count(GOOD, (), DEFAULT)
+COUNTED = counting.count_xml_nodes(GOOD, (), DEFAULT_LIMITS)
 TASK = "<edXML:TaskCode>"
-HUGE = Limits(
+HUGE = PackageLimits(
     package_bytes=10**9,
     envelope_bytes=10**9,
     elements=10**9,
@@ -44,7 +44,7 @@ def package_of(size: int) -> bytes:
 
 
 def envelope_of(size: int) -> bytes:
-    part = len(GOOD) - sum(end - start for start, end in prescan(GOOD).attachment_texts)
+    part = len(GOOD) - sum(end - start for start, end in prescan_package(GOOD).attachment_texts)
     return GOOD + b"\n" * (size - part)
 
 
@@ -79,14 +79,14 @@ def depth_of(number: int) -> bytes:
 
 
 def recipients_of(number: int) -> bytes:
-    offices = tuple(Organization(organ_id=OrganId(f"H{n}")) for n in range(number))
-    return encode(structs.replace(document(), recipients=offices), {"209": PDF})
+    offices = tuple(EnvelopeOrganization(organ_id=OrganId(f"H{n}")) for n in range(number))
+    return encode_package(structs.replace(document(), recipients=offices), {"209": PDF})
 
 
 def attachments_of(number: int) -> bytes:
-    references = tuple(attach(str(n), f"{n}.pdf", b"x")[0] for n in range(number))
+    references = tuple(describe_attachment(str(n), f"{n}.pdf", b"x")[0] for n in range(number))
     envelope = structs.replace(document(), manifest=references)
-    return encode(envelope, {str(n): b"x" for n in range(number)})
+    return encode_package(envelope, {str(n): b"x" for n in range(number)})
 
 
 def name_of(size: int) -> bytes:
@@ -132,7 +132,7 @@ REFUSED_WITH = {
     "line_characters": "schema.too-long",
     "prose_characters": "schema.too-long",
 }
-FIELDS = {field.name: field for field in dataclasses.fields(Limits)}
+FIELDS = {field.name: field for field in dataclasses.fields(PackageLimits)}
 
 
 def test_every_limit_is_tested():
@@ -142,15 +142,15 @@ def test_every_limit_is_tested():
 
 @pytest.mark.parametrize("name", MAKE)
 def test_a_package_at_the_limit_passes(name: str):
-    limit = getattr(DEFAULT, name)
-    assert parse(MAKE[name](limit)).envelope is not None
+    limit = getattr(DEFAULT_LIMITS, name)
+    assert parse_package(MAKE[name](limit)).envelope is not None
 
 
 @pytest.mark.parametrize("name", MAKE)
 def test_a_package_one_over_the_limit_is_refused(name: str):
-    limit = getattr(DEFAULT, name)
+    limit = getattr(DEFAULT_LIMITS, name)
     with pytest.raises(EnvelopeError) as caught:
-        parse(MAKE[name](limit + 1))
+        parse_package(MAKE[name](limit + 1))
     assert caught.value.code == REFUSED_WITH[name]
     assert caught.value.facts["expected"] == f"≤ {limit}"
     assert caught.value.facts["got"] == limit + 1
@@ -158,20 +158,27 @@ def test_a_package_one_over_the_limit_is_refused(name: str):
 
 @pytest.mark.parametrize("type_name", ["Key", "FilledKey"])
 def test_the_schemas_hold_the_lengths_of_keys(type_name: str):
-    for kind in Kind:
-        assert vocabulary(kind).types[type_name].most_characters == DEFAULT.key_characters
+    for kind in PackageKind:
+        assert (
+            load_vocabulary(kind).types[type_name].most_characters == DEFAULT_LIMITS.key_characters
+        )
 
 
 @pytest.mark.parametrize("type_name", ["Line", "FilledLine"])
 def test_the_schemas_hold_the_lengths_of_lines(type_name: str):
-    for kind in Kind:
-        assert vocabulary(kind).types[type_name].most_characters == DEFAULT.line_characters
+    for kind in PackageKind:
+        assert (
+            load_vocabulary(kind).types[type_name].most_characters == DEFAULT_LIMITS.line_characters
+        )
 
 
 @pytest.mark.parametrize("type_name", ["Prose", "FilledProse"])
 def test_the_schemas_hold_the_lengths_of_prose(type_name: str):
-    for kind in Kind:
-        assert vocabulary(kind).types[type_name].most_characters == DEFAULT.prose_characters
+    for kind in PackageKind:
+        assert (
+            load_vocabulary(kind).types[type_name].most_characters
+            == DEFAULT_LIMITS.prose_characters
+        )
 
 
 # --- the bounds against the exact count -----------------------------------------------------------
@@ -215,8 +222,8 @@ def _declare(text: str) -> bytes:
 
 @given(st.one_of(trees(LEAVES), trees(PLAIN)).map(_declare))
 def test_the_bounds_are_never_below_the_exact_count(body: bytes):
-    exact = counting.count(body, (), HUGE)
-    scan = prescan(body, HUGE)
+    exact = counting.count_xml_nodes(body, (), HUGE)
+    scan = prescan_package(body, HUGE)
     assert scan.elements == exact.elements
     assert scan.depth >= exact.depth
     assert scan.attributes >= exact.attributes
@@ -229,11 +236,11 @@ def test_the_bounds_are_never_below_the_exact_count(body: bytes):
     st.sampled_from(["elements", "depth", "attributes", "namespace_declarations"]),
 )
 def test_the_prescan_decides_as_the_exact_count_does(body: bytes, name: str):
-    exact = getattr(counting.count(body, (), HUGE), name)
-    prescan(body, dataclasses.replace(HUGE, **{name: exact}))
+    exact = getattr(counting.count_xml_nodes(body, (), HUGE), name)
+    prescan_package(body, dataclasses.replace(HUGE, **{name: exact}))
     if exact:
         with pytest.raises(EnvelopeError) as caught:
-            prescan(body, dataclasses.replace(HUGE, **{name: exact - 1}))
+            prescan_package(body, dataclasses.replace(HUGE, **{name: exact - 1}))
         assert caught.value.code == REFUSED_WITH[name]
 
 
@@ -247,25 +254,25 @@ def test_an_attachment_text_that_only_looks_like_one_hides_nothing():
     ):
         body = f"<r>{before}{levels if '=' not in before else ''}{after}{levels}</r>".encode()
         with pytest.raises(EnvelopeError):
-            prescan(body)
+            prescan_package(body)
 
 
 def test_self_closing_text_does_not_lower_the_depth():
     body = ("<a>/>" * 40 + "</a>" * 40).encode()
     with pytest.raises(EnvelopeError) as caught:
-        prescan(body)
+        prescan_package(body)
     assert caught.value.code == "envelope.too-deep"
 
 
 def test_many_empty_elements_are_no_depth():
     body = ("<r>" + "<a/>" * 500 + "</r>").encode()
-    assert prescan(body).elements == 501
+    assert prescan_package(body).elements == 501
 
 
 def test_the_bounds_suffice_for_the_packages_that_circulate(shared: Path):
     for path in (shared / "data" / "edxml").glob("*.edxml"):
         if path.stem != "edoc":
-            scan = prescan(path.read_bytes())
-            assert scan.depth <= DEFAULT.depth
+            scan = prescan_package(path.read_bytes())
+            assert scan.depth <= DEFAULT_LIMITS.depth
             assert scan.envelope_bytes < 10_000
             assert scan.id_attributes == 0

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.lint import VENDOR_BYTES, lint
-from axis.envelope.remarks import REMARKS
+from axis.envelope.lint import VENDOR_MAX_PACKAGE_BYTES, lint_package
+from axis.envelope.remarks import LINT_MESSAGES
 from axis.envelope.values import BusinessType, StatusCode
-from axis.envelope.writer import Order
+from axis.envelope.writer import SdkProfile
 from tests.envelope.make_bad import cut
 from tests.support.edxml import PDF, ZIP, document_bytes, put, signature, status_bytes, swap
 
@@ -49,7 +49,7 @@ MAKE: dict[str, Callable[[], bytes]] = {
     ),
     "lint.byte-order-mark": lambda: b"\xef\xbb\xbf" + good(),
     "lint.cdata": lambda: swap(good(), "<edXML:Subject>V/v", "<edXML:Subject><![CDATA[V/v]]>"),
-    "lint.content-id-mixed": lambda: document_bytes(order=Order.DOTNET),
+    "lint.content-id-mixed": lambda: document_bytes(order=SdkProfile.DOTNET),
     "lint.content-type": lambda: swap(
         good(), "<ContentType>application/pdf", "<ContentType>application/zip"
     ),
@@ -83,7 +83,7 @@ MAKE: dict[str, Callable[[], bytes]] = {
         "http://www.w3.org/2001/04/xmldsig-more#rsa-sha256",
         "http://www.w3.org/2000/09/xmldsig#rsa-sha1",
     ),
-    "lint.size": lambda: encoded(bytes(VENDOR_BYTES * 4 // 5)),
+    "lint.size": lambda: encoded(bytes(VENDOR_MAX_PACKAGE_BYTES * 4 // 5)),
     "lint.steering-type": lambda: swap(good(), "SteeringType>1", "SteeringType>3"),
     "lint.text-invisible": lambda: swap(good(), "Subject>V/v", "Subject>V/v\u202e"),
     "lint.text-not-nfc": lambda: swap(
@@ -99,16 +99,16 @@ MAKE: dict[str, Callable[[], bytes]] = {
 
 
 def codes(body: bytes) -> set[str]:
-    return {remark.code for remark in lint(body)}
+    return {remark.code for remark in lint_package(body)}
 
 
 def test_every_remark_is_tested():
-    assert MAKE.keys() == REMARKS.keys()
+    assert MAKE.keys() == LINT_MESSAGES.keys()
 
 
 @pytest.mark.parametrize("code", MAKE)
 def test_a_remark_is_made_in_both_languages(code: str):
-    [remark, *_] = [remark for remark in lint(MAKE[code]()) if remark.code == code]
+    [remark, *_] = [remark for remark in lint_package(MAKE[code]()) if remark.code == code]
     assert remark.text("en")
     assert not remark.text("vi").isascii()
     assert "{" not in remark.text("en") + remark.text("vi")
@@ -130,7 +130,7 @@ def test_our_own_statuses_are_only_unsigned(code: StatusCode):
 
 def test_a_refused_package_is_more_than_a_remark():
     with pytest.raises(EnvelopeError):
-        lint(b"<edXML/>")
+        lint_package(b"<edXML/>")
 
 
 def test_an_impossible_day_in_a_document_id_is_remarked():

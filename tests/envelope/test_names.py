@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.package import parse
+from axis.envelope.package import parse_package
 from tests.envelope.make_bad import rename
 
 
@@ -22,11 +22,11 @@ from tests.envelope.make_bad import rename
     ],
 )
 def test_a_name_of_one_script_in_each_word_passes(name: str) -> None:
-    parse(rename(name))
+    parse_package(rename(name))
 
 
 @pytest.mark.parametrize("name", ["pаypal.pdf", "Ηa Noi.pdf", "ВAO CAO.pdf", "cоng-van.pdf"])
 def test_a_word_of_two_scripts_that_look_alike_is_refused(name: str) -> None:
     with pytest.raises(EnvelopeError) as caught:
-        parse(rename(name))
+        parse_package(rename(name))
     assert caught.value.code == "attachment.name-deceptive"

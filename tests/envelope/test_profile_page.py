@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from axis.envelope.vocabulary import Kind, vocabulary
+from axis.envelope.vocabulary import PackageKind, load_vocabulary
 from tests.support.paths import CHECKOUT
 
 PAGE = (CHECKOUT / "docs" / "edxml.md").read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize("kind", Kind)
-def test_every_element_of_the_schemas_is_in_the_profile(kind: Kind):
-    types = vocabulary(kind).types.values()
+@pytest.mark.parametrize("kind", PackageKind)
+def test_every_element_of_the_schemas_is_in_the_profile(kind: PackageKind):
+    types = load_vocabulary(kind).types.values()
     names = {member.name for element_type in types for member in element_type.members.values()}
     assert len(names) > 15
     assert sorted(name for name in names if name not in PAGE) == []

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.package import parse
-from axis.envelope.reader import attachment_bytes, read
+from axis.envelope.package import parse_package
+from axis.envelope.reader import iter_attachment_bytes, read_envelope
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import (
     BusinessType,
@@ -21,7 +21,7 @@ from axis.envelope.values import (
     StatusCode,
     StatusEnvelope,
 )
-from axis.envelope.writer import Order
+from axis.envelope.writer import SdkProfile
 from tests.support.edxml import (
     EARLIER,
     PDF,
@@ -37,20 +37,20 @@ from tests.support.edxml import (
 
 
 def read_document(body: bytes) -> DocumentEnvelope:
-    envelope = parse(body).envelope
+    envelope = parse_package(body).envelope
     assert isinstance(envelope, DocumentEnvelope)
     return envelope
 
 
 def read_status(body: bytes) -> StatusEnvelope:
-    envelope = parse(body).envelope
+    envelope = parse_package(body).envelope
     assert isinstance(envelope, StatusEnvelope)
     return envelope
 
 
-@pytest.mark.parametrize("order", Order)
+@pytest.mark.parametrize("order", SdkProfile)
 @pytest.mark.parametrize("kind", BusinessType)
-def test_every_type_of_document_is_read_in_every_order(kind: BusinessType, order: Order):
+def test_every_type_of_document_is_read_in_every_order(kind: BusinessType, order: SdkProfile):
     assert read_document(document_bytes(kind, order=order)) == document(kind)
 
 
@@ -108,9 +108,9 @@ def test_a_zip_wrapped_attachment_is_known_by_its_first_bytes_and_not_opened():
 
 def test_the_bytes_of_an_attachment_are_yielded():
     tree = parse_tree(document_bytes())
-    assert b"".join(attachment_bytes(tree, "209")) == PDF
+    assert b"".join(iter_attachment_bytes(tree, "209")) == PDF
     with pytest.raises(EnvelopeError, match=r"^attachment\.missing:") as caught:
-        list(attachment_bytes(tree, "210"))
+        list(iter_attachment_bytes(tree, "210"))
     assert caught.value.code == "attachment.missing"
 
 
@@ -158,8 +158,8 @@ def test_a_trace_header_needs_no_organ_id():
 
 def test_the_business_may_stand_before_or_behind_the_hops():
     assert (
-        read_document(document_bytes(order=Order.JAVA)).trace
-        == read_document(document_bytes(order=Order.STANDARD)).trace
+        read_document(document_bytes(order=SdkProfile.JAVA)).trace
+        == read_document(document_bytes(order=SdkProfile.STANDARD)).trace
     )
 
 
@@ -197,12 +197,12 @@ def test_xlink_attributes_of_a_reference_are_no_fault():
 def test_a_signature_is_told_from_a_placeholder_for_one(written: str, kind: SignatureKind):
     for make in (document_bytes, status_bytes):
         for place in ("</edXML:edXMLHeader>", "      <edXML:MessageHeader>"):
-            assert parse(put(make(), place, written)).envelope.signature is kind
+            assert parse_package(put(make(), place, written)).envelope.signature is kind
 
 
 def test_the_envelope_may_have_an_id_for_a_manifest_signature():
     body = swap(document_bytes(), "<edXML:edXMLEnvelope ", '<edXML:edXMLEnvelope Id="envelope" ')
-    package = parse(body)
+    package = parse_package(body)
     assert package.scan.id_attributes == 1
     assert package.envelope == document()
 
@@ -217,9 +217,9 @@ def test_cdata_and_a_byte_order_mark_are_accepted():
 def test_an_attachment_in_cdata_is_read_and_counts_as_an_attachment():
     encoded = base64.b64encode(PDF).decode()
     body = swap(document_bytes(), encoded, f"<![CDATA[{encoded}]]>")
-    package = parse(body)
+    package = parse_package(body)
     assert package.envelope == document()
-    plain = parse(document_bytes()).scan
+    plain = parse_package(document_bytes()).scan
     marks = len("<![CDATA[]]>")
     assert abs(package.scan.envelope_bytes - plain.envelope_bytes) <= marks
 
@@ -253,15 +253,15 @@ def test_attachments_may_travel_apart_where_the_signature_names_each():
     last = body.index(b"</AttachmentEncoded>") + len(b"</AttachmentEncoded>")
     apart = body[:first] + body[last:]
     with pytest.raises(EnvelopeError) as caught:
-        parse(apart)
+        parse_package(apart)
     assert caught.value.code == "attachment.missing"
-    assert parse(apart, attachments_apart=True).envelope.attachments == ()  # type: ignore[union-attr]
+    assert parse_package(apart, attachments_apart=True).envelope.attachments == ()  # type: ignore[union-attr]
     whole = put(apart, "</edXML:edXMLHeader>", signature("").decode())
     with pytest.raises(EnvelopeError) as caught:
-        parse(whole)
+        parse_package(whole)
     assert caught.value.code == "attachment.missing"
     manifest = put(apart, "</edXML:edXMLHeader>", signature("#envelope", "cid:209").decode())
-    assert parse(manifest).envelope.manifest == document().manifest  # type: ignore[union-attr]
+    assert parse_package(manifest).envelope.manifest == document().manifest  # type: ignore[union-attr]
 
 
 def test_a_name_may_hold_a_slash_and_200_bytes():
@@ -274,7 +274,7 @@ def test_a_name_may_stand_in_one_place_only():
     body = document_bytes()
     for prefix in ("", "edXML:"):
         element = f"<{prefix}AttachmentName>7816 công văn.pdf</{prefix}AttachmentName>"
-        assert parse(swap(body, element, "")).envelope is not None
+        assert parse_package(swap(body, element, "")).envelope is not None
 
 
 def test_a_document_may_have_no_attachment_and_no_trace():
@@ -321,7 +321,7 @@ def test_the_reader_is_safe_without_the_gate():
         ),
     ):
         with pytest.raises(EnvelopeError):
-            read(parse_tree(body))
+            read_envelope(parse_tree(body))
 
 
 # --- the samples that ship with today's client ----------------------------------------------------
@@ -356,7 +356,7 @@ def test_every_sample_status_is_read(shared: Path):
 
 def test_the_broken_sample_is_refused_where_its_first_fault_is(shared: Path):
     with pytest.raises(EnvelopeError) as caught:
-        parse((shared / "data" / "edxml" / "edoc.edxml").read_bytes())
+        parse_package((shared / "data" / "edxml" / "edoc.edxml").read_bytes())
     assert caught.value.code == "envelope.comment"
     assert caught.value.place is not None
     assert caught.value.place.line == 4

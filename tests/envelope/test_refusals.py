@@ -7,15 +7,15 @@ import xmlschema
 from lxml import etree
 
 from axis.envelope import schema
-from axis.envelope.diagnosis import diagnose, schema_faults
+from axis.envelope.diagnosis import diagnose_package, find_xmlschema_errors
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.package import parse
-from axis.envelope.prescan import prescan
-from axis.envelope.translation import Finding, refusal_of
+from axis.envelope.package import parse_package
+from axis.envelope.prescan import prescan_package
+from axis.envelope.translation import RawSchemaError, translate_schema_error
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import BusinessType, StatusCode
-from axis.envelope.vocabulary import Kind
-from axis.errors import AxisError, Fault, Place
+from axis.envelope.vocabulary import PackageKind
+from axis.errors import AxisError, ErrorLocation, FaultCategory
 from tests.envelope.make_bad import BAD, BYTES, RULES, SCHEMA
 from tests.support.cpu_time import least_cpu_s
 from tests.support.edxml import document_bytes, put, status_bytes, swap
@@ -23,7 +23,7 @@ from tests.support.edxml import document_bytes, put, status_bytes, swap
 
 def refusal(body: bytes) -> AxisError:
     with pytest.raises(EnvelopeError) as caught:
-        parse(body)
+        parse_package(body)
     return caught.value
 
 
@@ -32,7 +32,7 @@ def test_a_malformed_package_is_refused_with_its_code(name: str):
     code, make = BAD[name]
     error = refusal(make())
     assert error.code == code
-    assert error.fault is Fault.INPUT
+    assert error.fault is FaultCategory.INPUT
 
 
 @pytest.mark.parametrize("name", BAD)
@@ -58,7 +58,7 @@ def test_a_refusal_of_content_names_the_element_and_the_line(name: str):
 @pytest.mark.parametrize("name", BAD)
 def test_a_diagnosis_names_what_the_gate_refused(name: str):
     code, make = BAD[name]
-    assert code in {refusal.code for refusal in diagnose(make())}
+    assert code in {refusal.code for refusal in diagnose_package(make())}
 
 
 @pytest.mark.parametrize("name", BAD)
@@ -72,20 +72,20 @@ def test_libxml2_and_xmlschema_agree_on_the_schemas(name: str):
     body = BAD[name][1]()
     tree = parse_tree(body)
     try:
-        kind = schema.kind_for_schema(tree)
+        kind = schema.select_schema_kind(tree)
     except EnvelopeError:
         pytest.skip("refused before either of them sees it")
-    ours = {error.code for error in schema.faults(tree)}
-    theirs = {error.code for error in schema_faults(body, prescan(body), kind)}
+    ours = {error.code for error in schema.list_schema_errors(tree)}
+    theirs = {error.code for error in find_xmlschema_errors(body, prescan_package(body), kind)}
     assert bool(ours) == bool(theirs)
     assert ours <= theirs  # xmlschema also validates inside elements that libxml2 skips
 
 
-@pytest.mark.parametrize("kind", Kind)
-def test_the_schemas_are_valid_xsd_1_0_for_both_processors(kind: Kind):
-    from axis.envelope.vocabulary import schema_path
+@pytest.mark.parametrize("kind", PackageKind)
+def test_the_schemas_are_valid_xsd_1_0_for_both_processors(kind: PackageKind):
+    from axis.envelope.vocabulary import get_schema_path
 
-    path = str(schema_path(kind.value))
+    path = str(get_schema_path(kind.value))
     etree.XMLSchema(file=path)
     xmlschema.XMLSchema10(path, allow="local", defuse="always")
 
@@ -120,17 +120,17 @@ def test_what_was_handed_over_instead_is_named(body: bytes, code: str, problem: 
 
 @pytest.mark.parametrize("kind", BusinessType)
 def test_a_good_document_has_no_diagnosis(kind: BusinessType):
-    assert diagnose(document_bytes(kind)) == []
+    assert diagnose_package(document_bytes(kind)) == []
 
 
 @pytest.mark.parametrize("code", StatusCode)
 def test_a_good_status_has_no_diagnosis(code: StatusCode):
-    assert diagnose(status_bytes(code)) == []
+    assert diagnose_package(status_bytes(code)) == []
 
 
 def test_places_are_local_names_with_positions():
     body = swap(document_bytes(), "<edXML:OrganId>H14.12", "<edXML:OrganId> ")
-    assert refusal(body).place == Place(
+    assert refusal(body).place == ErrorLocation(
         xpath="/edXML/edXMLEnvelope/edXMLHeader/MessageHeader/To[2]/OrganId", line=21
     )
 
@@ -149,7 +149,7 @@ def test_a_line_behind_an_attachment_is_counted_with_the_attachments_lines():
     place = refusal(body).place
     assert place is not None
     assert place.line == body[: body.index(b"<!-- -->")].count(b"\n") + 1
-    [only] = diagnose(swap(body, "<!-- -->", "<x/>"))
+    [only] = diagnose_package(swap(body, "<!-- -->", "<x/>"))
     assert only.place is not None
     assert only.place.line == place.line
 
@@ -159,7 +159,7 @@ def test_all_faults_of_a_package_are_diagnosed_at_once_in_order():
     body = swap(body, "<edXML:PromulgationDate>2015/09/30", "<edXML:PromulgationDate>x")
     body = put(body, "<edXML:Subject>", "<edXML:Urgency/>")
     body = swap(body, "      <ContentId>cid:209", "      <ContentId>cid:210")
-    refusals = diagnose(body)
+    refusals = diagnose_package(body)
     assert [refusal.code for refusal in refusals] == [
         "schema.invalid-value",
         "schema.unexpected-element",
@@ -171,9 +171,11 @@ def test_all_faults_of_a_package_are_diagnosed_at_once_in_order():
 
 def test_a_class_of_fault_that_nobody_knows_is_still_a_refusal():
     tree = parse_tree(document_bytes())
-    error = refusal_of(Finding("SCHEMAV_SOMETHING_NEW", tree, Kind.DOCUMENT))
+    error = translate_schema_error(
+        RawSchemaError("SCHEMAV_SOMETHING_NEW", tree, PackageKind.DOCUMENT)
+    )
     assert error.code == "schema.violation"
-    assert error.place == Place(xpath="/edXML", line=2)
+    assert error.place == ErrorLocation(xpath="/edXML", line=2)
 
 
 @pytest.mark.parametrize("declaration", ["xmlns:xml='u:x'", "xmlns:a=''", "xmlns:xmlns='u:x'"])

@@ -7,8 +7,8 @@ import unicodedata
 import pytest
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.package import parse
-from axis.envelope.repair import mend
+from axis.envelope.package import parse_package
+from axis.envelope.repair import repair_package
 from axis.envelope.values import BusinessType
 from tests.support.edxml import document_bytes, status_bytes
 
@@ -33,7 +33,7 @@ def dates(issued: str, due: str) -> bytes:
 
 def test_a_valid_package_stays_as_it_is():
     body = document_bytes()
-    mended = mend(body)
+    mended = repair_package(body)
     assert (mended.body, mended.repairs) == (body, ())
 
 
@@ -49,9 +49,9 @@ def test_a_valid_package_stays_as_it_is():
 def test_a_date_in_another_form_is_written_in_the_standards(issued: str, due: str):
     body = dates(issued, due)
     with pytest.raises(EnvelopeError):
-        parse(body)
-    mended = mend(body)
-    assert parse(mended.body).envelope == parse(document_bytes()).envelope
+        parse_package(body)
+    mended = repair_package(body)
+    assert parse_package(mended.body).envelope == parse_package(document_bytes()).envelope
     assert [(repair.before, repair.after) for repair in mended.repairs] == [
         (issued, "2015/09/30"),
         (due, "2015/10/30"),
@@ -71,7 +71,7 @@ def test_day_and_month_are_told_apart_by_the_document_id_or_left(issued, documen
         (ISSUED, ISSUED.replace("2015/09/30", issued)),
         ("G22,2015/09/30,7816", f"G22,{document_id},7816"),
     )
-    assert f"Date>{expected}</edXML:PromulgationDate" in mend(body).body.decode()
+    assert f"Date>{expected}</edXML:PromulgationDate" in repair_package(body).body.decode()
 
 
 @pytest.mark.parametrize(
@@ -85,8 +85,10 @@ def test_day_and_month_are_told_apart_by_the_document_id_or_left(issued, documen
     ],
 )
 def test_what_nobody_sees_is_removed(pair):
-    mended = mend(changed(pair), current_code=lambda code, is_sender: code.removesuffix("\u200b"))
-    assert parse(mended.body).envelope == parse(document_bytes()).envelope
+    mended = repair_package(
+        changed(pair), current_code=lambda code, is_sender: code.removesuffix("\u200b")
+    )
+    assert parse_package(mended.body).envelope == parse_package(document_bytes()).envelope
     assert len(mended.repairs) == 1
 
 
@@ -97,28 +99,31 @@ def test_a_package_in_another_encoding_becomes_utf_8(encoding: str):
         text = unicodedata.normalize("NFD", text)
         for composed in "âêôăơưđÂÊÔĂƠƯĐ":
             text = text.replace(unicodedata.normalize("NFD", composed), composed)
-    mended = mend(text.encode(encoding, "xmlcharrefreplace"))
-    assert parse(mended.body).envelope == parse(document_bytes()).envelope
+    mended = repair_package(text.encode(encoding, "xmlcharrefreplace"))
+    assert parse_package(mended.body).envelope == parse_package(document_bytes()).envelope
 
 
 def test_a_recall_without_a_reason_gets_the_one_that_is_given():
     body = document_bytes(BusinessType.RECALL)
-    reason = parse(body).envelope.business.reason
+    reason = parse_package(body).envelope.business.reason
     bare = changed(
         (f">{reason}</edXML:BussinessDocReason>", "></edXML:BussinessDocReason>"), body=body
     )
-    assert mend(bare).repairs == ()
-    assert parse(mend(bare, reason="Sai phụ lục").body).envelope.business.reason == "Sai phụ lục"
-    assert mend(body, reason="Sai phụ lục").repairs == ()
+    assert repair_package(bare).repairs == ()
+    assert (
+        parse_package(repair_package(bare, reason="Sai phụ lục").body).envelope.business.reason
+        == "Sai phụ lục"
+    )
+    assert repair_package(body, reason="Sai phụ lục").repairs == ()
 
 
 def test_a_status_code_gets_its_zero_back():
     body = status_bytes()
-    code = parse(body).envelope.status_code
-    mended = mend(
+    code = parse_package(body).envelope.status_code
+    mended = repair_package(
         changed((f">{code}</edXML:StatusCode>", f">{code[1:]}</edXML:StatusCode>"), body=body)
     )
-    assert parse(mended.body).envelope.status_code is code
+    assert parse_package(mended.body).envelope.status_code is code
 
 
 @pytest.mark.parametrize(
@@ -127,19 +132,19 @@ def test_a_status_code_gets_its_zero_back():
 def test_what_needs_a_decision_is_refused_as_before(pair):
     body = changed(pair) if pair[0] in document_bytes().decode() else b"<!DOCTYPE a><a/>"
     with pytest.raises(EnvelopeError):
-        mend(body)
+        repair_package(body)
 
 
 def test_a_package_in_an_unclear_encoding_is_not_guessed():
     with pytest.raises(EnvelopeError, match=r"^envelope\.encoding:"):
-        mend(document_bytes().replace(b"V/v", b"V\xeb", 1))
+        repair_package(document_bytes().replace(b"V/v", b"V\xeb", 1))
 
 
 def test_letters_that_belong_to_a_text_stay():
     body = changed(("V/v kết", "👨\u200d💻 V/v kết"))
-    assert mend(body).repairs == ()
+    assert repair_package(body).repairs == ()
 
 
 def test_a_comment_inside_a_text_stays():
     body = changed(("Nội dung &amp; &lt;ghi chú&gt;", "<![CDATA[<!-- chữ -->]]><!-- x -->"))
-    assert parse(mend(body).body).envelope.content == "<!-- chữ -->"
+    assert parse_package(repair_package(body).body).envelope.content == "<!-- chữ -->"

@@ -9,8 +9,8 @@ import zipfile
 import pytest
 
 from axis.envelope.executables import describe_executable
-from axis.envelope.lint import lint
-from axis.envelope.package import parse
+from axis.envelope.lint import lint_package
+from axis.envelope.package import parse_package
 from axis.envelope.screening import MAX_ENTRIES, MAX_UNPACKED_BYTES, screen_package
 from tests.support.attachments import PROGRAM, build_package, build_zip
 from tests.support.documents import document
@@ -19,7 +19,7 @@ WORKBOOK = build_zip({"[Content_Types].xml": b"<Types/>", "xl/printerSettings1.b
 
 
 def screen(files, *, lean=True):
-    return screen_package(parse(build_package(document(), files), lean=lean))
+    return screen_package(parse_package(build_package(document(), files), lean=lean))
 
 
 def find(name, content):
@@ -145,5 +145,5 @@ def test_a_wrapped_pdf_is_recognised_with_the_digest_of_the_file_inside():
 
 
 def test_lint_warns_of_an_executable():
-    remarks = lint(build_package(document(), {"Chi thi.pdf.exe": PROGRAM}))
+    remarks = lint_package(build_package(document(), {"Chi thi.pdf.exe": PROGRAM}))
     assert "lint.attachment-executable" in [remark.code for remark in remarks]

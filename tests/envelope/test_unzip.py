@@ -11,7 +11,7 @@ import zlib
 import pytest
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.unzip import Archive, ZipLimits, is_wrapped, unwrap
+from axis.envelope.unzip import BoundedZipArchive, ZipLimits, is_zip_wrapped, unwrap_zip
 
 MIB = 1024 * 1024
 PDF = b"%PDF-1.7 " + random.Random(1).randbytes(50_000)
@@ -26,7 +26,7 @@ def archive(files: dict[str, bytes], method: int = zipfile.ZIP_DEFLATED) -> byte
 
 
 def unpacked(data: bytes, limits: ZipLimits | None = None, *, depth: int = 1) -> list[bytes]:
-    opened = Archive(io.BytesIO(data), limits or ZipLimits(), depth=depth)
+    opened = BoundedZipArchive(io.BytesIO(data), limits or ZipLimits(), depth=depth)
     return [b"".join(opened.unpack(entry)) for entry in opened.entries]
 
 
@@ -38,22 +38,22 @@ def refused(data: bytes, limits: ZipLimits | None = None, *, depth: int = 1) -> 
 
 
 def test_what_was_wrapped_comes_out_byte_for_byte() -> None:
-    entry, pieces = unwrap(io.BytesIO(archive({"Công văn.pdf": PDF})))
+    entry, pieces = unwrap_zip(io.BytesIO(archive({"Công văn.pdf": PDF})))
     assert b"".join(pieces) == PDF
     assert entry.name == "001-Công văn.pdf"
 
 
 def test_only_what_is_wrapped_against_its_name_counts_as_wrapped() -> None:
-    assert is_wrapped(archive({"a": b""})[:4], "van-ban.pdf")
-    assert is_wrapped(archive({"a": b""})[:4], None)
-    assert not is_wrapped(archive({"a": b""})[:4], "ho-so.DOCX")
-    assert not is_wrapped(b"%PDF", "van-ban.pdf")
+    assert is_zip_wrapped(archive({"a": b""})[:4], "van-ban.pdf")
+    assert is_zip_wrapped(archive({"a": b""})[:4], None)
+    assert not is_zip_wrapped(archive({"a": b""})[:4], "ho-so.DOCX")
+    assert not is_zip_wrapped(b"%PDF", "van-ban.pdf")
 
 
 def test_a_wrapper_has_one_file() -> None:
     for files in ({}, {"a": b"1", "b": b"2"}):
         with pytest.raises(EnvelopeError, match=r"^attachment\.zip-refused:") as caught:
-            unwrap(io.BytesIO(archive(files)))
+            unwrap_zip(io.BytesIO(archive(files)))
         assert caught.value.code == "attachment.zip-refused"
 
 
@@ -131,7 +131,7 @@ def test_encryption_and_rare_methods_are_refused() -> None:
 
 def test_names_lead_nowhere() -> None:
     names = {"../../etc/passwd": b"", "/abs": b"", "a/../b": b"", "con": b"", "c:\\x": b""}
-    opened = Archive(io.BytesIO(archive(names)))
+    opened = BoundedZipArchive(io.BytesIO(archive(names)))
     for entry in opened.entries:
         assert "/" not in entry.name
         assert "\\" not in entry.name

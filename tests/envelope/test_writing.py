@@ -9,25 +9,25 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from axis.envelope.dates import WrittenDate, WrittenTime, parse_date, parse_time
+from axis.envelope.dates import EdxmlDate, EdxmlTimestamp, parse_date, parse_time
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.package import parse
-from axis.envelope.rules import UNSAFE_IN_NAMES
+from axis.envelope.package import parse_package
+from axis.envelope.rules import UNSAFE_NAME_CHARACTERS
 from axis.envelope.values import (
     Attachment,
-    Business,
+    BusinessInfo,
     BusinessType,
-    Code,
     DocumentEnvelope,
+    DocumentNumber,
     DocumentType,
     Envelope,
+    EnvelopeOrganization,
     ManifestReference,
-    Organization,
     OtherInfo,
     PromulgationInfo,
-    Receiver,
+    ReceiverChange,
     ReceiverType,
-    Replacement,
+    ReplacementInfo,
     ResponseFor,
     ResponseForTask,
     SignerInfo,
@@ -36,7 +36,7 @@ from axis.envelope.values import (
     StatusEnvelope,
     TraceHeader,
 )
-from axis.envelope.writer import Order, attach, encode
+from axis.envelope.writer import SdkProfile, describe_attachment, encode_package
 from tests.support.edxml import PDF, document, status
 
 CHARACTERS = st.characters(
@@ -63,13 +63,13 @@ FLAGS = st.none() | st.booleans()
 IDS = st.from_regex(r"[0-9a-f-]{1,36}", fullmatch=True)
 
 
-def _date(text: str) -> WrittenDate:
+def _date(text: str) -> EdxmlDate:
     written = parse_date(text)
     assert written is not None
     return written
 
 
-def _time(text: str) -> WrittenTime:
+def _time(text: str) -> EdxmlTimestamp:
     written = parse_time(text)
     assert written is not None
     return written
@@ -86,7 +86,7 @@ def lists(values: st.SearchStrategy[Any], least: int = 0) -> st.SearchStrategy[t
 
 
 ORGANIZATIONS = st.builds(
-    Organization,
+    EnvelopeOrganization,
     organ_id=KEYS,
     organization_in_charge=MAYBE,
     organ_name=MAYBE,
@@ -114,20 +114,20 @@ ANSWERS = st.builds(
 )
 HOPS = lists(st.builds(TraceHeader, organ_id=MAYBE, timestamp=st.none() | TIMES))
 BUSINESSES = st.builds(
-    Business,
+    BusinessInfo,
     doc_type=st.sampled_from(BusinessType),
     reason=MAYBE,
     document_id=KEYS,
     document_info=FLAGS,
     document_receiver=FLAGS,
     receivers=lists(
-        st.builds(Receiver, organ_id=KEYS, receiver_type=st.sampled_from(ReceiverType)), 1
+        st.builds(ReceiverChange, organ_id=KEYS, receiver_type=st.sampled_from(ReceiverType)), 1
     ),
-    replacements=lists(st.builds(Replacement, document_id=KEYS, organ_ids=lists(KEYS)), 1),
+    replacements=lists(st.builds(ReplacementInfo, document_id=KEYS, organ_ids=lists(KEYS)), 1),
     paper=FLAGS,
     staff_info=STAFF,
 )
-NAMES = texts(20).filter(lambda name: not UNSAFE_IN_NAMES.search(name))
+NAMES = texts(20).filter(lambda name: not UNSAFE_NAME_CHARACTERS.search(name))
 ATTACHED = st.dictionaries(IDS, st.tuples(NAMES, st.binary(max_size=50), MAYBE, MAYBE), max_size=3)
 
 
@@ -137,7 +137,7 @@ def documents(draw: st.DrawFn) -> tuple[DocumentEnvelope, dict[str, bytes]]:
     manifest: list[ManifestReference] = []
     attachments: list[Attachment] = []
     for content_id, (name, data, content_type, description) in given_files.items():
-        reference, attachment = attach(
+        reference, attachment = describe_attachment(
             content_id, name, data, content_type=content_type, description=description
         )
         manifest.append(reference)
@@ -148,7 +148,7 @@ def documents(draw: st.DrawFn) -> tuple[DocumentEnvelope, dict[str, bytes]]:
             sender=ORGANIZATIONS,
             recipients=lists(ORGANIZATIONS, 1),
             document_id=KEYS,
-            code=st.builds(Code, number=KEYS, notation=KEYS),
+            code=st.builds(DocumentNumber, number=KEYS, notation=KEYS),
             promulgation_info=st.builds(PromulgationInfo, place=MAYBE, promulgation_date=DATES),
             document_type=st.builds(
                 DocumentType,
@@ -178,7 +178,7 @@ def documents(draw: st.DrawFn) -> tuple[DocumentEnvelope, dict[str, bytes]]:
             response_for_task=st.none()
             | st.builds(ResponseForTask, task_codes=lists(KEYS), application_type=MAYBE),
             trace=HOPS,
-            business=st.just(Business()) | BUSINESSES,
+            business=st.just(BusinessInfo()) | BUSINESSES,
             manifest=st.just(tuple(manifest)),
             attachments=st.just(tuple(attachments)),
         )
@@ -205,22 +205,22 @@ STATUSES = st.builds(
 
 
 @settings(suppress_health_check=[HealthCheck.too_slow], deadline=None)
-@given(documents(), st.sampled_from(Order))
+@given(documents(), st.sampled_from(SdkProfile))
 def test_a_document_that_is_written_is_read_back(
-    given_document: tuple[DocumentEnvelope, dict[str, bytes]], order: Order
+    given_document: tuple[DocumentEnvelope, dict[str, bytes]], order: SdkProfile
 ):
     envelope, data = given_document
-    assert parse(encode(envelope, data, order=order)).envelope == envelope
+    assert parse_package(encode_package(envelope, data, order=order)).envelope == envelope
 
 
 @settings(deadline=None)
 @given(STATUSES)
 def test_a_status_that_is_written_is_read_back(envelope: StatusEnvelope):
-    assert parse(encode(envelope)).envelope == envelope
+    assert parse_package(encode_package(envelope)).envelope == envelope
 
 
 def test_writing_is_deterministic():
-    assert encode(document(), {"209": PDF}) == encode(document(), {"209": PDF})
+    assert encode_package(document(), {"209": PDF}) == encode_package(document(), {"209": PDF})
 
 
 @pytest.mark.parametrize("character", ["\x00", "\x0b", "\ud800", "\ufffe"])
@@ -228,24 +228,26 @@ def test_writing_is_deterministic():
 def test_a_character_that_xml_has_not_is_refused(envelope: Envelope, character: str):
     office = replace(envelope.sender, organ_name=f"UBND{character}")
     with pytest.raises(EnvelopeError, match=r"^envelope\.unwritable-text:") as caught:
-        encode(replace(envelope, sender=office))
+        encode_package(replace(envelope, sender=office))
     assert caught.value.code == "envelope.unwritable-text"
     assert caught.value.facts["got"] == f"U+{ord(character):04X}"
 
 
 def test_bytes_that_the_manifest_does_not_name_are_refused():
     with pytest.raises(EnvelopeError, match=r"^envelope\.unlisted-bytes:") as caught:
-        encode(document(), {"209": PDF, "210": PDF})
+        encode_package(document(), {"209": PDF, "210": PDF})
     assert caught.value.code == "envelope.unlisted-bytes"
 
 
 def test_an_attachment_that_is_not_given_travels_apart():
-    body = encode(document())
+    body = encode_package(document())
     assert b"AttachmentEncoded" not in body
     assert b"cid:209" in body
 
 
 def test_five_hundred_attachments_need_few_namespace_declarations():
-    references = tuple(attach(str(n), f"{n}.pdf", b"x")[0] for n in range(500))
-    body = encode(replace(document(), manifest=references), {str(n): b"x" for n in range(500)})
-    assert parse(body).scan.namespace_declarations < 5
+    references = tuple(describe_attachment(str(n), f"{n}.pdf", b"x")[0] for n in range(500))
+    body = encode_package(
+        replace(document(), manifest=references), {str(n): b"x" for n in range(500)}
+    )
+    assert parse_package(body).scan.namespace_declarations < 5

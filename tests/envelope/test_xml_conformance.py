@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.prescan import prescan
+from axis.envelope.prescan import prescan_package
 from axis.envelope.tree import parse_tree
 
 CASE = re.compile(r"<TEST\b([^>]*)>", re.DOTALL)
@@ -30,7 +30,7 @@ STRANGE_NAMES = {f"ibm89n{number:02d}.xml" for number in range(6, 13)} | {
 def verdict(body: bytes) -> str:
     """Return ``accepted`` or the code of the refusal; anything else is a bug and raises."""
     try:
-        prescan(body)
+        prescan_package(body)
         parse_tree(body)
     except EnvelopeError as error:
         return error.code

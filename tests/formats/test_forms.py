@@ -12,7 +12,7 @@ import msgspec
 import pytest
 
 from axis.errors import AxisError
-from axis.formats.forms import MOST_BYTES, read_form
+from axis.formats.forms import MAX_FORM_BYTES, read_form
 
 
 class Office(msgspec.Struct, forbid_unknown_fields=True):
@@ -195,7 +195,7 @@ def test_json_from_a_word_processor_is_understood(text, expected):
         ('{\n"number": "1"\n"pages": 2}', "form.line", {"line": 3, "start": "pages"}),
         ("pages = " + "[" * 50_000, "form.line", {}),
         ("pages = " + "9" * 5_000, "form.line", {"line": 1}),
-        (" " * (MOST_BYTES + 1), "form.too-large", {}),
+        (" " * (MAX_FORM_BYTES + 1), "form.too-large", {}),
     ],
     ids=range(14),
 )

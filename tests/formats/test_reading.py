@@ -11,16 +11,16 @@ from pathlib import Path
 import openpyxl
 import pytest
 
-from axis.directory.change import Facts
+from axis.directory.change import DirectoryFacts
 from axis.directory.errors import DirectoryRefusedError
-from axis.directory.importing import ImportPlan, plan_import
+from axis.directory.importing import OfficeImportPlan, plan_office_import
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
-from axis.formats.old_fonts import CONVERSIONS
-from axis.formats.problems import Problems
-from axis.formats.reading import load_list, read_table
+from axis.formats.old_fonts import LEGACY_CONVERSIONS
+from axis.formats.problems import TableErrorCollector
+from axis.formats.reading import read_table, read_table_file
 
-EMPTY = Directory.build(0, Facts())
+EMPTY = Directory.build(0, DirectoryFacts())
 NOW = datetime(2025, 12, 1, tzinfo=UTC)
 
 #: The same two offices, as a list and as code, name, level and first day.
@@ -48,13 +48,13 @@ STT,Mã định danh,Tên cơ quan (đầy đủ),Cấp,Mã cấp trên,Hiệu l
 """
 
 
-def imported(data: bytes) -> tuple[list[tuple[str, str, str, str | None]], ImportPlan]:
+def imported(data: bytes) -> tuple[list[tuple[str, str, str, str | None]], OfficeImportPlan]:
     """Return code, name, level and first day of the offices of a list, and the plan."""
-    plan = plan_import(EMPTY, data, NOW, source="list")
+    plan = plan_office_import(EMPTY, data, NOW, source="list")
     directory = EMPTY.advance(plan.change, 1)
     offices = []
-    for record in directory.records():
-        office = directory.office(record.office_id, NOW)
+    for record in directory.iter_records():
+        office = directory.get_office(record.office_id, NOW)
         assert office is not None
         start = record.codes[0].start
         day = datetime.fromtimestamp(start / 1e6, UTC).date().isoformat() if start > 0 else None
@@ -64,7 +64,7 @@ def imported(data: bytes) -> tuple[list[tuple[str, str, str, str | None]], Impor
 
 def problems_of(data: bytes) -> list[tuple[str, int | None, int | None]]:
     with pytest.raises(DirectoryRefusedError) as caught:
-        plan_import(EMPTY, data, NOW, source="list")
+        plan_office_import(EMPTY, data, NOW, source="list")
     return [
         (problem.code, problem.place and problem.place.line, problem.place and problem.place.column)
         for problem in caught.value.problems
@@ -198,7 +198,7 @@ def test_merged_cells_headings_and_several_sheets_are_read_as_they_look() -> Non
         office = directory.find(code, NOW)
         assert office is not None
         assert office.parent_id == directory.find("H71", NOW).office_id  # type: ignore[union-attr]
-    assert [record.contacts[0].phone for record in directory.records() if record.contacts] == [
+    assert [record.contacts[0].phone for record in directory.iter_records() if record.contacts] == [
         "0912345678"
     ]
     remarks = {remark.code: remark.facts for remark in plan.warnings}
@@ -209,7 +209,7 @@ def test_merged_cells_headings_and_several_sheets_are_read_as_they_look() -> Non
     second["B3"] = None
     book.save(file := io.BytesIO())
     with pytest.raises(DirectoryRefusedError) as caught:
-        plan_import(EMPTY, file.getvalue(), NOW, source="list")
+        plan_office_import(EMPTY, file.getvalue(), NOW, source="list")
     (problem,) = caught.value.problems
     assert (problem.facts["file"], problem.facts["column"]) == ("Cấp xã", "name")
 
@@ -232,7 +232,7 @@ def test_a_workbook_whose_cells_would_fill_the_memory_is_refused() -> None:
         for name in old.namelist():
             repeated = b'<table:table-row table:number-rows-repeated="1048576" '
             new.writestr(name, old.read(name).replace(b"<table:table-row ", repeated))
-    problems = Problems()
+    problems = TableErrorCollector()
     read_table(file.getvalue(), problems, required=("code",))
     assert [problem.code for problem in problems.sorted()] == ["table.too-large"]
 
@@ -244,7 +244,7 @@ def test_old_fonts_and_misread_utf8_are_converted_with_a_remark(font: str) -> No
         "VNI": "UBND xaõ Ñoàng Maãu",
         "UTF-8 read as Windows-1252": "UBND xÃ£ Ä\x90á»“ng Máº«u",
     }[font]
-    assert CONVERSIONS[font](written) == "UBND xã Đồng Mẫu"
+    assert LEGACY_CONVERSIONS[font](written) == "UBND xã Đồng Mẫu"
     text = f"code,name,level\nH71.01,{written},commune\n"
     files = [text.encode()] + (
         [text.encode("latin-1")] if font != "UTF-8 read as Windows-1252" else []
@@ -267,13 +267,13 @@ def test_leading_zeros_that_a_spreadsheet_took_are_restored() -> None:
     assert commune is not None
     assert province is not None
     assert commune.parent_id == province.office_id
-    assert not plan_import(directory, text.encode(), NOW, source="again").change
+    assert not plan_office_import(directory, text.encode(), NOW, source="again").change
 
 
 def test_the_same_list_saved_on_a_mac_is_no_change() -> None:
-    directory = EMPTY.advance(plan_import(EMPTY, LIST.encode(), NOW, source="a").change, 1)
+    directory = EMPTY.advance(plan_office_import(EMPTY, LIST.encode(), NOW, source="a").change, 1)
     for text in (unicodedata.normalize("NFD", LIST), LIST.replace("UBND xã", "ubnd  Xã")):
-        assert not plan_import(directory, text.encode(), NOW, source="b").change
+        assert not plan_office_import(directory, text.encode(), NOW, source="b").change
 
 
 def test_columns_that_are_not_used_are_named() -> None:
@@ -287,14 +287,14 @@ def test_what_a_list_says_and_the_import_leaves_as_it_is_is_named() -> None:
         "code,name,level,parent_code,phone\n"
         "H71,Tỉnh A,tỉnh,,0203\nH71.1,Xã A,xã,H71,\nH71.2,Xã B,xã,,\n"
     )
-    plan = plan_import(EMPTY, text.encode(), NOW, source="a")
+    plan = plan_office_import(EMPTY, text.encode(), NOW, source="a")
     assert [(w.code, w.facts["code"]) for w in plan.warnings] == [("directory.no-parent", "H71.2")]
     directory = EMPTY.advance(plan.change, 1)
-    plan = plan_import(directory, text.replace("0203", "0204").encode(), NOW, source="b")
+    plan = plan_office_import(directory, text.replace("0203", "0204").encode(), NOW, source="b")
     assert not plan.change
     (remark,) = plan.warnings
     assert (remark.code, remark.facts["expected"]) == ("directory.kept", "0203")
-    (remark,) = plan_import(EMPTY, b"code,name,level\n", NOW, source="c").warnings
+    (remark,) = plan_office_import(EMPTY, b"code,name,level\n", NOW, source="c").warnings
     assert remark.code == "table.no-lines"
 
 
@@ -347,7 +347,7 @@ def test_letters_that_make_no_sense_are_refused() -> None:
     ],
 )
 def test_another_kind_of_file_is_named(data: bytes, kind: str) -> None:
-    problems = Problems()
+    problems = TableErrorCollector()
     read_table(data, problems, required=("code",))
     (problem,) = problems.sorted()
     assert (problem.code, problem.facts["kind"]) == ("table.other-file", kind)
@@ -364,7 +364,7 @@ def test_another_kind_of_file_is_named(data: bytes, kind: str) -> None:
     ],
 )
 def test_a_file_without_one_list_is_refused_with_the_cause(data: bytes, code: str) -> None:
-    problems = Problems()
+    problems = TableErrorCollector()
     read_table(data, problems, required=("code",), names={"code": "mã; mã số"})
     (problem,) = problems.sorted()
     assert problem.code == code
@@ -386,7 +386,7 @@ def test_a_workbook_that_unpacks_without_end_is_refused() -> None:
             if name != "xl/sharedStrings.xml":
                 new.writestr(name, old.read(name))
         new.writestr("xl/sharedStrings.xml", b" " * (50 << 20))
-    problems = Problems()
+    problems = TableErrorCollector()
     read_table(file.getvalue(), problems, required=("code",))
     assert [problem.code for problem in problems.sorted()] == ["table.too-large"]
 
@@ -398,7 +398,7 @@ def test_a_stray_value_far_below_the_list_is_named() -> None:
     sheet["A1"], sheet["Z1000000"] = "code", " "
     file = io.BytesIO()
     book.save(file)
-    problems = Problems()
+    problems = TableErrorCollector()
     read_table(file.getvalue(), problems, required=("code",))
     (problem,) = problems.sorted()
     assert (problem.code, problem.facts["row"]) == ("table.empty-rows", 1_000_000)
@@ -414,7 +414,7 @@ def test_a_stray_value_far_below_the_list_is_named() -> None:
 def test_a_sheet_that_is_long_but_says_nothing_is_refused(
     middle: bytes, code: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("axis.formats.workbooks.MOST_CELLS", 1000)
+    monkeypatch.setattr("axis.formats.workbooks.MAX_CELLS", 1000)
     file = io.BytesIO()
     with (
         zipfile.ZipFile(io.BytesIO(workbook([["code"], ["H1"]]))) as old,
@@ -422,17 +422,17 @@ def test_a_sheet_that_is_long_but_says_nothing_is_refused(
     ):
         for name in old.namelist():
             new.writestr(name, old.read(name).replace(b"</sheetData>", middle + b"</sheetData>"))
-    problems = Problems()
+    problems = TableErrorCollector()
     read_table(file.getvalue(), problems, required=("code",))
     assert [problem.code for problem in problems.sorted()] == [code]
 
 
 def test_a_list_that_cannot_be_opened_is_named(tmp_path: Path) -> None:
     with pytest.raises(AxisError) as caught:
-        load_list(tmp_path)
+        read_table_file(tmp_path)
     assert caught.value.code == "table.not-opened"
     with pytest.raises(AxisError) as caught:
-        load_list(tmp_path / "~$danh sách.xlsx")
+        read_table_file(tmp_path / "~$danh sách.xlsx")
     assert caught.value.code == "table.lock-file"
 
 

@@ -6,7 +6,12 @@ import json
 
 import pytest
 
-from axis.formats.sanitizing import escape_unseen, host_of, one_line, visible
+from axis.formats.sanitizing import (
+    escape_nonprintable,
+    redact_url_to_host,
+    strip_control_chars,
+    to_single_line,
+)
 
 ESC = "\x1b"
 
@@ -25,11 +30,11 @@ ESC = "\x1b"
     ],
 )
 def test_a_line_stays_one_visible_line(text: str, line: str) -> None:
-    assert one_line(text) == line
+    assert to_single_line(text) == line
 
 
 def test_longer_text_keeps_its_lines() -> None:
-    assert visible(f"a\n\tb{ESC}[2J") == "a\n\tb[2J"
+    assert strip_control_chars(f"a\n\tb{ESC}[2J") == "a\n\tb[2J"
 
 
 @pytest.mark.parametrize(
@@ -43,11 +48,11 @@ def test_longer_text_keeps_its_lines() -> None:
     ],
 )
 def test_of_a_web_address_only_the_host_is_shown(url: str, host: str) -> None:
-    assert host_of(url) == host
+    assert redact_url_to_host(url) == host
 
 
 def test_escaped_json_has_the_same_value() -> None:
     value = {"x": "".join(map(chr, (*range(0x2100), 0xFEFF, 0xE0041, 0x1F600)))}
-    escaped = escape_unseen(json.dumps(value, ensure_ascii=False))
+    escaped = escape_nonprintable(json.dumps(value, ensure_ascii=False))
     assert escaped.isprintable()
     assert json.loads(escaped) == value

@@ -7,31 +7,39 @@ from pathlib import Path
 import pytest
 
 from axis.formats.decoding import read_text
-from axis.formats.spelling import fold, is_same_name, number_spellings, spellings
+from axis.formats.spelling import (
+    fold_diacritics,
+    is_same_name,
+    list_number_spellings,
+    list_spelling_variants,
+)
 
 ETH = "\u00d0"
 
 
 @pytest.mark.parametrize("letter", ["Đ", "đ", ETH, "\u00f0"])
 def test_eth_is_read_as_d_with_stroke(letter: str) -> None:
-    assert fold(f"Xã {letter}ông Bến") == "xa dong ben"
+    assert fold_diacritics(f"Xã {letter}ông Bến") == "xa dong ben"
     assert is_same_name(f"Xã {letter}ông Bến", "xã Đông Bến")
     assert not is_same_name(f"Xã {letter}ông Bến", "Xã Dông Bến")
 
 
 def test_a_number_is_found_however_it_is_typed() -> None:
     for typed in ("12/QĐ-UBND", "số 12/qđ-ubnd", "12 / QĐ – UBND", "12/QD-UBND", "12/qd-ubnd"):
-        assert "12/QĐ-UBND" in number_spellings(typed)
-    assert "H1,2026/12/22,1/TTr-UBND" in number_spellings(" H1,2026/12/22,1/TTr-UBND ")
-    assert len(number_spellings("1/" + "D" * 40)) < 20
+        assert "12/QĐ-UBND" in list_number_spellings(typed)
+    assert "H1,2026/12/22,1/TTr-UBND" in list_number_spellings(" H1,2026/12/22,1/TTr-UBND ")
+    assert len(list_number_spellings("1/" + "D" * 40)) < 20
 
 
 def test_spellings_are_bounded() -> None:
-    assert set(spellings("1/QĐ")) == {"1/QĐ", "1/Qđ", f"1/Q{ETH}", "1/Q\u00f0"}
-    assert spellings("1/CV") == ("1/CV",)
-    assert len(spellings("Đ" * 4)) == 256
+    assert set(list_spelling_variants("1/QĐ")) == {"1/QĐ", "1/Qđ", f"1/Q{ETH}", "1/Q\u00f0"}
+    assert list_spelling_variants("1/CV") == ("1/CV",)
+    assert len(list_spelling_variants("Đ" * 4)) == 256
     mixed = f"{ETH}Đ" * 20
-    assert set(spellings(mixed)) == {mixed, *(letter * 40 for letter in "Đđ\u00d0\u00f0")}
+    assert set(list_spelling_variants(mixed)) == {
+        mixed,
+        *(letter * 40 for letter in "Đđ\u00d0\u00f0"),
+    }
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])

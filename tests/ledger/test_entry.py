@@ -15,9 +15,9 @@ from hypothesis import strategies as st
 
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.entry import Entry, Leaf, Sealer, parse_leaf
-from axis.ledger.events import Event, event_of_status
-from axis.ledger.opening import open_entry
+from axis.ledger.entry import EntrySealer, LedgerEntry, LedgerLeaf, parse_leaf
+from axis.ledger.events import LedgerEvent, get_event_for_status
+from axis.ledger.opening import verify_entry_opening
 from tests.support.paths import CHECKOUT
 
 PACKAGE = UUID("11111111-2222-5333-8444-555555555555")
@@ -32,9 +32,9 @@ json_values = st.recursive(
 texts = st.text(min_size=1, max_size=60)
 
 
-def consignment(**rest: object) -> Entry:
+def consignment(**rest: object) -> LedgerEntry:
     values: dict[str, object] = {
-        "event": Event.CONTENT_CONSIGNMENT,
+        "event": LedgerEvent.CONTENT_CONSIGNMENT,
         "at": AT,
         "package_id": PACKAGE,
         "delivery_id": DELIVERY,
@@ -46,7 +46,7 @@ def consignment(**rest: object) -> Entry:
         "system": "vpcp",
         "parts": (b"\x01" * 32, b"\x02" * 32),
     }
-    return Entry(**(values | rest))  # type: ignore[arg-type]
+    return LedgerEntry(**(values | rest))  # type: ignore[arg-type]
 
 
 @given(json_values)
@@ -59,8 +59,10 @@ def test_every_character_is_escaped_as_rfc_8785_says() -> None:
         assert encode_canonical(chr(code)) == rfc8785.dumps(chr(code))
 
 
-def test_the_bytes_of_an_entry_are_fixed_for_ever(sealer: Sealer) -> None:
-    sealed = sealer.seal(consignment(prev=sealer.entry_id(Event.SUBMISSION_ACCEPTANCE, PACKAGE)))
+def test_the_bytes_of_an_entry_are_fixed_for_ever(sealer: EntrySealer) -> None:
+    sealed = sealer.seal(
+        consignment(prev=sealer.entry_id(LedgerEvent.SUBMISSION_ACCEPTANCE, PACKAGE))
+    )
     assert sealed.leaf == (
         b'{"body":"sha256:e0b40a774e0cd107ca070e966a45983af335b7b63cadf188e8f4413547ded5c6",'
         b'"delivery":"sha256:53c0c5be9759cb5cdb004e66f7609e58490e92175d72f162ada02d611d35655d",'
@@ -79,14 +81,14 @@ def test_the_bytes_of_an_entry_are_fixed_for_ever(sealer: Sealer) -> None:
     assert sealed.salt.hex() == "ec9d767a0250ee74f3059d2e26dc83ccc31d90d8d785062f13494e6859d2be45"
 
 
-def test_a_step_done_again_is_the_same_entry(sealer: Sealer) -> None:
-    assert sealer.seal(consignment()) == Sealer(b"k" * 32).seal(consignment())
+def test_a_step_done_again_is_the_same_entry(sealer: EntrySealer) -> None:
+    assert sealer.seal(consignment()) == EntrySealer(b"k" * 32).seal(consignment())
 
 
-def test_an_id_tells_apart_event_package_delivery_and_occurrence(sealer: Sealer) -> None:
+def test_an_id_tells_apart_event_package_delivery_and_occurrence(sealer: EntrySealer) -> None:
     ids = {
         sealer.entry_id(event, package, delivery, occurrence)
-        for event in (Event.CONTENT_FETCH, Event.CONTENT_HANDOVER)
+        for event in (LedgerEvent.CONTENT_FETCH, LedgerEvent.CONTENT_HANDOVER)
         for package in (PACKAGE, DELIVERY)
         for delivery in (None, DELIVERY)
         for occurrence in ("", "2")
@@ -97,12 +99,14 @@ def test_an_id_tells_apart_event_package_delivery_and_occurrence(sealer: Sealer)
 
 
 def test_nobody_without_the_key_can_guess_an_id() -> None:
-    ids = {Sealer(bytes([n]) * 32).entry_id(Event.CONTENT_FETCH, PACKAGE) for n in range(9)}
+    ids = {
+        EntrySealer(bytes([n]) * 32).entry_id(LedgerEvent.CONTENT_FETCH, PACKAGE) for n in range(9)
+    }
     assert len(ids) == 9
 
 
 def test_an_entry_shows_the_public_nothing_that_names_a_party_or_a_document(
-    sealer: Sealer,
+    sealer: EntrySealer,
 ) -> None:
     leaf = sealer.seal(consignment()).leaf
     for secret in (b"G22", b"H41", b"H01", b"7816", b"vpcp", PACKAGE.hex.encode()[:8]):
@@ -111,9 +115,9 @@ def test_an_entry_shows_the_public_nothing_that_names_a_party_or_a_document(
     assert bytes(range(32)).hex().encode() not in leaf
 
 
-def test_the_salts_open_every_commitment(sealer: Sealer) -> None:
+def test_the_salts_open_every_commitment(sealer: EntrySealer) -> None:
     sealed = sealer.seal(consignment())
-    opened = open_entry(sealed.leaf, sealed.salt, sealed.opening)
+    opened = verify_entry_opening(sealed.leaf, sealed.salt, sealed.opening)
     assert opened == {
         "package": str(PACKAGE),
         "delivery": str(DELIVERY),
@@ -127,7 +131,7 @@ def test_the_salts_open_every_commitment(sealer: Sealer) -> None:
     }
 
 
-def test_a_commitment_can_be_checked_with_nothing_but_json_and_sha_256(sealer: Sealer) -> None:
+def test_a_commitment_can_be_checked_with_nothing_but_json_and_sha_256(sealer: EntrySealer) -> None:
     sealed = sealer.seal(consignment())
     salt = hashlib.shake_256(sealed.salt).digest(48)[32:].hex()  # the third of the salts
     text = json.dumps([salt, "doc", "7816/VPCP-TTĐT"], ensure_ascii=False, separators=(",", ":"))
@@ -136,7 +140,7 @@ def test_a_commitment_can_be_checked_with_nothing_but_json_and_sha_256(sealer: S
 
 
 @pytest.mark.parametrize("name", ["doc", "from", "to", "package", "delivery", "body", "served"])
-def test_a_changed_absent_or_invented_value_opens_nothing(sealer: Sealer, name: str) -> None:
+def test_a_changed_absent_or_invented_value_opens_nothing(sealer: EntrySealer, name: str) -> None:
     sealed = sealer.seal(consignment())
     values = json.loads(sealed.opening)
     for changed in (
@@ -146,29 +150,35 @@ def test_a_changed_absent_or_invented_value_opens_nothing(sealer: Sealer, name: 
         values | {"id": "x"},
     ):
         with pytest.raises(AxisError) as refused:
-            open_entry(sealed.leaf, sealed.salt, encode_canonical(changed))
+            verify_entry_opening(sealed.leaf, sealed.salt, encode_canonical(changed))
         assert refused.value.code == "ledger.opening-mismatch"
 
 
-def test_a_wrong_salt_opens_nothing(sealer: Sealer) -> None:
+def test_a_wrong_salt_opens_nothing(sealer: EntrySealer) -> None:
     sealed = sealer.seal(consignment())
     with pytest.raises(AxisError) as refused:
-        open_entry(sealed.leaf, bytes(32), sealed.opening)
+        verify_entry_opening(sealed.leaf, bytes(32), sealed.opening)
     assert refused.value.code == "ledger.opening-mismatch"
 
 
 @given(texts, texts, texts)
 def test_any_text_is_sealed_opened_and_canonical(sender: str, to: str, document: str) -> None:
-    sealed = Sealer(b"k" * 32).seal(consignment(sender=sender, recipient=to, document=document))
+    sealed = EntrySealer(b"k" * 32).seal(
+        consignment(sender=sender, recipient=to, document=document)
+    )
     assert rfc8785.dumps(json.loads(sealed.leaf)) == sealed.leaf
     assert rfc8785.dumps(json.loads(sealed.opening)) == sealed.opening
-    assert open_entry(sealed.leaf, sealed.salt, sealed.opening)["doc"] == document
+    assert verify_entry_opening(sealed.leaf, sealed.salt, sealed.opening)["doc"] == document
 
 
-def test_clear_fields_are_read_back(sealer: Sealer) -> None:
+def test_clear_fields_are_read_back(sealer: EntrySealer) -> None:
     sealed = sealer.seal(consignment(reason="recipient.unknown", status="03", weak="rsa-sha1"))
     leaf = parse_leaf(sealed.leaf)
-    assert (leaf.v, leaf.event, leaf.id) == (1, Event.CONTENT_CONSIGNMENT, str(sealed.entry_id))
+    assert (leaf.v, leaf.event, leaf.id) == (
+        1,
+        LedgerEvent.CONTENT_CONSIGNMENT,
+        str(sealed.entry_id),
+    )
     assert (leaf.time, leaf.reason, leaf.status) == (
         "2026-11-21T20:38:19.250Z",
         "recipient.unknown",
@@ -197,7 +207,7 @@ def test_bytes_that_we_never_wrote_are_no_entry(text: bytes) -> None:
     assert refused.value.code == "ledger.entry-malformed"
 
 
-def test_an_entry_that_no_bundle_can_hold_is_refused(sealer: Sealer) -> None:
+def test_an_entry_that_no_bundle_can_hold_is_refused(sealer: EntrySealer) -> None:
     with pytest.raises(AxisError) as refused:
         sealer.seal(consignment(reason="x" * 65_535))
     assert refused.value.code == "ledger.entry-too-large"
@@ -205,21 +215,21 @@ def test_an_entry_that_no_bundle_can_hold_is_refused(sealer: Sealer) -> None:
 
 def test_a_short_salt_key_is_refused() -> None:
     with pytest.raises(AxisError) as refused:
-        Sealer(b"short")
+        EntrySealer(b"short")
     assert refused.value.code == "ledger.salt-key"
 
 
-def test_a_naive_instant_is_our_bug(sealer: Sealer) -> None:
+def test_a_naive_instant_is_our_bug(sealer: EntrySealer) -> None:
     with pytest.raises(ValueError, match="aware"):
         sealer.seal(consignment(at=AT.replace(tzinfo=None)))
 
 
 def test_statuses_that_etsi_has_a_word_for_use_it() -> None:
-    assert event_of_status("03") is Event.CONSIGNMENT_ACCEPTANCE
-    assert event_of_status("02") is Event.CONSIGNMENT_REJECTION
-    assert event_of_status("05") is Event.BUSINESS_STATUS
+    assert get_event_for_status("03") is LedgerEvent.CONSIGNMENT_ACCEPTANCE
+    assert get_event_for_status("02") is LedgerEvent.CONSIGNMENT_REJECTION
+    assert get_event_for_status("05") is LedgerEvent.BUSINESS_STATUS
 
 
 def test_the_published_schema_is_that_of_the_entries() -> None:
     page = CHECKOUT / "docs" / "entry.v1.schema.json"
-    assert json.loads(page.read_text(encoding="utf-8")) == msgspec.json.schema(Leaf)
+    assert json.loads(page.read_text(encoding="utf-8")) == msgspec.json.schema(LedgerLeaf)

@@ -13,23 +13,23 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from axis.errors import AxisError
-from axis.ledger.growth import GrowingTree
+from axis.ledger.growth import IncrementalMerkleTree
 from axis.ledger.merkle import (
     EMPTY_ROOT,
-    consistency_proof,
-    inclusion_proof,
-    leaf_hash,
-    levels_of,
-    node_hash,
-    root_hash,
+    build_consistency_proof,
+    build_inclusion_proof,
+    build_tree_levels,
+    compute_root_hash,
+    hash_children,
+    hash_leaf,
     verify_consistency,
     verify_inclusion,
 )
 
 MOST = 1_100
 ALL_PAIRS = 530  #: past two powers of two; beyond, sizes are drawn
-LEAVES = [leaf_hash(f"entry {n}".encode()) for n in range(MOST)]
-LEVELS = levels_of(LEAVES)
+LEAVES = [hash_leaf(f"entry {n}".encode()) for n in range(MOST)]
+LEVELS = build_tree_levels(LEAVES)
 
 CT_INPUTS = [
     bytes.fromhex(text)
@@ -69,14 +69,14 @@ def naive_root(leaves: list[bytes]) -> bytes:
     k = 1
     while k * 2 < len(leaves):
         k *= 2
-    return node_hash(naive_root(leaves[:k]), naive_root(leaves[k:]))
+    return hash_children(naive_root(leaves[:k]), naive_root(leaves[k:]))
 
 
 ROOTS = [naive_root(LEAVES[:size]) for size in range(MOST + 1)]
 
 
 def test_the_roots_of_the_published_inputs_are_the_published_ones() -> None:
-    tree = GrowingTree()
+    tree = IncrementalMerkleTree()
     assert tree.root == EMPTY_ROOT
     for entry, start in zip(CT_INPUTS, CT_ROOTS, strict=True):
         tree.append(entry)
@@ -84,9 +84,9 @@ def test_the_roots_of_the_published_inputs_are_the_published_ones() -> None:
 
 
 def test_the_root_of_every_size_is_that_of_the_definition() -> None:
-    tree = GrowingTree()
+    tree = IncrementalMerkleTree()
     for size in range(MOST):
-        assert tree.root == root_hash(nodes, size) == ROOTS[size]
+        assert tree.root == compute_root_hash(nodes, size) == ROOTS[size]
         tree.append(f"entry {size}".encode())
 
 
@@ -94,21 +94,23 @@ def test_every_entry_of_every_size_to_530_proves_its_place() -> None:
     for size in range(1, ALL_PAIRS + 1):
         for index in range(size):
             verify_inclusion(
-                LEAVES[index], index, size, inclusion_proof(nodes, index, size), ROOTS[size]
+                LEAVES[index], index, size, build_inclusion_proof(nodes, index, size), ROOTS[size]
             )
 
 
 def test_every_pair_of_sizes_to_530_proves_consistency() -> None:
     for new in range(ALL_PAIRS + 1):
         for old in range(new + 1):
-            verify_consistency(old, new, consistency_proof(nodes, old, new), ROOTS[old], ROOTS[new])
+            verify_consistency(
+                old, new, build_consistency_proof(nodes, old, new), ROOTS[old], ROOTS[new]
+            )
 
 
 @given(st.data())
 def test_no_changed_inclusion_proof_passes(data: st.DataObject) -> None:
     size = data.draw(st.integers(1, MOST))
     index = data.draw(st.integers(0, size - 1))
-    proof = inclusion_proof(nodes, index, size)
+    proof = build_inclusion_proof(nodes, index, size)
     values = [LEAVES[index], ROOTS[size], *proof]
     victim = data.draw(st.integers(0, len(values) - 1))
     bit = data.draw(st.integers(0, 255))
@@ -131,7 +133,7 @@ def test_no_changed_inclusion_proof_passes(data: st.DataObject) -> None:
 def test_no_changed_consistency_proof_passes(data: st.DataObject) -> None:
     new = data.draw(st.integers(2, MOST))
     old = data.draw(st.integers(1, new - 1))
-    proof = consistency_proof(nodes, old, new)
+    proof = build_consistency_proof(nodes, old, new)
     values = [ROOTS[old], ROOTS[new], *proof]
     victim = data.draw(st.integers(0, len(values) - 1))
     bit = data.draw(st.integers(0, 255))
@@ -161,11 +163,11 @@ def test_a_hash_of_another_length_proves_nothing(length: int) -> None:
 def test_proofs_of_impossible_places_are_refused() -> None:
     for index, size in ((0, 0), (5, 5), (-1, 3), (7, 3)):
         with pytest.raises(AxisError) as refused:
-            inclusion_proof(nodes, index, size)
+            build_inclusion_proof(nodes, index, size)
         assert refused.value.code == "ledger.not-included"
     for old, new in ((3, 2), (-1, 2)):
         with pytest.raises(AxisError) as refused:
-            consistency_proof(nodes, old, new)
+            build_consistency_proof(nodes, old, new)
         assert refused.value.code == "ledger.not-consistent"
         with pytest.raises(AxisError):
             verify_consistency(old, new, [], ROOTS[2], ROOTS[2])
@@ -224,7 +226,7 @@ def test_pymerkle_gives_the_same_roots_and_takes_our_proofs() -> None:
         size = chosen.randrange(1, 201)
         index = chosen.randrange(size)
         path = theirs.prove_inclusion(index + 1, size).path
-        assert path == [LEAVES[index], *inclusion_proof(nodes, index, size)]
+        assert path == [LEAVES[index], *build_inclusion_proof(nodes, index, size)]
 
 
 def test_sigstore_takes_our_inclusion_proofs() -> None:
@@ -233,7 +235,7 @@ def test_sigstore_takes_our_inclusion_proofs() -> None:
     )
     for size in (1, 2, 3, 7, 8, 100, 1_000):
         for index in {0, size // 2, size - 1}:
-            proof = inclusion_proof(nodes, index, size)
+            proof = build_inclusion_proof(nodes, index, size)
             inner, border = merkle._decomp_inclusion_proof(index, size)
             assert inner + border == len(proof)
             result = merkle._chain_inner(LEAVES[index], proof[:inner], index)

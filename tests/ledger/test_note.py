@@ -14,8 +14,8 @@ from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
 from axis.ledger.note import (
     COSIGNATURE,
-    Note,
     NoteSigner,
+    SignedNote,
     parse_note,
     parse_verifier_key,
     verify_note,
@@ -37,7 +37,7 @@ CHECKPOINT = Checkpoint(origin=ORIGIN, size=12, root=bytes(range(32)))
 
 
 def signed(checkpoint: Checkpoint = CHECKPOINT) -> str:
-    return str(Note(text=str(checkpoint), signatures=(LOG.sign(str(checkpoint)),)))
+    return str(SignedNote(text=str(checkpoint), signatures=(LOG.sign(str(checkpoint)),)))
 
 
 def test_the_published_note_verifies_with_the_published_key() -> None:
@@ -56,7 +56,7 @@ def test_our_notes_are_read_back_as_they_were_written() -> None:
 
 def test_a_cosignature_tells_when_it_was_made() -> None:
     text = str(CHECKPOINT)
-    note = str(Note(text=text, signatures=(LOG.sign(text), WITNESS.cosign(text, AT))))
+    note = str(SignedNote(text=text, signatures=(LOG.sign(text), WITNESS.cosign(text, AT))))
     verified = verify_checkpoint(note, LOG.verifier, [WITNESS.verifier])
     assert [(c.key, c.at) for c in verified.cosigners] == [(WITNESS.verifier, AT)]
 
@@ -83,7 +83,7 @@ def test_a_note_without_the_signature_of_the_log_is_refused() -> None:
     for signatures in ((WITNESS.cosign(text, AT),), (NoteSigner("other", LOG._key).sign(text),)):
         with pytest.raises(AxisError) as refused:
             verify_checkpoint(
-                str(Note(text=text, signatures=signatures)), LOG.verifier, [WITNESS.verifier]
+                str(SignedNote(text=text, signatures=signatures)), LOG.verifier, [WITNESS.verifier]
             )
         assert refused.value.code == "ledger.note-signature"
 

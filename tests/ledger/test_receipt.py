@@ -17,23 +17,23 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.checkpoint import Checkpoint
-from axis.ledger.entry import LoggedEntry, Sealer
-from axis.ledger.events import Event
-from axis.ledger.merkle import inclusion_proof, levels_of, root_hash
-from axis.ledger.note import Note, NoteSigner
-from axis.ledger.receipt import make_receipt, verify_about, verify_receipt
+from axis.ledger.entry import EntrySealer, StoredLedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.ledger.merkle import build_inclusion_proof, build_tree_levels, compute_root_hash
+from axis.ledger.note import NoteSigner, SignedNote
+from axis.ledger.receipt import make_receipt, verify_receipt, verify_receipt_body
 from tests.support.ledger import entry, sealed
 from tests.support.paths import CHECKOUT
 
 SIZE = 300
 LOG = NoteSigner("axis.example/ledger/2026", Ed25519PrivateKey.from_private_bytes(b"l" * 32))
 SCRIPT = CHECKOUT / "docs" / "verify_receipt.py"
-ENTRIES = sealed(Sealer(b"k" * 32), SIZE)
-ENTRIES[8] = Sealer(b"k" * 32).seal(
-    entry(8, Event.CONTENT_CONSIGNMENT, body_sha256=None, document='„7816"\\\b\x7f\u2028 Đ')
+ENTRIES = sealed(EntrySealer(b"k" * 32), SIZE)
+ENTRIES[8] = EntrySealer(b"k" * 32).seal(
+    entry(8, LedgerEvent.CONTENT_CONSIGNMENT, body_sha256=None, document='„7816"\\\b\x7f\u2028 Đ')
 )
-ENTRIES[9] = Sealer(b"k" * 32).seal(entry(8, Event.SUBMISSION_ACCEPTANCE))
-LEVELS = levels_of([e.leaf_hash for e in ENTRIES])
+ENTRIES[9] = EntrySealer(b"k" * 32).seal(entry(8, LedgerEvent.SUBMISSION_ACCEPTANCE))
+LEVELS = build_tree_levels([e.leaf_hash for e in ENTRIES])
 
 
 def receipt(index: int) -> bytes:
@@ -41,14 +41,14 @@ def receipt(index: int) -> bytes:
         return LEVELS[level][at]
 
     sealed_entry = ENTRIES[index]
-    logged = LoggedEntry(
+    logged = StoredLedgerEntry(
         log=2026,
         leaf_index=index,
         **{name: getattr(sealed_entry, name) for name in sealed_entry.__struct_fields__},
     )
-    text = str(Checkpoint(origin=LOG.verifier.name, size=SIZE, root=root_hash(nodes, SIZE)))
-    note = str(Note(text=text, signatures=(LOG.sign(text),)))
-    return str(make_receipt(logged, inclusion_proof(nodes, index, SIZE), note)).encode()
+    text = str(Checkpoint(origin=LOG.verifier.name, size=SIZE, root=compute_root_hash(nodes, SIZE)))
+    note = str(SignedNote(text=text, signatures=(LOG.sign(text),)))
+    return str(make_receipt(logged, build_inclusion_proof(nodes, index, SIZE), note)).encode()
 
 
 @pytest.fixture(scope="session")
@@ -129,20 +129,20 @@ def test_a_receipt_is_about_its_package_and_no_other() -> None:
     import hashlib
 
     body = b"the package"
-    sealer = Sealer(b"k" * 32)
+    sealer = EntrySealer(b"k" * 32)
     ENTRIES[20] = sealer.seal(entry(20, body_sha256=hashlib.sha256(body).digest()))
-    ENTRIES[21] = sealer.seal(entry(20, Event.CONTENT_HANDOVER, body_sha256=None))
+    ENTRIES[21] = sealer.seal(entry(20, LedgerEvent.CONTENT_HANDOVER, body_sha256=None))
     # What the receiver said about it is a package of its own.
     said = hashlib.sha256(b"the status").digest()
-    ENTRIES[22] = sealer.seal(entry(20, Event.BUSINESS_STATUS, body_sha256=said, status="05"))
-    LEVELS[:] = levels_of([e.leaf_hash for e in ENTRIES])
+    ENTRIES[22] = sealer.seal(entry(20, LedgerEvent.BUSINESS_STATUS, body_sha256=said, status="05"))
+    LEVELS[:] = build_tree_levels([e.leaf_hash for e in ENTRIES])
     accepted, handed, status = (
         verify_receipt(receipt(index), LOG.verifier) for index in (20, 21, 22)
     )
-    verify_about(accepted, body)
-    verify_about(handed, body, [accepted])
-    verify_about(status, body, [status, accepted])
-    verify_about(status, b"the status")
+    verify_receipt_body(accepted, body)
+    verify_receipt_body(handed, body, [accepted])
+    verify_receipt_body(status, body, [status, accepted])
+    verify_receipt_body(status, b"the status")
     for lonely, claimed, together in (
         (handed, body, []),
         (status, body, [status]),
@@ -152,7 +152,7 @@ def test_a_receipt_is_about_its_package_and_no_other() -> None:
         (verify_receipt(receipt(30), LOG.verifier), body, [accepted]),
     ):
         with pytest.raises(AxisError) as refused:
-            verify_about(lonely, claimed, together)
+            verify_receipt_body(lonely, claimed, together)
         assert refused.value.code == "ledger.body-mismatch"
 
 

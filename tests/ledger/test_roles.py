@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from axis.store.engine import open_engine
-from axis.store.migrate import upgrade
+from axis.store.migrate import upgrade_schema
 
 ROLES = ("axis_worker", "axis_notary", "axis_auditor")
 
@@ -57,7 +57,7 @@ def migrated(postgresql_url: str) -> sa.Engine:
                 f"do $$ begin create role {role}; exception when duplicate_object then null; end $$"
             )
             connection.exec_driver_sql(f"grant {role} to current_user")
-    upgrade(engine)
+    upgrade_schema(engine)
     return engine
 
 

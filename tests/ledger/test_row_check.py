@@ -9,26 +9,26 @@ from uuid import UUID
 import pytest
 from msgspec import structs
 
-from axis.ledger.entry import LoggedEntry, Sealer
-from axis.ledger.events import Event
-from axis.ledger.locate import TrustedTiles, locate
-from axis.ledger.merkle import levels_of, root_hash
-from axis.ledger.row_check import Finding, Wrong, examine_rows, plain
-from axis.ledger.tiles import Tile
+from axis.ledger.entry import EntrySealer, StoredLedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.ledger.locate import TrustedTiles, locate_mismatches
+from axis.ledger.merkle import build_tree_levels, compute_root_hash
+from axis.ledger.row_check import LedgerFinding, LedgerFindingKind, check_ledger_rows, to_row_tuple
+from axis.ledger.tiles import LedgerTile
 from tests.support.ledger import entry
 
-SEALER = Sealer(b"k" * 32)
-OTHER = Sealer(b"o" * 32)
+SEALER = EntrySealer(b"k" * 32)
+OTHER = EntrySealer(b"o" * 32)
 
 
-def history(size: int) -> list[LoggedEntry]:
+def history(size: int) -> list[StoredLedgerEntry]:
     rows = []
     for n in range(size):
-        event = [Event.SUBMISSION_ACCEPTANCE, Event.CONTENT_CONSIGNMENT][n % 2]
+        event = [LedgerEvent.SUBMISSION_ACCEPTANCE, LedgerEvent.CONTENT_CONSIGNMENT][n % 2]
         delivery = UUID(int=n + 1) if n % 2 else None
         sealed = SEALER.seal(entry(n, event, delivery_id=delivery))
         rows.append(
-            LoggedEntry(
+            StoredLedgerEntry(
                 log=2026,
                 leaf_index=n,
                 **{name: getattr(sealed, name) for name in sealed.__struct_fields__},
@@ -43,22 +43,24 @@ class Log:
     def __init__(self, size: int) -> None:
         self.rows = history(size)
         self.size = size
-        levels = levels_of([row.leaf_hash for row in self.rows])
-        self.tiles: dict[Tile, bytes] = {}
+        levels = build_tree_levels([row.leaf_hash for row in self.rows])
+        self.tiles: dict[LedgerTile, bytes] = {}
         for level in (0, 1):
             row = levels[8 * level] if len(levels) > 8 * level else []
             for low in range(0, len(row), 256):
                 part = row[low : low + 256]
-                self.tiles[Tile(level, low // 256, len(part))] = b"".join(part)
-        self.root = root_hash(lambda level, index: levels[level][index], size)
+                self.tiles[LedgerTile(level, low // 256, len(part))] = b"".join(part)
+        self.root = compute_root_hash(lambda level, index: levels[level][index], size)
 
-    def verify(self, rows: list[LoggedEntry], tiles: dict[Tile, bytes]) -> list[Finding]:
-        findings, hashes = examine_rows(map(plain, rows), 0, self.size)
+    def verify(
+        self, rows: list[StoredLedgerEntry], tiles: dict[LedgerTile, bytes]
+    ) -> list[LedgerFinding]:
+        findings, hashes = check_ledger_rows(map(to_row_tuple, rows), 0, self.size)
         trusted = TrustedTiles(tiles.__getitem__, self.size, self.root)
-        compared = locate(trusted, tiles.__getitem__, 0, hashes)
+        compared = locate_mismatches(trusted, tiles.__getitem__, 0, hashes)
         known_hashes = [h for h in hashes if h is not None]
-        levels = levels_of(known_hashes)
-        if len(known_hashes) == self.size and self.root == root_hash(
+        levels = build_tree_levels(known_hashes)
+        if len(known_hashes) == self.size and self.root == compute_root_hash(
             lambda level, index: levels[level][index], self.size
         ):
             return findings + compared.shown
@@ -74,7 +76,7 @@ def flip(value: bytes, chosen: random.Random) -> bytes:
     return (int.from_bytes(value) ^ 1 << bit).to_bytes(len(value))
 
 
-def changed(row: LoggedEntry, chosen: random.Random) -> LoggedEntry:
+def changed(row: StoredLedgerEntry, chosen: random.Random) -> StoredLedgerEntry:
     """Flip one bit of one column."""
     name = chosen.choice(["leaf", "leaf_hash", "salt", "opening", "entry_id", "package_id"])
     value = getattr(row, name)
@@ -85,20 +87,22 @@ def changed(row: LoggedEntry, chosen: random.Random) -> LoggedEntry:
     return structs.replace(row, **{name: new})
 
 
-def exchanged(row: LoggedEntry, chosen: random.Random) -> LoggedEntry:
+def exchanged(row: StoredLedgerEntry, chosen: random.Random) -> StoredLedgerEntry:
     """Exchange a whole row for another one that is right by itself."""
-    sealed = SEALER.seal(entry(chosen.randrange(10**6, 10**9), Event.CONTENT_HANDOVER))
+    sealed = SEALER.seal(entry(chosen.randrange(10**6, 10**9), LedgerEvent.CONTENT_HANDOVER))
     return structs.replace(
         row, **{name: getattr(sealed, name) for name in sealed.__struct_fields__}
     )
 
 
-def with_delivery(row: LoggedEntry, chosen: random.Random) -> LoggedEntry:
+def with_delivery(row: StoredLedgerEntry, chosen: random.Random) -> StoredLedgerEntry:
     delivery = None if row.delivery_id else UUID(int=chosen.getrandbits(128))
     return structs.replace(row, delivery_id=delivery)
 
 
-def tampered(rows: list[LoggedEntry], chosen: random.Random) -> tuple[list[LoggedEntry], set[int]]:
+def tampered(
+    rows: list[StoredLedgerEntry], chosen: random.Random
+) -> tuple[list[StoredLedgerEntry], set[int]]:
     """Return the rows after one act of tampering, and the indexes that must be named."""
     old, rows = rows, list(rows)
     at = chosen.randrange(len(rows))
@@ -168,20 +172,22 @@ def test_rows_and_tile_changed_together_still_contradict_the_signed_root() -> No
     rows[100] = exchanged(rows[100], random.Random(3))
     tiles = dict(LARGE.tiles)
     hashes = b"".join(row.leaf_hash for row in rows[:256])
-    tiles[Tile(0, 0, 256)] = hashes
+    tiles[LedgerTile(0, 0, 256)] = hashes
     assert LARGE.verify(rows, tiles) == [
-        Finding(0, Wrong.TILE, 256),
-        Finding(0, Wrong.UNSIGNED, 256),
+        LedgerFinding(0, LedgerFindingKind.TILE, 256),
+        LedgerFinding(0, LedgerFindingKind.UNSIGNED, 256),
     ]
 
 
 @pytest.mark.parametrize("tile", sorted(LARGE.tiles, key=str))
-def test_a_wrong_tile_over_right_rows_is_named_as_a_tile(tile: Tile) -> None:
+def test_a_wrong_tile_over_right_rows_is_named_as_a_tile(tile: LedgerTile) -> None:
     tiles = dict(LARGE.tiles)
     tiles[tile] = flip(tiles[tile], random.Random(4))
     findings = LARGE.verify(LARGE.rows, tiles)
     if tile.level == 0:
-        assert findings == [Finding(tile.number * 256, Wrong.TILE, tile.number * 256 + tile.width)]
+        assert findings == [
+            LedgerFinding(tile.number * 256, LedgerFindingKind.TILE, tile.number * 256 + tile.width)
+        ]
     else:
         assert findings == []  # not looked at here: the rows give the root
 
@@ -190,30 +196,30 @@ def test_a_right_row_under_a_wrong_tile_is_not_accused() -> None:
     rows = list(LARGE.rows)
     rows[300] = changed_leaf(rows[300])
     tiles = dict(LARGE.tiles)
-    tiles[Tile(0, 0, 256)] = flip(tiles[Tile(0, 0, 256)], random.Random(5))
+    tiles[LedgerTile(0, 0, 256)] = flip(tiles[LedgerTile(0, 0, 256)], random.Random(5))
     findings = LARGE.verify(rows, tiles)
-    assert Finding(300, Wrong.LEAF) in findings
-    assert Finding(0, Wrong.TILE, 256) in findings
-    assert not any(f.at < 256 and f.wrong != Wrong.TILE for f in findings)
+    assert LedgerFinding(300, LedgerFindingKind.LEAF) in findings
+    assert LedgerFinding(0, LedgerFindingKind.TILE, 256) in findings
+    assert not any(f.at < 256 and f.wrong != LedgerFindingKind.TILE for f in findings)
 
 
-def changed_leaf(row: LoggedEntry) -> LoggedEntry:
+def changed_leaf(row: StoredLedgerEntry) -> StoredLedgerEntry:
     return exchanged(row, random.Random(6))
 
 
 def test_what_is_wrong_is_named_by_its_column() -> None:
     row = SMALL.rows[3]
-    sealed = OTHER.seal(entry(3, Event.CONTENT_CONSIGNMENT))
-    cases: list[tuple[Callable[[], LoggedEntry], set[Wrong]]] = [
-        (lambda: structs.replace(row, leaf_hash=bytes(32)), {Wrong.LEAF_HASH}),
-        (lambda: structs.replace(row, salt=bytes(32)), {Wrong.OPENING}),
-        (lambda: structs.replace(row, opening=b"{}"), {Wrong.OPENING}),
-        (lambda: structs.replace(row, entry_id=sealed.entry_id), {Wrong.ENTRY_ID}),
-        (lambda: structs.replace(row, package_id=UUID(int=1)), {Wrong.PACKAGE_ID}),
-        (lambda: structs.replace(row, delivery_id=None), {Wrong.DELIVERY_ID}),
+    sealed = OTHER.seal(entry(3, LedgerEvent.CONTENT_CONSIGNMENT))
+    cases: list[tuple[Callable[[], StoredLedgerEntry], set[LedgerFindingKind]]] = [
+        (lambda: structs.replace(row, leaf_hash=bytes(32)), {LedgerFindingKind.LEAF_HASH}),
+        (lambda: structs.replace(row, salt=bytes(32)), {LedgerFindingKind.OPENING}),
+        (lambda: structs.replace(row, opening=b"{}"), {LedgerFindingKind.OPENING}),
+        (lambda: structs.replace(row, entry_id=sealed.entry_id), {LedgerFindingKind.ENTRY_ID}),
+        (lambda: structs.replace(row, package_id=UUID(int=1)), {LedgerFindingKind.PACKAGE_ID}),
+        (lambda: structs.replace(row, delivery_id=None), {LedgerFindingKind.DELIVERY_ID}),
         (
             lambda: structs.replace(row, leaf=b"{}"),
-            {Wrong.LEAF_HASH, Wrong.MALFORMED, Wrong.LEAF},
+            {LedgerFindingKind.LEAF_HASH, LedgerFindingKind.MALFORMED, LedgerFindingKind.LEAF},
         ),
     ]
     for make, due in cases:

@@ -9,28 +9,40 @@ from hypothesis import strategies as st
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
-from axis.ledger.merkle import inclusion_proof, leaf_hash, levels_of, root_hash
-from axis.ledger.note import Note, NoteSigner
-from axis.ledger.proof import Proof, parse_proof, verify_proof
-from axis.ledger.tiles import Tile, TileNodes, encode_bundle, parse_bundle, split_tile, tiles_of
+from axis.ledger.merkle import (
+    build_inclusion_proof,
+    build_tree_levels,
+    compute_root_hash,
+    hash_leaf,
+)
+from axis.ledger.note import NoteSigner, SignedNote
+from axis.ledger.proof import InclusionProof, parse_proof, verify_proof
+from axis.ledger.tiles import (
+    LedgerTile,
+    TileNodes,
+    encode_bundle,
+    iter_new_tiles,
+    parse_bundle,
+    split_tile,
+)
 
 SIZE = 70_000
-LEAVES = [leaf_hash(n.to_bytes(4)) for n in range(SIZE)]
-LEVELS = levels_of(LEAVES)
+LEAVES = [hash_leaf(n.to_bytes(4)) for n in range(SIZE)]
+LEVELS = build_tree_levels(LEAVES)
 
 
 def nodes(level: int, index: int) -> bytes:
     return LEVELS[level][index]
 
 
-def tile_bytes(tile: Tile) -> bytes:
+def tile_bytes(tile: LedgerTile) -> bytes:
     assert tile.level is not None
     row = LEVELS[8 * tile.level]
     return b"".join(row[tile.number * 256 : tile.number * 256 + tile.width])
 
 
 def test_a_log_of_70000_entries_has_the_published_tiles() -> None:
-    tiles = list(tiles_of(SIZE))
+    tiles = list(iter_new_tiles(SIZE))
     by_level = {level: [t for t in tiles if t.level == level] for level in (None, 0, 1, 2, 3)}
     assert [t.width for t in by_level[0]] == [256] * 273 + [112]
     assert [t.width for t in by_level[None]] == [256] * 273 + [112]
@@ -40,40 +52,46 @@ def test_a_log_of_70000_entries_has_the_published_tiles() -> None:
 
 
 def test_a_log_of_256_entries_has_a_full_tile_and_one_above_it() -> None:
-    assert [t.path for t in tiles_of(256)] == ["tile/entries/000", "tile/0/000", "tile/1/000.p/1"]
-    assert list(tiles_of(0)) == []
+    assert [t.path for t in iter_new_tiles(256)] == [
+        "tile/entries/000",
+        "tile/0/000",
+        "tile/1/000.p/1",
+    ]
+    assert list(iter_new_tiles(0)) == []
 
 
 def test_paths_are_those_of_the_specification() -> None:
-    assert Tile(0, 1_234_067).path == "tile/0/x001/x234/067"
-    assert Tile(None, 0, 5).path == "tile/entries/000.p/5"
-    assert Tile(63, 999, 1).path == "tile/63/999.p/1"
-    assert Tile(1, 1_000).path == "tile/1/x001/000"
+    assert LedgerTile(0, 1_234_067).path == "tile/0/x001/x234/067"
+    assert LedgerTile(None, 0, 5).path == "tile/entries/000.p/5"
+    assert LedgerTile(63, 999, 1).path == "tile/63/999.p/1"
+    assert LedgerTile(1, 1_000).path == "tile/1/x001/000"
 
 
 @given(st.integers(0, SIZE), st.integers(0, SIZE))
 def test_a_log_that_has_grown_needs_just_the_tiles_that_it_did_not_have(a: int, b: int) -> None:
     old, new = sorted((a, b))
-    assert set(tiles_of(new, old)) == set(tiles_of(new)) - set(tiles_of(old))
+    assert set(iter_new_tiles(new, old)) == set(iter_new_tiles(new)) - set(iter_new_tiles(old))
 
 
 @given(st.integers(1, SIZE), st.data())
 def test_tiles_alone_give_root_and_proofs(size: int, data: st.DataObject) -> None:
     grown = data.draw(st.integers(size, SIZE))
-    existing = {*tiles_of(size), *tiles_of(grown)}
+    existing = {*iter_new_tiles(size), *iter_new_tiles(grown)}
 
-    def read(tile: Tile) -> bytes:
+    def read(tile: LedgerTile) -> bytes:
         assert tile in existing
         return tile_bytes(tile)
 
     from_tiles = TileNodes(read, size)
-    assert root_hash(from_tiles, size) == root_hash(nodes, size)
+    assert compute_root_hash(from_tiles, size) == compute_root_hash(nodes, size)
     index = data.draw(st.integers(0, size - 1))
-    assert inclusion_proof(from_tiles, index, size) == inclusion_proof(nodes, index, size)
+    assert build_inclusion_proof(from_tiles, index, size) == build_inclusion_proof(
+        nodes, index, size
+    )
     # The log has grown; the tiles that were read serve its proofs too.
-    later = from_tiles.at(grown)
-    assert inclusion_proof(later, index, grown) == inclusion_proof(nodes, index, grown)
-    assert root_hash(from_tiles, size) == root_hash(nodes, size)
+    later = from_tiles.with_size(grown)
+    assert build_inclusion_proof(later, index, grown) == build_inclusion_proof(nodes, index, grown)
+    assert compute_root_hash(from_tiles, size) == compute_root_hash(nodes, size)
 
 
 @given(st.lists(st.binary(max_size=300), min_size=1, max_size=256))
@@ -88,19 +106,19 @@ def test_a_bundle_is_read_back_as_it_was_written(entries: list[bytes]) -> None:
 
 def test_a_tile_of_another_length_is_refused() -> None:
     with pytest.raises(AxisError) as refused:
-        split_tile(Tile(0, 0, 3), bytes(95))
+        split_tile(LedgerTile(0, 0, 3), bytes(95))
     assert refused.value.code == "ledger.tile-malformed"
 
 
 LOG = NoteSigner("axis.example/ledger/2026", Ed25519PrivateKey.from_private_bytes(b"l" * 32))
 
 
-def proof_of(index: int, size: int, extra: bytes | None = None) -> Proof:
-    text = str(Checkpoint(origin=LOG.verifier.name, size=size, root=root_hash(nodes, size)))
-    return Proof(
+def proof_of(index: int, size: int, extra: bytes | None = None) -> InclusionProof:
+    text = str(Checkpoint(origin=LOG.verifier.name, size=size, root=compute_root_hash(nodes, size)))
+    return InclusionProof(
         index=index,
-        path=tuple(inclusion_proof(nodes, index, size)),
-        checkpoint=str(Note(text=text, signatures=(LOG.sign(text),))),
+        path=tuple(build_inclusion_proof(nodes, index, size)),
+        checkpoint=str(SignedNote(text=text, signatures=(LOG.sign(text),))),
         extra=extra,
     )
 

@@ -20,52 +20,65 @@ from babel.messages.catalog import Catalog
 from babel.messages.mofile import write_mo
 from babel.messages.pofile import read_po, write_po
 
-from axis.commands.support.confirmation import IRREVOCABLE
-from axis.commands.support.language import DOMAIN, LOCALE, texts_of
-from axis.commands.support.output import in_words
-from axis.delivery import states as delivery
-from axis.delivery.lanes import Lane
-from axis.directory import values as office
+from axis.commands.support.confirmation import CONFIRMATION_WARNINGS
+from axis.commands.support.language import GETTEXT_DOMAIN, LOCALE_FOLDER, iter_help_texts
+from axis.commands.support.output import humanize_identifier
+from axis.delivery import states
+from axis.delivery.lanes import PriorityLane
+from axis.directory import values
 from axis.directory.column_names import OFFICE_COLUMNS, PLAN_COLUMNS
-from axis.envelope.types.registry import State as TypeState
-from axis.ledger.commitments import COMMITMENTS
-from axis.ledger.events import Event
-from axis.operations.doctor.values import Verdict
-from axis.services.accounts.console_accounts import Kind as AccountKind
-from axis.services.deliveries.reconciliation import Difference
-from axis.trust.inspection.explain import Outcome
+from axis.envelope.types.registry import TypeVersionState
+from axis.ledger.commitments import COMMITMENT_NAMES
+from axis.ledger.events import LedgerEvent
+from axis.operations.doctor.values import CheckStatus
+from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.deliveries.reconciliation import DiscrepancyKind
+from axis.trust.inspection.explain import InspectionOutcome
 from axis.trust.registry import CertificateState
-from cli import SECTIONS, SUMMARIES, SUMMARIES_BELOW
-from cli import axis as axis_words
+from cli import SECTIONS, SUMMARIES, SUMMARIES_BELOW, axis
 from tests.support.project import commands, committed
 
-FILE: Final = LOCALE / "vi" / "LC_MESSAGES" / f"{DOMAIN}.po"
+FILE: Final = LOCALE_FOLDER / "vi" / "LC_MESSAGES" / f"{GETTEXT_DOMAIN}.po"
 COMPILED: Final = FILE.with_suffix(".mo")
 HEADER: Final = """\
 What the command line says, in Vietnamese. A text in English is its own key.
 Renew with: .venv/bin/python -m tests.project.catalogue"""
 
 #: Functions whose first argument is a text for people.
-SPEAKERS: Final = frozenset({"translate", "say", "tell"})
+SPEAKERS: Final = frozenset({"translate", "print_message", "print_result"})
 
 #: Functions that print a table; ``columns=`` are its headings.
-TABLES: Final = frozenset({"show_rows"})
+TABLES: Final = frozenset({"print_rows"})
 
 #: Functions that print an object; the names of its fields are in a dict in the same function.
-SHEETS: Final = frozenset({"show_fields"})
+SHEETS: Final = frozenset({"print_fields"})
 
 #: Texts that are translated through a variable: click's own, verdicts, and names of fields.
 BY_VARIABLE: Final = (
     "required",
-    *(verdict.value for verdict in Verdict),
-    *(outcome.value for outcome in Outcome),
+    *(verdict.value for verdict in CheckStatus),
+    *(outcome.value for outcome in InspectionOutcome),
     *("event", "time", "index", "log", "prev", "reason", "status", "weak", "leaf", "leaf hash"),
-    *(name.replace("_", " ") for name in COMMITMENTS),
+    *(name.replace("_", " ") for name in COMMITMENT_NAMES),
     *(
-        in_words(value.value)
+        humanize_identifier(value.value)
         for kind in (
-            *(delivery.State, Lane, office.State, office.Level, office.Kind, office.SystemState),
-            *(office.ReceivesBy, TypeState, Difference, Event, AccountKind, CertificateState),
+            *(
+                states.DeliveryState,
+                PriorityLane,
+                values.OfficeState,
+                values.OfficeLevel,
+                values.OfficeKind,
+                values.SystemState,
+            ),
+            *(
+                values.ReceiveMethod,
+                TypeVersionState,
+                DiscrepancyKind,
+                LedgerEvent,
+                ConsoleAccountKind,
+                CertificateState,
+            ),
         )
         for value in kind
     ),
@@ -114,16 +127,16 @@ def said() -> dict[Key, str]:
 
 
 def _texts() -> Iterator[tuple[Key, str]]:
-    for text in texts_of(axis_words):
+    for text in iter_help_texts(axis):
         yield text, "axis"
     for title in SECTIONS:
         yield title, "axis"
     for words, text in {**SUMMARIES, **SUMMARIES_BELOW}.items():
         yield text, f"axis {words}"
-    for words, text in IRREVOCABLE.items():
+    for words, text in CONFIRMATION_WARNINGS.items():
         yield text, f"axis {words}"
     for words, command in commands():
-        for text in texts_of(command):
+        for text in iter_help_texts(command):
             yield text, f"axis {words}"
     speaking = (
         "axis/commands/*.py",
@@ -206,14 +219,14 @@ def _fields(source: str) -> Iterator[str]:
 def read() -> Catalog:
     """Return the committed catalogue."""
     with FILE.open("rb") as opened:
-        return read_po(opened, locale="vi", domain=DOMAIN)
+        return read_po(opened, locale="vi", domain=GETTEXT_DOMAIN)
 
 
 def renewed(known: Catalog) -> Catalog:
     """Return a catalogue of exactly the texts in use, with the known translations."""
     fresh = Catalog(
         locale="vi",
-        domain=DOMAIN,
+        domain=GETTEXT_DOMAIN,
         project="axis",
         version="1",
         last_translator="axis",

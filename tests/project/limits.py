@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import dataclasses
 
-from axis.envelope.limits import Limits
+from axis.envelope.limits import PackageLimits
 from axis.envelope.unzip import ZipLimits
-from axis.settings import PartSettings
+from axis.settings import DetachedAttachmentSettings
 
 PARTS = (
     ("part_bytes", "bytes of one attachment", "part.too-large"),
@@ -25,7 +25,7 @@ def limits_page() -> str:
         "they keep hostile XML cheap. Larger attachments travel apart from their envelope.\n\n"
         "| limit | at most | of what | là | refused with |\n|---|---:|---|---|---|\n"
     )
-    for field in dataclasses.fields(Limits):
+    for field in dataclasses.fields(PackageLimits):
         about = field.metadata
         page += (
             f"| `{field.name}` | {field.default:,} | {about['en']} | {about['vi']}"
@@ -42,7 +42,7 @@ def limits_page() -> str:
         "Set in `[parts]` of the settings.\n\n| limit | at most | of what | refused with |\n"
         "|---|---:|---|---|\n"
     )
-    parts = PartSettings()
+    parts = DetachedAttachmentSettings()
     for name, what, code in PARTS:
         page += f"| `{name}` | {getattr(parts, name):,} | {what} | `{code}` |\n"
     page += (

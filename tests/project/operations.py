@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from axis.delivery.causes import CAUSES
-from axis.delivery.states import TRANSITIONS, Event
-from axis.metrics import COUNTED, SHOWN, Metric
-from axis.operations.doctor.checks import ALL
-from axis.services.reports.columns import DAY, PARTS
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.states import TRANSITIONS, DeliveryEvent
+from axis.metrics import PROCESS_METRICS, SCRAPE_TIME_METRICS, MetricDefinition
+from axis.operations.doctor.checks import ALL_CHECKS
+from axis.services.reports.columns import COLUMN_GROUPS, DAILY_COLUMNS
 
 
 def checks_page() -> str:
@@ -16,7 +16,7 @@ def checks_page() -> str:
     page = "# Checks of axis doctor · Các mục kiểm tra\n"
     page += "`axis doctor --list` prints them; [verdicts](operate/doctor.md).\n"
     page += "\n| check | looks at | why | xem xét |\n|---|---|---|---|\n"
-    page += "".join(f"| `{c.name}` | {c.en} | {c.why_en} | {c.vi} |\n" for c in ALL)
+    page += "".join(f"| `{c.name}` | {c.en} | {c.why_en} | {c.vi} |\n" for c in ALL_CHECKS)
     return page
 
 
@@ -25,16 +25,18 @@ def metrics_page() -> str:
     page = "# Metrics · Số liệu\n"
     page += "What `axis metrics` shows to Prometheus ([metrics](operate/metrics.md)).\n"
     page += "A histogram has `…_bucket`, `…_sum` and `…_count`.\n"
-    page += "\n## What processes count\n" + _metrics(COUNTED)
-    page += "\n## What records, RabbitMQ and disks show\n" + _metrics(SHOWN)
+    page += "\n## What processes count\n" + _metrics(PROCESS_METRICS)
+    page += "\n## What records, RabbitMQ and disks show\n" + _metrics(SCRAPE_TIME_METRICS)
     return page
 
 
-def _metrics(metrics: Sequence[Metric]) -> str:
+def _metrics(metrics: Sequence[MetricDefinition]) -> str:
     table = "| metric | kind | labels | unit | meaning |\n|---|---|---|---|---|\n"
     for metric in metrics:
         labels = ", ".join(f"`{name}`" for name in metric.labels)
-        table += f"| `{metric.shown}` | {metric.kind} | {labels} | {metric.unit} | {metric.en} |\n"
+        table += (
+            f"| `{metric.query_name}` | {metric.kind} | {labels} | {metric.unit} | {metric.en} |\n"
+        )
     return table
 
 
@@ -43,7 +45,7 @@ def columns_page() -> str:
     page = "# Columns of reports · Các cột của báo cáo\n"
     page += "Names in `code` are the keys in JSON. [Reports](operate/reports.md) has the rules of\n"
     page += "counting.\n"
-    for part in (*PARTS, DAY):
+    for part in (*COLUMN_GROUPS, DAILY_COLUMNS):
         page += f"\n## {part.en} · {part.vi}\n| column | cột | is | là |\n|---|---|---|---|\n"
         page += "".join(
             f"| `{c.key}` {c.en} | {c.vi} | {c.about_en} | {c.about_vi} |\n" for c in part.columns
@@ -57,12 +59,12 @@ def states_page() -> str:
     page += "The state after each event; the states are explained in [deliveries](delivery.md).\n"
     page += "A dash is refused with `delivery.transition`, or with `delivery.over` where the\n"
     page += "delivery has ended.\n"
-    page += f"\n| | {' | '.join(Event)} |\n|---|{'---|' * len(Event)}\n"
+    page += f"\n| | {' | '.join(DeliveryEvent)} |\n|---|{'---|' * len(DeliveryEvent)}\n"
     for state, row in TRANSITIONS.items():
-        page += f"| `{state}` | {' | '.join(row.get(event, '–') for event in Event)} |\n"
+        page += f"| `{state}` | {' | '.join(row.get(event, '–') for event in DeliveryEvent)} |\n"
     page += "\n## Why a delivery waits or ended · Vì sao văn bản chờ hoặc kết thúc\n"
     page += "| cause | owner | means | next | là | tiếp theo |\n|---|---|---|---|---|---|\n"
-    for code, cause in CAUSES.items():
+    for code, cause in DELIVERY_CAUSES.items():
         texts = (cause.owner, cause.en, cause.next_en, cause.vi, cause.next_vi)
         page += f"| `{code}` | {' | '.join(texts)} |\n"
     return page

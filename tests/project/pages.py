@@ -12,9 +12,9 @@ from typing import Final
 import click
 import yaml
 
-from adapters.amqp.asyncapi import document as amqp_document
+from adapters.amqp.asyncapi import build_asyncapi_document
 from axis import errors
-from axis.commands.support.language import speaking, translate
+from axis.commands.support.language import activate_language, translate
 from cli import SUMMARIES
 from tests.project import catalogue
 from tests.project.limits import limits_page
@@ -39,7 +39,7 @@ def commands_page() -> str:
         "What the exit codes mean: [command line](command-line.md). Tiếng Việt:\n"
         "[commands.vi.md](commands.vi.md).\n"
     )
-    with speaking("en"):
+    with activate_language("en"):
         return page + _every_help()
 
 
@@ -51,7 +51,7 @@ def commands_page_vi() -> str:
         "JSON Lines. Ý nghĩa của mã thoát: [dòng lệnh](command-line.md). Hướng dẫn này hiện bằng\n"
         "`axis --lang vi LỆNH --help`, hoặc khi đặt `AXIS_LANG=vi`.\n"
     )
-    with speaking("vi"):
+    with activate_language("vi"):
         return page + _every_help()
 
 
@@ -74,7 +74,7 @@ def errors_page() -> str:
     page += "A code never changes its meaning. Who must act:\n\n| fault | means |\n|---|---|\n"
     page += "".join(f"| `{fault}` | {meaning} |\n" for fault, meaning in FAULTS.items())
     package = ""
-    for code, entry in errors.catalogue().items():
+    for code, entry in errors.load_error_catalogue().items():
         if code.partition(".")[0] != package:
             package = code.partition(".")[0]
             page += f"\n## {package}\n"
@@ -112,7 +112,7 @@ def settings_page() -> str:
 
 def amqp_page() -> str:
     """Return the AMQP API as an AsyncAPI document."""
-    text = yaml.safe_dump(amqp_document(), allow_unicode=True, sort_keys=False, width=96)
+    text = yaml.safe_dump(build_asyncapi_document(), allow_unicode=True, sort_keys=False, width=96)
     return f"# {NOTE}{text}"
 
 

@@ -8,10 +8,10 @@ import string
 from collections.abc import Iterator
 
 import adapters  # noqa: F401  adds its part of the catalogue
-from axis.errors import ErrorEntry, catalogue
+from axis.errors import ErrorEntry, load_error_catalogue
 from tests.support.project import committed
 
-ALL = catalogue()
+ALL = load_error_catalogue()
 TEXTS = ("en", "vi", "hint_en", "hint_vi")
 CODE = re.compile(r"[a-z]+(-[a-z]+)*\.[a-z0-9]+(-[a-z0-9]+)*")
 

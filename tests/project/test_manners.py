@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import inspect
 
-from axis.commands.support.confirmation import IRREVOCABLE
-from axis.trust.roles import DUTIES
+from axis.commands.support.confirmation import CONFIRMATION_WARNINGS
+from axis.trust.roles import REQUIRED_ROLES
 from tests.support.project import commands
 
 ALL = dict(commands())
@@ -79,12 +79,12 @@ def test_a_command_that_lists_rows_gives_them_as_table_json_and_csv():
 
 
 def test_a_changing_command_can_be_undone_or_has_yes():
-    lacking = [w for w in DUTIES if w not in TAKEN_BACK and "--yes" not in _options(w)]
+    lacking = [w for w in REQUIRED_ROLES if w not in TAKEN_BACK and "--yes" not in _options(w)]
     assert lacking == []
-    assert [words for words in TAKEN_BACK if words not in DUTIES] == []
+    assert [words for words in TAKEN_BACK if words not in REQUIRED_ROLES] == []
 
 
 def test_irrevocable_commands_exist_and_say_what_they_would_do():
-    for words, says in IRREVOCABLE.items():
+    for words, says in CONFIRMATION_WARNINGS.items():
         names = {parameter.name: "x" for parameter in ALL[words].params}
         assert says.format_map(names).count("x") >= 1, words

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from axis.delivery.causes import CAUSES
-from axis.delivery.states import State
-from axis.envelope.limits import Limits
-from axis.errors import catalogue
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.states import DeliveryState
+from axis.envelope.limits import PackageLimits
+from axis.errors import load_error_catalogue
 from axis.metrics import METRICS
-from axis.operations.doctor.checks import ALL
-from axis.services.reports.columns import DAY, PARTS
+from axis.operations.doctor.checks import ALL_CHECKS
+from axis.services.reports.columns import COLUMN_GROUPS, DAILY_COLUMNS
 from tests.project.pages import NOTE, PAGES, REFERENCE
 from tests.support.paths import CHECKOUT
 from tests.support.project import commands, committed, refuse_wrong_call, settings
@@ -30,15 +30,19 @@ def test_generated_pages_are_up_to_date(name: str):
 def test_the_reference_has_everything_that_it_lists():
     pages = {name: page() for name, page in REFERENCE.items()}
     names = {
-        "checks.md": [f"| `{check.name}` |" for check in ALL],
-        "columns.md": [f"| `{c.key}` {c.en} |" for part in (*PARTS, DAY) for c in part.columns],
+        "checks.md": [f"| `{check.name}` |" for check in ALL_CHECKS],
+        "columns.md": [
+            f"| `{c.key}` {c.en} |"
+            for part in (*COLUMN_GROUPS, DAILY_COLUMNS)
+            for c in part.columns
+        ],
         "commands.md": [f"### axis {words}\n" for words, _ in commands()],
         "commands.vi.md": [f"### axis {words}\n" for words, _ in commands()],
-        "errors.md": [f"### `{code}`\n" for code in catalogue()],
-        "limits.md": [f"| `{limit.name}` |" for limit in dataclasses.fields(Limits)],
-        "metrics.md": [f"| `{metric.shown}` |" for metric in METRICS.values()],
+        "errors.md": [f"### `{code}`\n" for code in load_error_catalogue()],
+        "limits.md": [f"| `{limit.name}` |" for limit in dataclasses.fields(PackageLimits)],
+        "metrics.md": [f"| `{metric.query_name}` |" for metric in METRICS.values()],
         "settings.md": [f"| `{key}` |" for _, key, _, _ in settings()],
-        "states.md": [f"| `{name}` |" for name in (*State, *CAUSES)],
+        "states.md": [f"| `{name}` |" for name in (*DeliveryState, *DELIVERY_CAUSES)],
     }
     missing = {name: [entry for entry in names[name] if entry not in pages[name]] for name in pages}
     assert missing == {name: [] for name in REFERENCE}

@@ -17,13 +17,13 @@ PLAIN = {"dict", "list", "tuple", "str", "bytes", "int", "bool", "Any", "object"
 PROGRAM = """
 import sys, threading
 sys.setswitchinterval(1e-7)
-from axis.envelope.types.folder import files_of, folder_of
-from axis.envelope.types.rules import parse_rules
-data = files_of(folder_of("task", "1"))["type.toml"]
+from axis.envelope.types.folder import read_type_files, get_bundled_type_folder
+from axis.envelope.types.rules import parse_type_rules
+data = read_type_files(get_bundled_type_folder("task", "1"))["type.toml"]
 barrier = threading.Barrier(4)
 def read():
     barrier.wait()
-    parse_rules(data)
+    parse_type_rules(data)
 threads = [threading.Thread(target=read) for _ in range(4)]
 for thread in threads: thread.start()
 for thread in threads: thread.join()

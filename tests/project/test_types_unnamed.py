@@ -18,7 +18,7 @@ from tests.support.paths import CHECKOUT
 #: The names of all built-in types.
 NAMES = {path.parent.parent.name for path in CHECKOUT.glob("xsd/*/*/type.toml")}
 #: The constants for these names.
-CONSTANTS = {"DOCUMENT", "STATUS", "BUILT_IN"}
+CONSTANTS = {"DOCUMENT_MESSAGE_TYPE", "STATUS_MESSAGE_TYPE", "BUILT_IN_TYPES"}
 #: Variables and attributes that hold the name of a type.
 HOLDERS = {"kind", "type", "message_type", "type_name"}
 
@@ -125,7 +125,7 @@ def test_no_statement_and_no_page_names_a_type() -> None:
         "told = package.kind or 'document'",
         "{'document': 1}[package.kind]",
         "{'document': 1}.get(kind)",
-        "from axis.envelope.values import DOCUMENT",
+        "from axis.envelope.values import DOCUMENT_MESSAGE_TYPE",
         "match package.type:\n    case 'report': pass",
     ],
 )

@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 import sqlalchemy as sa
 
-from axis.directory.change import Change
-from axis.directory.importing import plan_import
+from axis.directory.change import DirectoryChange
+from axis.directory.importing import plan_office_import
 from axis.directory.snapshot import Directory
-from axis.directory.systems import plan_add, plan_assign, plan_set
-from axis.directory.values import ReceivesBy
-from axis.store.directory import directory_version, load_directory, refresh_directory
-from axis.store.directory_changes import change_directory, record_change
+from axis.directory.systems import plan_add_system, plan_assign_offices, plan_update_system
+from axis.directory.values import ReceiveMethod
+from axis.store.directory import load_directory, refresh_directory, select_directory_version
+from axis.store.directory_changes import insert_directory_change, update_directory
 from axis.store.engine import transaction
 from axis.store.tables.directory import SYSTEM
 from tests.support.directory import COUNTRY
@@ -19,9 +19,11 @@ from tests.support.directory import COUNTRY
 
 @pytest.fixture
 def filled(engine: sa.Engine, before):
-    change_directory(
+    update_directory(
         engine,
-        lambda directory: plan_import(directory, COUNTRY.encode(), before, source="country.csv"),
+        lambda directory: plan_office_import(
+            directory, COUNTRY.encode(), before, source="country.csv"
+        ),
         kind="import",
         by="test",
         at=before,
@@ -34,10 +36,10 @@ def load(engine: sa.Engine) -> Directory:
         return load_directory(connection)
 
 
-def add_system(engine, at, system_id="vpubnd-h44", receives_by=ReceivesBy.POLL):
-    return change_directory(
+def add_system(engine, at, system_id="vpubnd-h44", receives_by=ReceiveMethod.POLL):
+    return update_directory(
         engine,
-        lambda directory: plan_add(
+        lambda directory: plan_add_system(
             directory, system_id, name="eOffice", receives_by=receives_by, connected=True
         ),
         kind="system-add",
@@ -47,9 +49,9 @@ def add_system(engine, at, system_id="vpubnd-h44", receives_by=ReceivesBy.POLL):
 
 
 def assign(engine, at, *codes, system_id="vpubnd-h44", start=None, below=False):
-    return change_directory(
+    return update_directory(
         engine,
-        lambda directory: plan_assign(
+        lambda directory: plan_assign_offices(
             directory, system_id, codes, start=start, now=at, below=below
         ),
         kind="system-assign",
@@ -66,13 +68,15 @@ def test_an_empty_directory_has_version_zero(engine):
 def test_what_was_imported_is_loaded(filled, country, before):
     directory = load(filled)
     assert directory.version == 1
-    assert list(directory.records()) == list(country.records())
+    assert list(directory.iter_records()) == list(country.records())
 
 
 def test_importing_again_leaves_the_version(filled, before):
-    plan, version = change_directory(
+    plan, version = update_directory(
         filled,
-        lambda directory: plan_import(directory, COUNTRY.encode(), before, source="country.csv"),
+        lambda directory: plan_office_import(
+            directory, COUNTRY.encode(), before, source="country.csv"
+        ),
         kind="import",
         by="test",
         at=before,
@@ -81,9 +85,11 @@ def test_importing_again_leaves_the_version(filled, before):
 
 
 def test_a_dry_run_changes_nothing(engine, before):
-    plan, version = change_directory(
+    plan, version = update_directory(
         engine,
-        lambda directory: plan_import(directory, COUNTRY.encode(), before, source="country.csv"),
+        lambda directory: plan_office_import(
+            directory, COUNTRY.encode(), before, source="country.csv"
+        ),
         kind="import",
         by="test",
         at=before,
@@ -98,23 +104,23 @@ def test_a_system_acts_for_the_offices_that_it_was_given(filled, before):
     directory = load(filled)
     for code in ("H44", "H44.1"):
         office_id = directory.find(code, before).office_id
-        assert directory.system_of(office_id, before).system_id == "vpubnd-h44"
-        assert directory.may_act("vpubnd-h44", office_id, before)
-        assert not directory.may_act("other", office_id, before)
-    assert directory.system_of(directory.find("H62", before).office_id, before) is None
+        assert directory.get_office_system(office_id, before).system_id == "vpubnd-h44"
+        assert directory.can_act_for("vpubnd-h44", office_id, before)
+        assert not directory.can_act_for("other", office_id, before)
+    assert directory.get_office_system(directory.find("H62", before).office_id, before) is None
 
 
 def test_another_system_takes_over_at_an_instant(filled, before, after):
-    from axis.directory.values import micros
+    from axis.directory.values import to_micros
 
     add_system(filled, before)
-    add_system(filled, before, "h44-new", ReceivesBy.AMQP)
+    add_system(filled, before, "h44-new", ReceiveMethod.AMQP)
     assign(filled, before, "H44")
-    assign(filled, before, "H44", system_id="h44-new", start=micros(after))
+    assign(filled, before, "H44", system_id="h44-new", start=to_micros(after))
     directory = load(filled)
     office_id = directory.find("H44", before).office_id
-    assert directory.system_of(office_id, before).system_id == "vpubnd-h44"
-    assert directory.system_of(office_id, after).system_id == "h44-new"
+    assert directory.get_office_system(office_id, before).system_id == "vpubnd-h44"
+    assert directory.get_office_system(office_id, after).system_id == "h44-new"
     with pytest.raises(Exception) as caught:
         assign(filled, before, "H44")
     assert caught.value.code == "directory.overlap"
@@ -133,17 +139,17 @@ def test_a_suspended_system_may_not_act(filled, before):
     assign(filled, before, "H44")
     from axis.directory.values import SystemState
 
-    change_directory(
+    update_directory(
         filled,
-        lambda d: plan_set(d, "vpubnd-h44", state=SystemState.SUSPENDED, connected=False),
+        lambda d: plan_update_system(d, "vpubnd-h44", state=SystemState.SUSPENDED, connected=False),
         kind="system-set",
         by="test",
         at=before,
     )
     directory = load(filled)
     office_id = directory.find("H44", before).office_id
-    assert directory.system_of(office_id, before).connected is False
-    assert not directory.may_act("vpubnd-h44", office_id, before)
+    assert directory.get_office_system(office_id, before).connected is False
+    assert not directory.can_act_for("vpubnd-h44", office_id, before)
     with transaction(filled) as connection:  # earlier records still exist
         assert connection.scalar(sa.select(sa.func.count()).select_from(SYSTEM)) == 2
 
@@ -152,7 +158,7 @@ def test_a_suspended_system_may_not_act(filled, before):
     ("call", "code"),
     [
         (lambda e, t: add_system(e, t, "bad id"), "system.bad-id"),
-        (lambda e, t: add_system(e, t, receives_by=ReceivesBy.AMQP), "system.exists"),
+        (lambda e, t: add_system(e, t, receives_by=ReceiveMethod.AMQP), "system.exists"),
         (lambda e, t: assign(e, t, "H44", system_id="none"), "system.unknown"),
         (lambda e, t: assign(e, t, "H99"), "office.unknown"),
     ],
@@ -172,25 +178,29 @@ def test_a_refresh_brings_the_snapshot_to_the_version_of_now(filled, before):
     assign(filled, before, "H44", below=True)
     with transaction(filled) as connection:
         new = refresh_directory(connection, old)
-        assert new.version == directory_version(connection) == 3
-    assert list(new.records()) == list(load(filled).records())
-    assert new.systems() == load(filled).systems()
-    assert old.systems() == {}
+        assert new.version == select_directory_version(connection) == 3
+    assert list(new.iter_records()) == list(load(filled).iter_records())
+    assert new.get_systems() == load(filled).get_systems()
+    assert old.get_systems() == {}
 
 
 def test_an_earlier_version_can_be_loaded_as_it_was_believed(filled, before):
     add_system(filled, before)
     with transaction(filled) as connection:
-        assert load_directory(connection, version=1).systems() == {}
+        assert load_directory(connection, version=1).get_systems() == {}
         assert len(load_directory(connection, version=0)) == 0
 
 
 def test_a_plan_on_another_version_is_not_recorded(filled, before, country):
     (fact,) = country.record(country.find("H62", before).office_id).names
     with transaction(filled) as connection:
-        record_change(connection, Change(retired=(fact,)), kind="x", by="test", at=before)
+        insert_directory_change(
+            connection, DirectoryChange(retired=(fact,)), kind="x", by="test", at=before
+        )
     with pytest.raises(LookupError), transaction(filled) as connection:
-        record_change(connection, Change(retired=(fact,)), kind="x", by="test", at=before)
+        insert_directory_change(
+            connection, DirectoryChange(retired=(fact,)), kind="x", by="test", at=before
+        )
     assert load(filled).version == 2
 
 
@@ -198,9 +208,11 @@ def test_a_long_import_tells_how_far_it_is(engine, now):
     rows = (f"X{number:05d},Office {number},commune" for number in range(2500))
     lines = ["code,name,level", *rows]
     told: list[tuple[int, int]] = []
-    plan, _ = change_directory(
+    plan, _ = update_directory(
         engine,
-        lambda directory: plan_import(directory, "\n".join(lines).encode(), now, source="x.csv"),
+        lambda directory: plan_office_import(
+            directory, "\n".join(lines).encode(), now, source="x.csv"
+        ),
         kind="import",
         by="test",
         at=now,

@@ -9,9 +9,14 @@ import pytest
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.store.engine import check_durability, head_revision, open_engine
+from axis.store.engine import get_head_revision, open_engine, require_durability
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
-from axis.store.migrate import check, differences, downgrade, upgrade
+from axis.store.migrate import (
+    check_schema_revision,
+    downgrade_schema,
+    find_schema_differences,
+    upgrade_schema,
+)
 from tests.support.ports import REFUSING
 
 
@@ -29,48 +34,48 @@ def empty(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[sa.Engine]
 
 
 def test_migrated_tables_are_those_of_the_models(empty: sa.Engine) -> None:
-    assert upgrade(empty) == head_revision()
-    assert differences(empty) == []
+    assert upgrade_schema(empty) == get_head_revision()
+    assert find_schema_differences(empty) == []
 
 
 def test_every_revision_can_be_taken_back_and_done_again(empty: sa.Engine) -> None:
-    upgrade(empty)
-    downgrade(empty, "base")
+    upgrade_schema(empty)
+    downgrade_schema(empty, "base")
     assert sa.inspect(empty).get_table_names() == ["alembic_version"]
-    upgrade(empty)
-    assert differences(empty) == []
+    upgrade_schema(empty)
+    assert find_schema_differences(empty) == []
 
 
 def test_upgrading_again_changes_nothing(empty: sa.Engine) -> None:
-    assert upgrade(empty) == upgrade(empty)
-    check(empty)
+    assert upgrade_schema(empty) == upgrade_schema(empty)
+    check_schema_revision(empty)
 
 
 def test_tables_of_another_revision_are_refused(empty: sa.Engine) -> None:
     with pytest.raises(SchemaOutdatedError) as caught:
-        check(empty)
+        check_schema_revision(empty)
     assert caught.value.code == "store.schema-outdated"
-    upgrade(empty, "0001_directory")
+    upgrade_schema(empty, "0001_directory")
     with pytest.raises(SchemaOutdatedError):
-        check(empty)
+        check_schema_revision(empty)
 
 
 def test_a_server_that_may_forget_a_commit_is_refused(postgresql_url: str) -> None:
     url = postgresql_url.replace("postgresql:", "postgresql+psycopg:")
     unsafe = open_engine(f"{url}?options=-csynchronous_commit%3Doff")
     with pytest.raises(AxisError, match=r"^store\.unsafe:") as caught:
-        check_durability(unsafe)
+        require_durability(unsafe)
     assert caught.value.code == "store.unsafe"
     unsafe.dispose()
     safe = open_engine(url)
-    check_durability(safe)
+    require_durability(safe)
     safe.dispose()
 
 
 def test_a_database_that_is_not_there_is_an_outage() -> None:
     engine = open_engine(f"postgresql+psycopg://axis@127.0.0.1:{REFUSING}/axis")
     with pytest.raises(DatabaseUnavailableError) as caught:
-        check(engine)
+        check_schema_revision(engine)
     assert caught.value.code == "store.unavailable"
 
 

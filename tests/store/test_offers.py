@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from uuid import UUID, uuid4
 
-from axis.directory.values import ReceivesBy
+from axis.directory.values import ReceiveMethod
 from axis.store.engine import transaction
 from axis.store.notifications import (
-    count_waiting,
-    deliveries_between,
-    packages_between,
-    still_waiting,
-    systems_receiving_by,
-    way_of_system,
+    count_open_by_type,
+    filter_open_deliveries,
+    find_delivery_method,
+    select_delivery_ids_in_range,
+    select_package_ids_in_range,
+    select_systems_by_method,
 )
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.installation import Installation
@@ -26,29 +26,29 @@ async def test_deliveries_are_found_by_their_system_and_by_the_beginning_of_thei
         ticket = await axis.submit(signed, system="vpcp")
         assert (await axis.verdict(ticket.package_id)).accepted
     with transaction(axis.engine) as connection:
-        assert count_waiting(connection, "nghean") == {"document": 1}
-        assert count_waiting(connection, "vpcp") == {}
+        assert count_open_by_type(connection, "nghean") == {"document": 1}
+        assert count_open_by_type(connection, "vpcp") == {}
         everything = (UUID(int=0), UUID(int=2**128 - 1))
-        (delivery_id,) = deliveries_between(connection, "nghean", *everything)
-        assert packages_between(connection, "vpcp", *everything) == [ticket.package_id]
-        assert packages_between(connection, "nghean", *everything) == []
+        (delivery_id,) = select_delivery_ids_in_range(connection, "nghean", *everything)
+        assert select_package_ids_in_range(connection, "vpcp", *everything) == [ticket.package_id]
+        assert select_package_ids_in_range(connection, "nghean", *everything) == []
         for found, between, system in (
-            (delivery_id, deliveries_between, "nghean"),
-            (ticket.package_id, packages_between, "vpcp"),
+            (delivery_id, select_delivery_ids_in_range, "nghean"),
+            (ticket.package_id, select_package_ids_in_range, "vpcp"),
         ):
             first = UUID(hex=found.hex[:24] + "0" * 8)
             last = UUID(hex=found.hex[:24] + "f" * 8)
             assert between(connection, system, first, last) == [found]
             assert between(connection, "khac", first, last) == []
-        told = still_waiting(connection, "nghean", [delivery_id, uuid4()])
+        told = filter_open_deliveries(connection, "nghean", [delivery_id, uuid4()])
         assert set(told) == {delivery_id}
         assert told[delivery_id].digest == ticket.digest
-        assert still_waiting(connection, "khac", [delivery_id]) == {}
+        assert filter_open_deliveries(connection, "khac", [delivery_id]) == {}
 
 
 async def test_systems_are_found_by_the_way_in_which_they_receive(axis: Installation):
     with transaction(axis.engine) as connection:
-        assert systems_receiving_by(connection, ReceivesBy.AMQP) == {"nghean"}
-        assert systems_receiving_by(connection, ReceivesBy.WEBHOOK) == frozenset()
-        assert way_of_system(connection, "vpcp") is ReceivesBy.POLL
-        assert way_of_system(connection, "nobody") is None
+        assert select_systems_by_method(connection, ReceiveMethod.AMQP) == {"nghean"}
+        assert select_systems_by_method(connection, ReceiveMethod.WEBHOOK) == frozenset()
+        assert find_delivery_method(connection, "vpcp") is ReceiveMethod.POLL
+        assert find_delivery_method(connection, "nobody") is None

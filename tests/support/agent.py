@@ -17,14 +17,14 @@ import pytest
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from adapters.agent.run import Agent
+from adapters.agent.run import OfficeAgent
 from adapters.agent.settings import AgentSettings
-from adapters.agent.spool import Delivery, Job
+from adapters.agent.spool import SendJob, SpooledDelivery
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.trust import bind_certificate, register_certificate
+from axis.store.trust import insert_certificate, insert_certificate_binding
 from axis.trust.keys import write_key
-from axis.trust.pki import KeyKind, issue
+from axis.trust.pki import KeyKind, issue_certificate
 from tests.support.documents import G22, H41
 from tests.support.installation import build
 from tests.support.running_axis import Running, running
@@ -47,8 +47,8 @@ class Office:
     stack: ExitStack = field(default_factory=ExitStack)
 
     @property
-    def agent(self) -> Agent:
-        return Agent(self.home)
+    def agent(self) -> OfficeAgent:
+        return OfficeAgent(self.home)
 
     def drop(self, name: str, content: bytes | str) -> Path:
         path = self.home / "outbox" / name
@@ -58,13 +58,13 @@ class Office:
 
     def send(self, *, until: Callable[[], bool], timeout_s: float = 30) -> None:
         """Let the agent send until a condition holds."""
-        with self.agent.sending() as sender:
-            self._until(lambda number: sender.round(clock=number * 100.0), until, timeout_s)
+        with self.agent.open_sender() as sender:
+            self._until(lambda number: sender.run_once(clock=number * 100.0), until, timeout_s)
 
     def take(self, *, until: Callable[[], bool], timeout_s: float = 30) -> None:
         """Let the agent receive until a condition holds."""
-        with self.agent.receiving() as receiver:
-            self._until(lambda _: receiver.round(wait_s=0), until, timeout_s)
+        with self.agent.open_receiver() as receiver:
+            self._until(lambda _: receiver.run_once(wait_s=0), until, timeout_s)
 
     def _until(
         self, work: Callable[[int], object], until: Callable[[], bool], timeout_s: float
@@ -89,12 +89,14 @@ def open_office(home: Path, world: Running, code: str, system: str, **more: obje
     """Create an agent's folder as enrolment does, with a certificate registered at the axis."""
     (home / "keys").mkdir(parents=True)
     now = datetime.now(UTC)
-    key, certificate = issue(world.anchors, name=code, code=code, now=now, kind=KeyKind.P256)
+    key, certificate = issue_certificate(
+        world.anchors, name=code, code=code, now=now, kind=KeyKind.P256
+    )
     with transaction(world.axis.engine) as connection:
         office = load_directory(connection).find(code, now)
         assert office is not None
-        register_certificate(connection, certificate, at=now)
-        bind_certificate(connection, certificate.sha256, office.office_id, valid_from=now)
+        insert_certificate(connection, certificate, at=now)
+        insert_certificate_binding(connection, certificate.sha256, office.office_id, valid_from=now)
     write_key(home / "keys/office.key", key)
     (home / "keys/office.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
     (home / "keys/token").write_text(world.tokens[system])
@@ -106,25 +108,25 @@ def open_office(home: Path, world: Running, code: str, system: str, **more: obje
     )
     text = {key: value for key, value in msgspec.to_builtins(settings).items() if value is not None}
     (home / "agent.toml").write_bytes(msgspec.toml.encode(text))
-    agent = Agent(home)
+    agent = OfficeAgent(home)
     agent.places.prepare()
     return Office(home=home, world=world)
 
 
-def jobs(office: Office) -> list[Job]:
-    with office.agent.spool() as spool:
-        return spool.all(Job)
+def jobs(office: Office) -> list[SendJob]:
+    with office.agent.open_spool() as spool:
+        return spool.list_all(SendJob)
 
 
 def is_done(office: Office) -> bool:
-    with office.agent.spool() as spool:
-        found = spool.all(Delivery)
+    with office.agent.open_spool() as spool:
+        found = spool.list_all(SpooledDelivery)
     return bool(found) and all(item.state == "done" for item in found)
 
 
 def states(office: Office) -> list[str]:
-    with office.agent.spool() as spool:
-        return [delivery.state for delivery in spool.all(Delivery)]
+    with office.agent.open_spool() as spool:
+        return [delivery.state for delivery in spool.list_all(SpooledDelivery)]
 
 
 @pytest.fixture

@@ -16,19 +16,25 @@ import aiormq
 from aio_pika.abc import AbstractIncomingMessage
 
 from adapters.amqp.context import HubContext
-from adapters.amqp.hub import Hub
-from adapters.amqp.management import Management
-from adapters.amqp.names import EVENTS, IN_EXCHANGE, deliveries_queue, url_of
-from adapters.amqp.provision import Account, apply_steps, new_password, plan_account, plan_removal
-from adapters.amqp.topology import declare_account
-from adapters.gateway.calls import Calls
-from axis.broker.connection import connected, open_channel
-from axis.broker.topology import account_of
-from axis.delivery.lanes import Lane
-from axis.directory.systems import plan_set
-from axis.directory.values import ReceivesBy
+from adapters.amqp.hub import AmqpHub
+from adapters.amqp.management import RabbitManagementClient
+from adapters.amqp.names import EVENTS_QUEUE, IN_EXCHANGE, build_vhost_url, get_deliveries_queue
+from adapters.amqp.provision import (
+    BrokerAccountSpec,
+    apply_steps,
+    generate_password,
+    plan_account,
+    plan_removal,
+)
+from adapters.amqp.topology import declare_account_topology
+from adapters.gateway.calls import SystemActivityRecorder
+from axis.broker.connection import open_channel, open_connection
+from axis.broker.topology import get_amqp_account_name
+from axis.delivery.lanes import PriorityLane
+from axis.directory.systems import plan_update_system
+from axis.directory.values import ReceiveMethod
 from axis.services.ledger.receipts import ReceiptSource
-from axis.store.directory_changes import change_directory
+from axis.store.directory_changes import update_directory
 from tests.support.installation import Installation
 
 TIMEOUT_S = 30
@@ -39,7 +45,7 @@ class Door:
     """An axis with the AMQP API."""
 
     axis: Installation
-    management: Management
+    management: RabbitManagementClient
     passwords: dict[str, str] = field(default_factory=dict)
 
     @property
@@ -47,7 +53,7 @@ class Door:
         return self.axis.settings.hub.prefix
 
     def account(self, system_id: str) -> str:
-        return account_of(system_id, self.prefix)
+        return get_amqp_account_name(system_id, self.prefix)
 
     def url(self, system_id: str, *, vhost: str | None = None) -> str:
         """The URL by which a system connects as its own user."""
@@ -57,7 +63,7 @@ class Door:
         return f"amqp://{name}:{self.passwords[system_id]}@127.0.0.1:{port}/{host}"
 
     @asynccontextmanager
-    async def serving(self) -> AsyncIterator[Hub]:
+    async def serving(self) -> AsyncIterator[AmqpHub]:
         """Run a hub and a relay inside the test."""
         async with serving(self.axis) as hub, self.axis.running():
             yield hub
@@ -87,8 +93,8 @@ class System:
     async def open(self) -> None:
         self.inward = await self.channel.get_exchange(IN_EXCHANGE, ensure=False)
         for name, inbox in (
-            (EVENTS, self.events),
-            *((deliveries_queue(lane), self.deliveries) for lane in Lane),
+            (EVENTS_QUEUE, self.events),
+            *((get_deliveries_queue(lane), self.deliveries) for lane in PriorityLane),
         ):
             queue = await self.channel.get_queue(name, ensure=False)
             await queue.consume(inbox.put)
@@ -144,17 +150,17 @@ class System:
 
 
 @asynccontextmanager
-async def serving(axis: Installation) -> AsyncIterator[Hub]:
+async def serving(axis: Installation) -> AsyncIterator[AmqpHub]:
     """Run a hub inside the test."""
     context = HubContext(
         settings=axis.settings,
         engine=axis.engine,
         bodies=axis.bodies,
         sealer=axis.sealer,
-        calls=Calls(axis.engine),
+        calls=SystemActivityRecorder(axis.engine),
         receipts=ReceiptSource(axis.engine, axis.settings),
     )
-    hub = Hub(context)
+    hub = AmqpHub(context)
     stop = asyncio.Event()
     task = asyncio.create_task(hub.run(stop))
     try:
@@ -166,24 +172,24 @@ async def serving(axis: Installation) -> AsyncIterator[Hub]:
 
 def add_account(door: Door, system_id: str) -> None:
     """Let a system receive by AMQP and create its account, as ``axis system provision`` does."""
-    change_directory(
+    update_directory(
         door.axis.engine,
-        lambda directory: plan_set(directory, system_id, receives_by=ReceivesBy.AMQP),
+        lambda directory: plan_update_system(directory, system_id, receives_by=ReceiveMethod.AMQP),
         kind="system",
         by="test",
         at=datetime.now(UTC),
     )
-    password = new_password()
-    account = Account(
+    password = generate_password()
+    account = BrokerAccountSpec(
         name=door.account(system_id), axis_user=door.management.user, password=password
     )
     apply_steps(door.management, plan_account(door.management, account))
     door.passwords[system_id] = password
 
     async def declare() -> None:
-        url = url_of(door.axis.settings.amqp.url, account.name)
-        async with connected(url, name="test") as connection:
-            await declare_account(await open_channel(connection, confirms=False))
+        url = build_vhost_url(door.axis.settings.amqp.url, account.name)
+        async with open_connection(url, name="test") as connection:
+            await declare_account_topology(await open_channel(connection, confirms=False))
 
     asyncio.run(declare())
 

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from axis.envelope.values import DocumentEnvelope, ManifestReference
-from axis.envelope.writer import encode
+from axis.envelope.writer import encode_package
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.certificates.trust_source import open_trust_source
 
@@ -34,7 +34,7 @@ def build_package(envelope: DocumentEnvelope, files: Mapping[str, bytes]) -> byt
         for number, name in enumerate(files, 1)
     )
     contents = {str(number): content for number, content in enumerate(files.values(), 1)}
-    return encode(replace(envelope, manifest=manifest), contents)
+    return encode_package(replace(envelope, manifest=manifest), contents)
 
 
 def check_all(axis, at=None):

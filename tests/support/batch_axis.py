@@ -15,36 +15,39 @@ from uuid import UUID, uuid4
 from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.ids import package_id_of
+from axis.delivery.ids import derive_package_id
 from axis.delivery.values import Delivery, ListedDelivery, Package
-from axis.directory.reorganisations import Act, Successor
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
-from axis.directory.systems import plan_add, plan_assign
-from axis.directory.values import ReceivesBy, SuccessionKind, micros
+from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.values import ReceiveMethod, SuccessionKind, to_micros
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
     DocumentEnvelope,
     DocumentId,
     OrganId,
-    Receiver,
+    ReceiverChange,
     ReceiverType,
     StatusCode,
 )
-from axis.services.deliveries.actions import Act as Do
-from axis.services.deliveries.actions import Order, perform
-from axis.services.deliveries.due import Due
-from axis.services.deliveries.mailbox import confirm, fetch, waiting
-from axis.services.packages.commit import Committed, commit
-from axis.services.packages.validation import judge
+from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
+from axis.services.packages.commit import RecordedBatch, commit_batch
+from axis.services.packages.validation import validate_package
 from axis.settings import DatabaseSettings
-from axis.store.bodies import DiskBodies
-from axis.store.deliveries import deliveries_of
-from axis.store.directory_changes import change_directory
+from axis.store.bodies import DiskBodyStore
+from axis.store.deliveries import list_package_deliveries
+from axis.store.directory_changes import update_directory
 from axis.store.engine import open_engine, transaction
-from axis.store.migrate import upgrade
-from axis.store.packages import package_by_id
-from axis.store.requests import RequestRecord, requests_among
+from axis.store.migrate import upgrade_schema
+from axis.store.packages import find_package
+from axis.store.requests import ChangeRequestRecord, list_change_requests
 from axis.trust.pki import write_crls
 from tests.support.documents import document, package, status
 from tests.support.installation import SYSTEM_OF, Installation, build
@@ -56,7 +59,7 @@ BUILDING, UNCONNECTED = "000.00.00.G17", "000.09.09.H41"  #: the latter has no s
 def build_country(home: Path) -> Installation:
     """Prepare the installation that every test gets a copy of."""
     engine = open_engine(f"sqlite:///{home}/axis.db")
-    upgrade(engine)
+    upgrade_schema(engine)
     axis = build(home, engine, "amqp://unused", now=datetime.now(UTC).replace(microsecond=0))
     engine.dispose()
     write_crls(axis.settings.path("certs"), now=datetime.now(UTC), days=365)
@@ -76,7 +79,7 @@ class World:
         self.axis = Installation(
             settings=settings,
             engine=self.engine,
-            bodies=DiskBodies(settings.path(settings.bodies.path)),
+            bodies=DiskBodyStore(settings.path(settings.bodies.path)),
             sealer=country.sealer,
             signers=country.signers,
         )
@@ -91,22 +94,22 @@ class World:
 
     def relay(self, *packages: bytes, system: str = "vpcp", told: list | None = None) -> list[UUID]:
         """Process packages in one batch, in this order."""
-        reference = self.worker.reference.current()
-        inspections = self.worker.examiners.examine(packages, reference.types)
+        reference = self.worker.reference.get_current()
+        inspections = self.worker.examiners.inspect_packages(packages, reference.types)
         judged = []
         for data, examined in zip(packages, inspections, strict=True):
             self.now += timedelta(seconds=1)
             digest = self.axis.bodies.put(data).digest
             notice = IntakeNotice(
-                package_id=package_id_of(system, digest),
+                package_id=derive_package_id(system, digest),
                 system_id=system,
                 digest=digest.hex(),
                 size_bytes=len(data),
                 door="test",
                 received_at=self.now,
             )
-            judged.append(judge(notice, examined, reference, now=self.now))
-        done: Committed = commit(
+            judged.append(validate_package(notice, examined, reference, now=self.now))
+        done: RecordedBatch = commit_batch(
             self.engine,
             judged,
             redelivered=(),
@@ -133,7 +136,7 @@ class World:
     def package(self, package_id: UUID) -> Package:
         """Return a package that was judged."""
         with transaction(self.engine) as connection:
-            package = package_by_id(connection, package_id)
+            package = find_package(connection, package_id)
         assert package is not None
         return package
 
@@ -146,7 +149,8 @@ class World:
         """Return the deliveries of a package by address."""
         with transaction(self.engine) as connection:
             return {
-                delivery.address: delivery for delivery in deliveries_of(connection, [package_id])
+                delivery.address: delivery
+                for delivery in list_package_deliveries(connection, [package_id])
             }
 
     def states(self, package_id: UUID) -> dict[str, str]:
@@ -155,10 +159,10 @@ class World:
             code: delivery.state.value for code, delivery in self.deliveries(package_id).items()
         }
 
-    def requests(self, package_id: UUID) -> list[RequestRecord]:
+    def requests(self, package_id: UUID) -> list[ChangeRequestRecord]:
         """Return the requests made by a package or about it."""
         with transaction(self.engine) as connection:
-            return requests_among(connection, [package_id])
+            return list_change_requests(connection, [package_id])
 
     def outcomes(self, package_id: UUID) -> list[str]:
         """Return the outcomes of the requests made by a package or about it."""
@@ -166,7 +170,7 @@ class World:
 
     def mailbox(self, system: str) -> list[ListedDelivery]:
         """Return the deliveries that wait for a system."""
-        return waiting(self.engine, system, limit=1000)
+        return list_pending_deliveries(self.engine, system, limit=1000)
 
     # --- receiving ---
 
@@ -178,17 +182,17 @@ class World:
             "system_id": delivery.system_id,
             "now": self.now,
         }
-        _, body = fetch(self.engine, self.axis.bodies, self.axis.sealer, **facts)
+        _, body = fetch_delivery(self.engine, self.axis.bodies, self.axis.sealer, **facts)
         if keep:
-            confirm(self.engine, self.axis.sealer, **facts)
+            confirm_delivery(self.engine, self.axis.sealer, **facts)
         return body
 
     # --- time, directory and people ---
 
-    def scheduler(self, *, after: timedelta = timedelta(0)) -> Due:
+    def scheduler(self, *, after: timedelta = timedelta(0)) -> DeliveryScheduler:
         """Move the clock on, and return the scheduler."""
         self.now += after
-        return Due(
+        return DeliveryScheduler(
             engine=self.engine,
             settings=self.axis.settings.clock,
             sealer=self.axis.sealer,
@@ -197,39 +201,39 @@ class World:
 
     def change(self, plan: Callable[[Any], Any], kind: str = "test") -> None:
         """Change the directory."""
-        change_directory(self.engine, plan, kind=kind, by="test", at=self.now)
+        update_directory(self.engine, plan, kind=kind, by="test", at=self.now)
 
     def reorganise(self, kind: str, old: str, *new: str, **rules: Any) -> None:
         """Merge or divide an office."""
         self.now += timedelta(seconds=1)
-        act = Act(
+        act = OfficeReorganisation(
             kind=SuccessionKind(kind),
             old=(old,),
-            at=micros(self.now),
+            at=to_micros(self.now),
             legal_basis="NQ 1/2026",
-            new=tuple(Successor(code=code) for code in new),
+            new=tuple(SuccessorOffice(code=code) for code in new),
             **rules,
         )
         self.change(lambda d: plan_reorganisation(d, [act], source="test"), kind="succession")
         self.now += timedelta(seconds=1)
 
-    def connect(self, system: str, *codes: str, by: ReceivesBy = ReceivesBy.POLL) -> None:
+    def connect(self, system: str, *codes: str, by: ReceiveMethod = ReceiveMethod.POLL) -> None:
         """Add a system, and let it act for offices from now on."""
-        self.change(lambda d: plan_add(d, system, name="", receives_by=by, connected=True))
+        self.change(lambda d: plan_add_system(d, system, name="", receives_by=by, connected=True))
         self.assign(system, *codes)
 
     def assign(self, system: str, *codes: str) -> None:
         """Let a system act for offices from now on."""
-        self.change(lambda d: plan_assign(d, system, list(codes), start=None, now=self.now))
+        self.change(lambda d: plan_assign_offices(d, system, list(codes), start=None, now=self.now))
         self.now += timedelta(seconds=1)
 
-    def order(self, act: Do, *deliveries: Delivery, to: str | None = None) -> None:
+    def order(self, act: OperatorAction, *deliveries: Delivery, to: str | None = None) -> None:
         """Carry out an operator action."""
         self.now += timedelta(seconds=1)
-        done = perform(
+        done = apply_operator_action(
             self.engine,
             self.axis.sealer,
-            Order(act=act, who="Lan", why="thử", to=to),
+            ActionRequest(act=act, who="Lan", why="thử", to=to),
             [delivery.id for delivery in deliveries],
             chosen={},
             act_id=uuid4(),
@@ -249,10 +253,10 @@ def change_of(
 ) -> DocumentEnvelope:
     """Return a recall or an update of a document, with a number of its own."""
     receivers = [
-        Receiver(organ_id=OrganId(code), receiver_type=how)
+        ReceiverChange(organ_id=OrganId(code), receiver_type=how)
         for how, codes in ((ReceiverType.REMOVED, removed), (ReceiverType.ADDED, added))
         for code in codes
     ]
     named = DocumentId(paper.document_id)
-    business = Business(doc_type=kind, document_id=named, receivers=tuple(receivers))
+    business = BusinessInfo(doc_type=kind, document_id=named, receivers=tuple(receivers))
     return structs.replace(document(number, to=tuple(to)), business=business)

@@ -6,13 +6,13 @@ import hashlib
 from datetime import datetime
 from uuid import uuid5
 
-from axis.delivery.ids import NAMESPACE, delivery_id_of, package_id_of
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
+from axis.delivery.ids import PACKAGE_ID_NAMESPACE, derive_delivery_id, derive_package_id
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
-from axis.store.deliveries import add_deliveries
+from axis.store.deliveries import insert_deliveries
 from axis.store.engine import transaction
-from axis.store.packages import add_packages
+from axis.store.packages import insert_packages
 from tests.support.documents import G22, H41
 from tests.support.installation import Installation
 
@@ -23,8 +23,8 @@ def put(
     *,
     at: datetime,
     system: str | None = "nghean",
-    state: State = State.ROUTED,
-    lane: Lane = Lane.NORMAL,
+    state: DeliveryState = DeliveryState.ROUTED,
+    lane: PriorityLane = PriorityLane.NORMAL,
     address: str = H41,
     first: int = 0,
     held_reason: str | None = None,
@@ -33,7 +33,7 @@ def put(
     packages, deliveries = [], []
     for number in range(first, first + count):
         digest = hashlib.sha256(f"body {number}".encode()).digest()
-        package_id = package_id_of("vpcp", digest)
+        package_id = derive_package_id("vpcp", digest)
         packages.append(
             Package(
                 id=package_id,
@@ -50,12 +50,12 @@ def put(
                 sender=G22,
                 sender_office="office",
                 business_type=0,
-                priority=1 if lane is Lane.EXPRESS else 0,
+                priority=1 if lane is PriorityLane.EXPRESS else 0,
             )
         )
         deliveries.append(
             Delivery(
-                id=delivery_id_of(package_id, address),
+                id=derive_delivery_id(package_id, address),
                 package_id=package_id,
                 position=0,
                 address=address,
@@ -65,10 +65,10 @@ def put(
                 state=state,
                 held_reason=held_reason,
                 routed_at=at,
-                last_entry=uuid5(NAMESPACE, str(number)),
+                last_entry=uuid5(PACKAGE_ID_NAMESPACE, str(number)),
             )
         )
     with transaction(axis.engine) as connection:
-        add_packages(connection, packages)
-        add_deliveries(connection, deliveries)
+        insert_packages(connection, packages)
+        insert_deliveries(connection, deliveries)
     return deliveries

@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 from click.testing import CliRunner
 
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 from tests.support.installation import Installation
 from tests.support.paths import CHECKOUT
 
@@ -39,5 +39,5 @@ def call(axis: Installation, *words: str):
 
     config = Path(axis.settings.home) / "axis.toml"
     config.write_bytes(msgspec.toml.encode(axis.settings))
-    assert Session
+    assert CommandSession
     return CliRunner().invoke(command, ["--lang", "en", "--config", str(config), *words])

@@ -9,11 +9,11 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from axis.envelope.values import ManifestReference
-from axis.envelope.writer import encode
-from axis.services.attachments import StoredPart, store_part
-from axis.settings import PartSettings
-from axis.trust.sign import sign
-from axis.trust.values import Shape
+from axis.envelope.writer import encode_package
+from axis.services.attachments import StoredAttachment, store_attachment
+from axis.settings import DetachedAttachmentSettings
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureShape
 from tests.support.documents import G22, document
 from tests.support.installation import Installation
 
@@ -35,7 +35,9 @@ def apart(
     )
     envelope = replace(document(number, **more), manifest=manifest)
     by_id = {str(place): data for place, data in enumerate(contents.values(), 1)}
-    whole = sign(encode(envelope, by_id), axis.signers[G22], Shape.MANIFEST)
+    whole = sign_package(
+        encode_package(envelope, by_id), axis.signers[G22], SignatureShape.MANIFEST
+    )
     if not keep:
         return _ENCODED.sub(b"", whole)
     for content_id, name in zip(by_id, contents, strict=True):
@@ -51,14 +53,16 @@ async def pieces(data: bytes, size: int = 65_536) -> AsyncIterator[bytes]:
         yield data[at : at + size]
 
 
-async def bring(axis: Installation, *contents: bytes, system: str = "vpcp") -> list[StoredPart]:
+async def bring(
+    axis: Installation, *contents: bytes, system: str = "vpcp"
+) -> list[StoredAttachment]:
     return [
-        await store_part(
+        await store_attachment(
             pieces(content),
             system_id=system,
             engine=axis.engine,
             bodies=axis.bodies,
-            settings=PartSettings(),
+            settings=DetachedAttachmentSettings(),
             now=datetime.now(UTC),
         )
         for content in contents

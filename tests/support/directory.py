@@ -6,34 +6,35 @@ from datetime import UTC, datetime
 
 import pytest
 
-from axis.directory.change import Facts
-from axis.directory.importing import plan_import
-from axis.directory.reorganisations import Act, Successor
+from axis.directory.change import DirectoryFacts
+from axis.directory.importing import plan_office_import
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.snapshot import Directory
 from axis.directory.succession import plan_reorganisation
-from axis.directory.values import SuccessionKind, micros
+from axis.directory.values import SuccessionKind, to_micros
 
 BASIS = "NQ 202/2025/QH15"
 
 
-def act(kind: str, old: str, at: datetime, *new: str, **rest) -> Act:
+def act(kind: str, old: str, at: datetime, *new: str, **rest) -> OfficeReorganisation:
     successors = tuple(
-        Successor(code=code, name=name) for code, _, name in (word.partition("=") for word in new)
+        SuccessorOffice(code=code, name=name)
+        for code, _, name in (word.partition("=") for word in new)
     )
-    return Act(
+    return OfficeReorganisation(
         kind=SuccessionKind(kind),
         old=tuple(old.split()),
-        at=micros(at),
+        at=to_micros(at),
         legal_basis=BASIS,
         new=successors,
         **rest,
     )
 
 
-def reorganise(directory: Directory, *acts: Act) -> Directory:
+def reorganise(directory: Directory, *acts: OfficeReorganisation) -> Directory:
     plan = plan_reorganisation(directory, acts, source="test")
     result = directory.advance(plan.change, directory.version + 1)
-    assert list(result.records()) == list(plan.draft.records())
+    assert list(result.iter_records()) == list(plan.draft.iter_records())
     return result
 
 
@@ -64,6 +65,6 @@ def after() -> datetime:
 
 @pytest.fixture
 def country(before: datetime) -> Directory:
-    empty = Directory.build(0, Facts())
-    plan = plan_import(empty, COUNTRY.encode(), before, source="country.csv")
+    empty = Directory.build(0, DirectoryFacts())
+    plan = plan_office_import(empty, COUNTRY.encode(), before, source="country.csv")
     return empty.advance(plan.change, 1)

@@ -6,21 +6,21 @@ from datetime import UTC, date, datetime
 
 from msgspec.structs import replace
 
-from axis.envelope.dates import WrittenDate, write_date, write_time
+from axis.envelope.dates import EdxmlDate, format_edxml_date, format_edxml_time
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
-    Code,
     DocumentEnvelope,
     DocumentId,
+    DocumentNumber,
     DocumentType,
+    EnvelopeOrganization,
     OrganId,
-    Organization,
     OtherInfo,
     PromulgationInfo,
-    Receiver,
+    ReceiverChange,
     ReceiverType,
-    Replacement,
+    ReplacementInfo,
     ResponseFor,
     ResponseForTask,
     SignerInfo,
@@ -29,13 +29,13 @@ from axis.envelope.values import (
     StatusEnvelope,
     TraceHeader,
 )
-from axis.envelope.writer import Order, attach, encode
+from axis.envelope.writer import SdkProfile, describe_attachment, encode_package
 
 PDF = b"%PDF-1.4 an example, not a real document\n"
 ZIP = b"PK\x03\x04" + bytes(40)
 EDXML = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
 
-OFFICE = Organization(
+OFFICE = EnvelopeOrganization(
     organ_id=OrganId("000.00.00.G22"),
     organization_in_charge="Văn phòng Chính phủ",
     organ_name="Văn phòng Chính phủ",
@@ -45,11 +45,11 @@ OFFICE = Organization(
     fax="(00)0000000",
     website="example.gov.vn",
 )
-PROVINCE = Organization(organ_id=OrganId("000.00.00.H41"), organ_name="UBND Tỉnh Nghệ An")
-COMMUNE = Organization(organ_id=OrganId("H14.12"), organ_name="UBND xã Mẫu")
+PROVINCE = EnvelopeOrganization(organ_id=OrganId("000.00.00.H41"), organ_name="UBND Tỉnh Nghệ An")
+COMMUNE = EnvelopeOrganization(organ_id=OrganId("H14.12"), organ_name="UBND xã Mẫu")
 STAFF = StaffInfo(department="Văn thư", staff="Nguyễn Thị Mẫu", mobile="0000", email="a@example.vn")
 EARLIER = DocumentId("000.00.00.G22,2015/09/30,7806/VPCP-TTĐT")
-_REFERENCE, _ATTACHMENT = attach(
+_REFERENCE, _ATTACHMENT = describe_attachment(
     "209", "7816 công văn.pdf", PDF, content_type="application/pdf", description="bản chính"
 )
 
@@ -60,9 +60,9 @@ def document(kind: BusinessType = BusinessType.NEW) -> DocumentEnvelope:
         sender=OFFICE,
         recipients=(PROVINCE, COMMUNE),
         document_id=DocumentId("000.00.00.G22,2015/09/30,7816/VPCP-TTĐT"),
-        code=Code(number="7816", notation="VPCP-TTĐT"),
+        code=DocumentNumber(number="7816", notation="VPCP-TTĐT"),
         promulgation_info=PromulgationInfo(
-            place="Hà Nội", promulgation_date=write_date(date(2015, 9, 30))
+            place="Hà Nội", promulgation_date=format_edxml_date(date(2015, 9, 30))
         ),
         document_type=DocumentType(type=1, type_detail=0, type_name="Công văn"),
         subject="V/v kết nối, liên thông phần mềm quản lý văn bản",
@@ -70,7 +70,7 @@ def document(kind: BusinessType = BusinessType.NEW) -> DocumentEnvelope:
             full_name="Nguyễn Văn Mẫu", competence="TL. BỘ TRƯỞNG", position="Cục trưởng"
         ),
         content="Nội dung & <ghi chú>",
-        due_date=write_date(date(2015, 10, 30)),
+        due_date=format_edxml_date(date(2015, 10, 30)),
         other_info=OtherInfo(
             priority=2,
             sphere_of_promulgation="Lưu hành nội bộ",
@@ -90,7 +90,7 @@ def document(kind: BusinessType = BusinessType.NEW) -> DocumentEnvelope:
         trace=(
             TraceHeader(
                 organ_id=OrganId("000.00.00.G22"),
-                timestamp=write_time(datetime(2015, 9, 30, 1, 2, 3, tzinfo=UTC)),
+                timestamp=format_edxml_time(datetime(2015, 9, 30, 1, 2, 3, tzinfo=UTC)),
             ),
         ),
         business=business(kind),
@@ -99,9 +99,9 @@ def document(kind: BusinessType = BusinessType.NEW) -> DocumentEnvelope:
     )
 
 
-def business(kind: BusinessType) -> Business:
+def business(kind: BusinessType) -> BusinessInfo:
     """Return the business of a package of one of the four types."""
-    common = Business(doc_type=kind, reason="Lý do", paper=False, staff_info=STAFF)
+    common = BusinessInfo(doc_type=kind, reason="Lý do", paper=False, staff_info=STAFF)
     if kind is BusinessType.RECALL:
         return replace(common, document_id=EARLIER)
     if kind is BusinessType.UPDATE:
@@ -111,16 +111,16 @@ def business(kind: BusinessType) -> Business:
             document_info=True,
             document_receiver=True,
             receivers=(
-                Receiver(organ_id=OrganId("H14"), receiver_type=ReceiverType.REMOVED),
-                Receiver(organ_id=OrganId("H17"), receiver_type=ReceiverType.ADDED),
+                ReceiverChange(organ_id=OrganId("H14"), receiver_type=ReceiverType.REMOVED),
+                ReceiverChange(organ_id=OrganId("H17"), receiver_type=ReceiverType.ADDED),
             ),
         )
     if kind is BusinessType.REPLACE:
         return replace(
             common,
             replacements=(
-                Replacement(document_id=EARLIER, organ_ids=(OrganId("H14"), OrganId("H17"))),
-                Replacement(document_id=DocumentId("9fbfbad2-f1f8-4256-a2eb-50fb1061cddb")),
+                ReplacementInfo(document_id=EARLIER, organ_ids=(OrganId("H14"), OrganId("H17"))),
+                ReplacementInfo(document_id=DocumentId("9fbfbad2-f1f8-4256-a2eb-50fb1061cddb")),
             ),
         )
     return common
@@ -133,26 +133,26 @@ def status(code: StatusCode = StatusCode.ARRIVED) -> StatusEnvelope:
         response_for=ResponseFor(
             organ_id=OrganId("000.00.00.G22"),
             code="7816/VPCP-TTĐT",
-            promulgation_date=WrittenDate("2015/09/30", date(2015, 9, 30)),
+            promulgation_date=EdxmlDate("2015/09/30", date(2015, 9, 30)),
             document_id=DocumentId("000.00.00.G22,2015/09/30,7816/VPCP-TTĐT"),
         ),
         status_code=code,
         description="Văn thư: đã đến",
-        timestamp=write_time(datetime(2015, 10, 1, 1, 2, 3, tzinfo=UTC)),
+        timestamp=format_edxml_time(datetime(2015, 10, 1, 1, 2, 3, tzinfo=UTC)),
         staff_info=STAFF,
     )
 
 
 def document_bytes(
-    kind: BusinessType = BusinessType.NEW, *, order: Order = Order.STANDARD
+    kind: BusinessType = BusinessType.NEW, *, order: SdkProfile = SdkProfile.STANDARD
 ) -> bytes:
     """Return the bytes of :func:`document`."""
-    return encode(document(kind), {"209": PDF}, order=order)
+    return encode_package(document(kind), {"209": PDF}, order=order)
 
 
 def status_bytes(code: StatusCode = StatusCode.ARRIVED) -> bytes:
     """Return the bytes of :func:`status`."""
-    return encode(status(code))
+    return encode_package(status(code))
 
 
 def signature(*references: str) -> bytes:

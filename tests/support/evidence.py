@@ -12,8 +12,8 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from cryptography.x509.oid import NameOID
 
 from axis.services.audit.evidence.container import (
-    MANIFEST,
-    SIGNATURES,
+    MANIFEST_PATH,
+    SIGNATURES_PATH,
     read_container,
     write_container,
 )
@@ -58,8 +58,8 @@ def make_seal(folder: Path, key: rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey)
 
 def repacked(container: bytes, **changes: bytes | None) -> bytes:
     files = read_container(container)
-    signatures = files.pop(SIGNATURES)
-    files.pop(MANIFEST)
+    signatures = files.pop(SIGNATURES_PATH)
+    files.pop(MANIFEST_PATH)
     for name, content in changes.items():
         if content is None:
             del files[name]

@@ -13,38 +13,37 @@ from urllib.parse import urlsplit
 import httpx
 from msgspec import structs
 
-from adapters.gateway.installation import Installation, open_installation
-from adapters.gateway.serve import serving
-from axis.store.access import add_token
+from adapters.gateway.installation import GatewayServices, open_gateway_services
+from adapters.gateway.serve import serve_all_apis
+from axis.store.access import insert_token
 from axis.store.engine import transaction
-from axis.trust.access.tokens import mint
-from axis.trust.access.values import Scope, Term, Token
+from axis.trust.access.tokens import generate_token
+from axis.trust.access.values import AccessScope, CredentialValidity, StoredToken
 from tests.support.http import PLAIN
-from tests.support.installation import SYSTEMS
-from tests.support.installation import Installation as Axis
+from tests.support.installation import SYSTEMS, Installation
 
 
 def issue_token(
-    axis: Axis,
+    axis: Installation,
     system_id: str,
     *,
-    scopes: Iterable[Scope] = tuple(Scope),
+    scopes: Iterable[AccessScope] = tuple(AccessScope),
     lives: timedelta = timedelta(days=1),
 ) -> str:
     """Create a system's token as the command does."""
     now = datetime.now(UTC)
-    minted = mint()
-    token = Token(
+    minted = generate_token()
+    token = StoredToken(
         id=minted.id,
         system_id=system_id,
         digest=minted.digest,
         scopes=frozenset(scopes),
-        term=Term(created_at=now - timedelta(days=2), expires_at=now + lives),
+        term=CredentialValidity(created_at=now - timedelta(days=2), expires_at=now + lives),
         note="",
         created_by="test",
     )
     with transaction(axis.engine) as connection:
-        add_token(connection, token)
+        insert_token(connection, token)
     return minted.text
 
 
@@ -52,8 +51,8 @@ def issue_token(
 class Gateway:
     """A gateway that serves; ``of(system)`` is an HTTP client with that system's token."""
 
-    axis: Axis
-    installation: Installation
+    axis: Installation
+    installation: GatewayServices
     url: str
     tokens: dict[str, str]
     clients: list[httpx.AsyncClient] = field(default_factory=list)
@@ -87,17 +86,17 @@ class Gateway:
 
 
 @asynccontextmanager
-async def gateway_of(axis: Axis, **changes: Any) -> AsyncIterator[Gateway]:
+async def gateway_of(axis: Installation, **changes: Any) -> AsyncIterator[Gateway]:
     """Run an installation's gateway on a free port; ``changes`` are gateway settings."""
     settings = structs.replace(
         axis.settings,
         gateway=structs.replace(axis.settings.gateway, **({"port": 0, "look_ms": 50} | changes)),
     )
-    installation = open_installation(settings)
+    installation = open_gateway_services(settings)
     tokens = {system_id: issue_token(axis, system_id) for system_id in SYSTEMS}
     try:
-        async with serving(installation) as url:
-            assert await installation.broker.ready(timeout_s=120)
+        async with serve_all_apis(installation) as url:
+            assert await installation.broker.wait_until_ready(timeout_s=120)
             gateway = Gateway(axis=axis, installation=installation, url=url, tokens=tokens)
             try:
                 yield gateway

@@ -14,34 +14,34 @@ from uuid import UUID
 import pytest
 import sqlalchemy as sa
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import PublishUnconfirmedError
-from axis.broker.publisher import Publisher
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_topology
 from axis.delivery.admission.policy import parse_policy
 from axis.delivery.values import Package
-from axis.directory.importing import plan_import
+from axis.directory.importing import plan_office_import
 from axis.directory.snapshot import Directory
-from axis.directory.systems import plan_add, plan_assign
-from axis.directory.values import ReceivesBy
-from axis.envelope.limits import Limits
-from axis.ledger.entry import Sealer
-from axis.services.packages.intake import Ticket, submit
-from axis.services.packages.reference_data import ReferenceSource
+from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.values import ReceiveMethod
+from axis.envelope.limits import PackageLimits
+from axis.ledger.entry import EntrySealer
+from axis.services.packages.intake import SubmissionTicket, submit_package
+from axis.services.packages.reference_data import ReferenceDataCache
 from axis.settings import AmqpSettings, DatabaseSettings, RelaySettings, Settings
-from axis.store.bodies import DiskBodies
+from axis.store.bodies import DiskBodyStore
 from axis.store.directory import load_directory
-from axis.store.directory_changes import change_directory
+from axis.store.directory_changes import update_directory
 from axis.store.engine import open_engine, transaction
-from axis.store.migrate import upgrade
-from axis.store.packages import package_by_id
-from axis.store.trust import bind_certificate, register_certificate
+from axis.store.migrate import upgrade_schema
+from axis.store.packages import find_package
+from axis.store.trust import insert_certificate, insert_certificate_binding
 from axis.trust.material import TrustFolder
-from axis.trust.pki import KeyKind, init_authority, issue
-from axis.trust.sign import Signer, sign, signer_of
-from axis.workers.relay.batches import Outcome
-from axis.workers.relay.inspectors import Examiners
-from axis.workers.relay.worker import Worker
+from axis.trust.pki import KeyKind, init_authority, issue_certificate
+from axis.trust.sign import Signer, create_signer, sign_package
+from axis.workers.relay.batches import BatchOutcome
+from axis.workers.relay.inspectors import PackageInspectors
+from axis.workers.relay.worker import RelayWorker
 from tests.support.installation_template import Template, read_files, read_rows
 
 OFFICES = """\
@@ -55,9 +55,9 @@ code,name,level,parent_code
 000.09.09.H41,UBND xã chưa kết nối,commune,000.00.00.H41
 """
 SYSTEMS = {
-    "vpcp": (ReceivesBy.POLL, ["000.00.00.G22", "000.00.00.A80"]),
-    "nghean": (ReceivesBy.AMQP, ["000.00.00.H41"]),
-    "khac": (ReceivesBy.POLL, ["000.00.00.H14", "000.00.00.G17", "28.22.H17"]),
+    "vpcp": (ReceiveMethod.POLL, ["000.00.00.G22", "000.00.00.A80"]),
+    "nghean": (ReceiveMethod.AMQP, ["000.00.00.H41"]),
+    "khac": (ReceiveMethod.POLL, ["000.00.00.H14", "000.00.00.G17", "28.22.H17"]),
 }
 SIGNING = ("000.00.00.G22", "000.00.00.A80", "000.00.00.H41", "000.00.00.H14")
 SYSTEM_OF = {code: system for system, (_, codes) in SYSTEMS.items() for code in codes}
@@ -69,24 +69,24 @@ class Installation:
 
     settings: Settings
     engine: sa.Engine
-    bodies: DiskBodies
-    sealer: Sealer
+    bodies: DiskBodyStore
+    sealer: EntrySealer
     signers: dict[str, Signer]
-    outcomes: list[Outcome] = field(default_factory=list)
-    examiners: Examiners | None = None  #: None examines inside the test
+    outcomes: list[BatchOutcome] = field(default_factory=list)
+    examiners: PackageInspectors | None = None  #: None examines inside the test
 
     def sign(self, code: str, package: bytes) -> bytes:
-        return sign(package, self.signers[code])
+        return sign_package(package, self.signers[code])
 
-    def make_worker(self, clock: Callable[[], datetime] = lambda: datetime.now(UTC)) -> Worker:
+    def make_worker(self, clock: Callable[[], datetime] = lambda: datetime.now(UTC)) -> RelayWorker:
         trust = self.settings.trust
-        return Worker(
+        return RelayWorker(
             settings=self.settings,
             engine=self.engine,
             bodies=self.bodies,
-            reference=ReferenceSource(
+            reference=ReferenceDataCache(
                 self.engine,
-                limits=Limits(package_bytes=self.settings.limits.package_bytes),
+                limits=PackageLimits(package_bytes=self.settings.limits.package_bytes),
                 trust=TrustFolder(
                     self.settings.path(trust.anchors),
                     self.settings.path(trust.intermediates),
@@ -96,9 +96,9 @@ class Installation:
                 grace=timedelta(days=self.settings.directory.grace_days),
             ),
             examiners=self.examiners
-            or Examiners(
+            or PackageInspectors(
                 processes=0,
-                limits=Limits(package_bytes=self.settings.limits.package_bytes),
+                limits=PackageLimits(package_bytes=self.settings.limits.package_bytes),
                 second_opinion=True,
             ),
             sealer=self.sealer,
@@ -107,7 +107,7 @@ class Installation:
         )
 
     @asynccontextmanager
-    async def running(self, worker: Worker | None = None) -> AsyncIterator[None]:
+    async def running(self, worker: RelayWorker | None = None) -> AsyncIterator[None]:
         stop = asyncio.Event()
         task = asyncio.create_task((worker or self.make_worker()).run(stop))
         try:
@@ -116,29 +116,31 @@ class Installation:
             stop.set()
             await task
 
-    async def submit(self, package: bytes, *, system: str, max_bytes: int = 1 << 26) -> Ticket:
+    async def submit(
+        self, package: bytes, *, system: str, max_bytes: int = 1 << 26
+    ) -> SubmissionTicket:
         tickets = await self.submit_all([package], system=system, max_bytes=max_bytes)
         return tickets[0]
 
     async def submit_all(
         self, packages: Iterable[bytes], *, system: str, max_bytes: int = 1 << 26
-    ) -> list[Ticket]:
-        async with connected(self.settings.amqp.url, name="test door") as connection:
+    ) -> list[SubmissionTicket]:
+        async with open_connection(self.settings.amqp.url, name="test door") as connection:
             channel = await open_channel(connection, confirms=True)
             await declare_topology(channel)
-            publisher = Publisher(channel, window=50, timeout_s=20)
+            publisher = NoticePublisher(channel, window=50, timeout_s=20)
             return [
                 await self._submit(package, system, publisher, max_bytes) for package in packages
             ]
 
     async def _submit(
-        self, package: bytes, system: str, publisher: Publisher, max_bytes: int
-    ) -> Ticket:
+        self, package: bytes, system: str, publisher: NoticePublisher, max_bytes: int
+    ) -> SubmissionTicket:
         """Submit until RabbitMQ confirms, like every sender: a busy broker may refuse at first."""
         async with asyncio.timeout(60):
             while True:
                 try:
-                    return await submit(
+                    return await submit_package(
                         _pieces(package),
                         system_id=system,
                         door="test",
@@ -154,7 +156,7 @@ class Installation:
         async with asyncio.timeout(timeout_s):
             while True:
                 with transaction(self.engine) as connection:
-                    package = package_by_id(connection, package_id)
+                    package = find_package(connection, package_id)
                 if package is not None:
                     return package
                 await asyncio.sleep(0.02)
@@ -193,8 +195,8 @@ def build(
     return Installation(
         settings=settings,
         engine=engine,
-        bodies=DiskBodies(settings.path(settings.bodies.path)),
-        sealer=Sealer(key),
+        bodies=DiskBodyStore(settings.path(settings.bodies.path)),
+        sealer=EntrySealer(key),
         signers=dict(template.signers),
     )
 
@@ -207,12 +209,12 @@ def _make_template(name: str, now: datetime) -> Template:
     """Import the offices, add the systems and certify the offices that sign."""
     with TemporaryDirectory() as folder:
         engine = open_engine(f"sqlite:///{folder}/axis.db")
-        upgrade(engine)
+        upgrade_schema(engine)
         new = read_rows(engine)
         _change(
             engine,
             now,
-            lambda d: plan_import(d, OFFICES.encode(), now, source="test"),
+            lambda d: plan_office_import(d, OFFICES.encode(), now, source="test"),
             kind="import",
         )
         for system_id, (receives_by, codes) in SYSTEMS.items():
@@ -239,36 +241,45 @@ def certify(
     directory: Directory | None = None,
 ) -> Signer:
     """Issue a certificate for an office, register and bind it."""
-    key, certificate = issue(authority, name=code, code=code, now=now, kind=KeyKind.P256)
+    key, certificate = issue_certificate(
+        authority, name=code, code=code, now=now, kind=KeyKind.P256
+    )
     if register:
         with transaction(engine) as connection:
             office = (directory or load_directory(connection)).find(code, now)
             assert office is not None
-            register_certificate(connection, certificate, at=now)
-            bind_certificate(connection, certificate.sha256, office.office_id, valid_from=now)
-    return signer_of(key, certificate)
+            insert_certificate(connection, certificate, at=now)
+            insert_certificate_binding(
+                connection, certificate.sha256, office.office_id, valid_from=now
+            )
+    return create_signer(key, certificate)
 
 
 def _add_system(
     engine: sa.Engine,
     now: datetime,
     system_id: str,
-    receives_by: ReceivesBy,
+    receives_by: ReceiveMethod,
     codes: Sequence[str],
 ) -> None:
     _change(
         engine,
         now,
-        lambda d: plan_add(d, system_id, name=system_id, receives_by=receives_by, connected=True),
+        lambda d: plan_add_system(
+            d, system_id, name=system_id, receives_by=receives_by, connected=True
+        ),
         kind="system",
     )
     _change(
-        engine, now, lambda d: plan_assign(d, system_id, codes, start=None, now=now), kind="system"
+        engine,
+        now,
+        lambda d: plan_assign_offices(d, system_id, codes, start=None, now=now),
+        kind="system",
     )
 
 
 def _change(engine: sa.Engine, now: datetime, plan: Callable, *, kind: str) -> None:
-    change_directory(engine, plan, kind=kind, by="test", at=now)
+    update_directory(engine, plan, kind=kind, by="test", at=now)
 
 
 async def _pieces(package: bytes) -> AsyncIterator[bytes]:

@@ -7,8 +7,8 @@ from uuid import UUID, uuid5
 
 import pytest
 
-from axis.ledger.entry import Entry, SealedEntry, Sealer
-from axis.ledger.events import Event
+from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
+from axis.ledger.events import LedgerEvent
 
 SPACE = UUID("6ba7b811-9dad-11d1-80b4-00c04fd430c8")
 START = datetime(2026, 11, 21, 20, 38, 19, 250_000, tzinfo=UTC)
@@ -18,7 +18,9 @@ def package(number: int) -> UUID:
     return uuid5(SPACE, f"package {number}")
 
 
-def entry(number: int, event: Event = Event.SUBMISSION_ACCEPTANCE, **rest: object) -> Entry:
+def entry(
+    number: int, event: LedgerEvent = LedgerEvent.SUBMISSION_ACCEPTANCE, **rest: object
+) -> LedgerEntry:
     values: dict[str, object] = {
         "event": event,
         "at": START + timedelta(milliseconds=number),
@@ -28,13 +30,13 @@ def entry(number: int, event: Event = Event.SUBMISSION_ACCEPTANCE, **rest: objec
         "document": f"{number}/VPCP-TTĐT",
         "system": "vpcp",
     }
-    return Entry(**(values | rest))  # type: ignore[arg-type]
+    return LedgerEntry(**(values | rest))  # type: ignore[arg-type]
 
 
-def sealed(sealer: Sealer, count: int, start: int = 0) -> list[SealedEntry]:
+def sealed(sealer: EntrySealer, count: int, start: int = 0) -> list[SealedLedgerEntry]:
     return [sealer.seal(entry(number)) for number in range(start, start + count)]
 
 
 @pytest.fixture
-def sealer() -> Sealer:
-    return Sealer(b"k" * 32)
+def sealer() -> EntrySealer:
+    return EntrySealer(b"k" * 32)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 
-from axis.directory.reorganisations import Act, Successor
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
-from axis.directory.values import SuccessionKind, micros
-from axis.store.directory_changes import change_directory
+from axis.directory.values import SuccessionKind, to_micros
+from axis.store.directory_changes import update_directory
 from tests.support.documents import H14, H41
 from tests.support.installation import Installation
 
@@ -16,14 +16,14 @@ MERGED = datetime.now(UTC).replace(microsecond=0) - timedelta(days=1)
 
 def merge(axis: Installation) -> None:
     """H41 was merged into H14 yesterday."""
-    act = Act(
+    act = OfficeReorganisation(
         kind=SuccessionKind.MERGE,
         old=(H41,),
-        new=(Successor(code=H14),),
-        at=micros(MERGED),
+        new=(SuccessorOffice(code=H14),),
+        at=to_micros(MERGED),
         legal_basis="NQ 1/2026",
     )
-    change_directory(
+    update_directory(
         axis.engine,
         lambda directory: plan_reorganisation(directory, [act], source="test"),
         kind="act",

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from axis.envelope.types.compose import File, frame_around
-from axis.envelope.types.folder import files_of, folder_of
-from axis.envelope.types.registry import SYSTEM, State
+from axis.envelope.types.compose import MessageAttachmentFile, wrap_payload
+from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
+from axis.envelope.types.registry import SYSTEM_SCOPE, TypeVersionState
 from axis.store.engine import transaction
-from axis.store.types import save_type, set_state, take
+from axis.store.types import save_message_type, save_type_subscription, update_type_state
 from tests.support.installation import Installation
 
 
@@ -72,8 +72,8 @@ def report(
     ).encode()
 
 
-def framed(payload: bytes, type_id: str, *files: File) -> bytes:
-    return frame_around(payload, *type_id.split("/"), files)
+def framed(payload: bytes, type_id: str, *files: MessageAttachmentFile) -> bytes:
+    return wrap_payload(payload, *type_id.split("/"), files)
 
 
 def activate(axis: Installation, *names: str, systems: tuple[str, ...] = ()) -> None:
@@ -83,7 +83,9 @@ def activate(axis: Installation, *names: str, systems: tuple[str, ...] = ()) -> 
     at = datetime.now(UTC)
     with transaction(axis.engine) as connection:
         for name in names:
-            save_type(connection, name, "1", files_of(folder_of(name, "1")), at=at)
-            set_state(connection, name, "1", State.ACTIVE, at=at)
+            save_message_type(
+                connection, name, "1", read_type_files(get_bundled_type_folder(name, "1")), at=at
+            )
+            update_type_state(connection, name, "1", TypeVersionState.ACTIVE, at=at)
             for system in systems:
-                take(connection, SYSTEM, system, name, "1", at=at)
+                save_type_subscription(connection, SYSTEM_SCOPE, system, name, "1", at=at)

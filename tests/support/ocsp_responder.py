@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from cryptography.x509 import ocsp
 
-from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.ports import find_free_ports
 from tests.support.authority import Made
 
 
@@ -39,7 +39,7 @@ def responding(
     (folder / "signer.pem").write_bytes(signing.certificate.public_bytes(Encoding.PEM))
     key = signing.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
     (folder / "signer.key").write_bytes(key)
-    (port,) = free_ports(1)
+    (port,) = find_free_ports(1)
     words = [
         *("openssl", "ocsp", "-port", str(port), "-index", str(folder / "index.txt")),
         *("-CA", str(folder / "ca.pem"), "-rsigner", str(folder / "signer.pem")),

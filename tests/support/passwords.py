@@ -15,5 +15,5 @@ CHEAP = {"iterations": 1, "lanes": 1, "memory_cost": 8}
 def cheap_passwords() -> Iterator[None]:
     """Hash passwords with the cheapest parameters."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(passwords, "_COST", CHEAP)
+        patch.setattr(passwords, "_ARGON2_COST", CHEAP)
         yield

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from tests.support.installation import Installation
 
 
 async def queue_depth(axis: Installation, queue: str) -> int:
-    async with connected(axis.settings.amqp.url, name="test") as connection:
+    async with open_connection(axis.settings.amqp.url, name="test") as connection:
         channel = await open_channel(connection, confirms=False)
         answer = await channel.queue_declare(queue, passive=True)
         return answer.message_count or 0

@@ -9,14 +9,14 @@ from uuid import uuid5
 
 import sqlalchemy as sa
 
-from axis.delivery.ids import NAMESPACE, delivery_id_of, package_id_of
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
+from axis.delivery.ids import PACKAGE_ID_NAMESPACE, derive_delivery_id, derive_package_id
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
-from axis.delivery.workdays import VIETNAM
-from axis.store.deliveries import add_deliveries
+from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis.store.deliveries import insert_deliveries
 from axis.store.engine import transaction
-from axis.store.packages import add_answers, add_packages
+from axis.store.packages import insert_answered_documents, insert_packages
 from axis.store.tables.delivery import DELIVERY
 
 NUMBERS = count(1)
@@ -24,7 +24,7 @@ NUMBERS = count(1)
 
 def at(text: str) -> datetime:
     """``09 08:00`` of November 2026 in Vietnam."""
-    return datetime.fromisoformat(f"2026-11-{text}").replace(tzinfo=VIETNAM)
+    return datetime.fromisoformat(f"2026-11-{text}").replace(tzinfo=VIETNAM_TIMEZONE)
 
 
 def package(sender: str, when: datetime, **facts: object) -> Package:
@@ -33,7 +33,7 @@ def package(sender: str, when: datetime, **facts: object) -> Package:
     digest = hashlib.sha256(str(number).encode()).digest()
     signed: date = facts.pop("signed", when.date())  # type: ignore[assignment]
     values: dict[str, object] = {
-        "id": package_id_of("s", digest),
+        "id": derive_package_id("s", digest),
         "system_id": "s",
         "digest": digest,
         "size_bytes": 10,
@@ -54,20 +54,20 @@ def package(sender: str, when: datetime, **facts: object) -> Package:
 def delivery(of: Package, to: str, position: int = 0, **facts: object) -> Delivery:
     """Its delivery to an office."""
     values: dict[str, object] = {
-        "id": delivery_id_of(of.id, to),
+        "id": derive_delivery_id(of.id, to),
         "package_id": of.id,
         "position": position,
         "address": to,
         "office_id": to,
         "system_id": "t",
-        "lane": Lane.NORMAL,
-        "state": State.ROUTED,
+        "lane": PriorityLane.NORMAL,
+        "state": DeliveryState.ROUTED,
         "held_reason": None,
         "routed_at": of.decided_at,
-        "last_entry": uuid5(NAMESPACE, f"{of.id} {to}"),
+        "last_entry": uuid5(PACKAGE_ID_NAMESPACE, f"{of.id} {to}"),
     }
     if "confirmed_at" in facts:
-        values["state"] = State.CONFIRMED
+        values["state"] = DeliveryState.CONFIRMED
     return Delivery(**(values | facts))  # type: ignore[arg-type]
 
 
@@ -91,15 +91,15 @@ def keep(
 ) -> None:
     """Put rows into the records."""
     with transaction(engine) as connection:
-        add_packages(connection, [row for row in rows if isinstance(row, Package)])
+        insert_packages(connection, [row for row in rows if isinstance(row, Package)])
         deliveries = [row for row in rows if isinstance(row, Delivery)]
-        add_deliveries(connection, deliveries)
+        insert_deliveries(connection, deliveries)
         for delivery in deliveries:
             ends = {"confirmed_at": delivery.confirmed_at, "ended_at": delivery.ended_at}
             connection.execute(
                 sa.update(DELIVERY).where(DELIVERY.c.id == delivery.id).values(**ends)
             )
-        add_answers(
+        insert_answered_documents(
             connection,
             {package.id: [document_id] for package, document_id in (answers or {}).items()},
         )

@@ -18,19 +18,19 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from msgspec import structs
 
 from adapters.client import Client, Trust
-from adapters.gateway.installation import open_installation
-from adapters.gateway.serve import serving
-from axis.services.installation.key_files import make_notary_key, write_key_file
-from axis.services.ledger.signing import signer_of
-from axis.store.access import add_token
+from adapters.gateway.installation import open_gateway_services
+from adapters.gateway.serve import serve_all_apis
+from axis.services.installation.key_files import create_notary_key, write_key_file
+from axis.services.ledger.signing import load_log_signer
+from axis.store.access import insert_token
 from axis.store.directory import load_directory
 from axis.store.engine import open_engine, transaction
-from axis.store.trust import bind_certificate, register_certificate
-from axis.trust.access.tokens import mint
-from axis.trust.access.values import ALL_SCOPES, Term, Token
+from axis.store.trust import insert_certificate, insert_certificate_binding
+from axis.trust.access.tokens import generate_token
+from axis.trust.access.values import DEFAULT_SCOPES, CredentialValidity, StoredToken
 from axis.trust.keys import write_key
-from axis.trust.pki import issue
-from axis.workers.notary.process import run as run_notary
+from axis.trust.pki import issue_certificate
+from axis.workers.notary.process import run_notary
 from tests.support.documents import G22
 from tests.support.installation import Installation, build
 
@@ -45,7 +45,7 @@ class Running:
 
     @property
     def log_key(self) -> str:
-        return str(signer_of(self.axis.settings, datetime.now(UTC).year).verifier)
+        return str(load_log_signer(self.axis.settings, datetime.now(UTC).year).verifier)
 
     @property
     def anchors(self) -> Path:
@@ -70,7 +70,7 @@ def free_port() -> int:
 
 def prepare_keys(axis: Installation) -> None:
     settings = axis.settings
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     write_key_file(settings.path(settings.access.key), b"a" * 32)
 
 
@@ -80,16 +80,16 @@ def add_tokens(axis: Installation, *systems: str) -> dict[str, str]:
     now = datetime.now(UTC)
     with transaction(axis.engine) as connection:
         for system in systems:
-            minted = mint()
+            minted = generate_token()
             texts[system] = minted.text
-            add_token(
+            insert_token(
                 connection,
-                Token(
+                StoredToken(
                     id=minted.id,
                     system_id=system,
                     digest=minted.digest,
-                    scopes=ALL_SCOPES,
-                    term=Term(created_at=now, expires_at=now + timedelta(days=1)),
+                    scopes=DEFAULT_SCOPES,
+                    term=CredentialValidity(created_at=now, expires_at=now + timedelta(days=1)),
                     note="test",
                     created_by="test",
                 ),
@@ -105,12 +105,12 @@ def gateway(axis: Installation, port: int, *, relay: bool = True) -> Iterator[st
     own = structs.replace(axis.settings, gateway=structs.replace(axis.settings.gateway, port=port))
 
     async def serve() -> None:
-        installation = open_installation(own)
+        installation = open_gateway_services(own)
         relay_stop = asyncio.Event()
         working = asyncio.create_task(_relay(axis, relay_stop) if relay else relay_stop.wait())
         try:
-            async with serving(installation):
-                assert await installation.broker.ready(timeout_s=50)
+            async with serve_all_apis(installation):
+                assert await installation.broker.wait_until_ready(timeout_s=50)
                 ready.set()
                 while not stop.is_set():
                     await asyncio.sleep(0.02)
@@ -201,12 +201,12 @@ def proxy_without_axis() -> Iterator[str]:
 def write_key_of(world: Running, folder: Path, code: str = G22, name: str = "office") -> None:
     """Write an office's new key to disk, and register its certificate."""
     now = datetime.now(UTC)
-    key, certificate = issue(world.anchors, name=name, code=code, now=now)
+    key, certificate = issue_certificate(world.anchors, name=name, code=code, now=now)
     with transaction(world.axis.engine) as connection:
         office = load_directory(connection).find(code, now)
         assert office is not None
-        register_certificate(connection, certificate, at=now)
-        bind_certificate(connection, certificate.sha256, office.office_id, valid_from=now)
+        insert_certificate(connection, certificate, at=now)
+        insert_certificate_binding(connection, certificate.sha256, office.office_id, valid_from=now)
     write_key(folder / f"{name}.key", key)
     (folder / f"{name}.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import DeliveryNotice, parse_notice
-from axis.broker.topology import system_queue
-from axis.delivery.lanes import Lane
+from axis.broker.topology import get_system_queue
+from axis.delivery.lanes import PriorityLane
 from tests.support.installation import Installation
 
-QUEUE = system_queue("nghean", Lane.NORMAL)
+QUEUE = get_system_queue("nghean", PriorityLane.NORMAL)
 
 
 class Time:
@@ -26,7 +26,7 @@ class Time:
 async def told(axis: Installation) -> list:
     """Take all notices out of the queue."""
     found = []
-    async with connected(axis.settings.amqp.url, name="test") as connection:
+    async with open_connection(axis.settings.amqp.url, name="test") as connection:
         channel = await open_channel(connection, confirms=False)
         while True:
             message = await channel.basic_get(QUEUE, no_ack=True)

@@ -10,15 +10,15 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
-from axis.services.search.indexing import Filler
-from axis.services.search.queries import find
-from axis.store.deliveries import add_deliveries
+from axis.services.search.indexing import SearchIndexer
+from axis.services.search.queries import search_documents
+from axis.store.deliveries import insert_deliveries
 from axis.store.engine import transaction
-from axis.store.packages import add_packages
-from axis.store.search import Wanted
+from axis.store.packages import insert_packages
+from axis.store.search import SearchQuery
 
 NOW = datetime(2026, 11, 20, 3, 0, tzinfo=UTC)
 
@@ -31,7 +31,7 @@ class Shelf:
     count: int = 0
 
     def __post_init__(self) -> None:
-        self.filler = Filler(self.engine)
+        self.filler = SearchIndexer(self.engine)
 
     def put(
         self,
@@ -40,7 +40,7 @@ class Shelf:
         *,
         sender: str = "o-sender",
         to: Sequence[str] = ("o-h41",),
-        state: State = State.ROUTED,
+        state: DeliveryState = DeliveryState.ROUTED,
         at: datetime | None = None,
         **other: Any,
     ) -> Package:
@@ -64,19 +64,21 @@ class Shelf:
         )
         package = replace(package, **other)
         with transaction(self.engine) as connection:
-            add_packages(connection, [package])
-            add_deliveries(connection, [_delivery(package, n, o, state) for n, o in enumerate(to)])
+            insert_packages(connection, [package])
+            insert_deliveries(
+                connection, [_delivery(package, n, o, state) for n, o in enumerate(to)]
+            )
         return package
 
     def fill(self) -> int:
-        return self.filler.round(NOW + timedelta(minutes=1))
+        return self.filler.run_round(NOW + timedelta(minutes=1))
 
     def find(self, text: str = "", **wanted: Any) -> list[str | None]:
-        page = find(self.engine, Wanted(text=text, **wanted))
+        page = search_documents(self.engine, SearchQuery(text=text, **wanted))
         return [listed.package.sign for listed in (*page.named, *page.fitting)]
 
 
-def _delivery(package: Package, position: int, office: str, state: State) -> Delivery:
+def _delivery(package: Package, position: int, office: str, state: DeliveryState) -> Delivery:
     return Delivery(
         id=uuid.uuid4(),
         package_id=package.id,
@@ -84,7 +86,7 @@ def _delivery(package: Package, position: int, office: str, state: State) -> Del
         address=office,
         office_id=office,
         system_id="s",
-        lane=Lane.NORMAL,
+        lane=PriorityLane.NORMAL,
         state=state,
         held_reason=None,
         routed_at=package.decided_at,

@@ -11,10 +11,10 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from axis.envelope.limits import Limits
+from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
 from axis.trust.certificates import Certificate
-from axis.trust.inspection.inspect import inspect
+from axis.trust.inspection.inspect import inspect_package
 from axis.trust.sign import Signer
 
 Q = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
@@ -84,7 +84,7 @@ def read_fields(root: etree._Element) -> list[tuple[str, str | None]]:
 def verdict(body: bytes) -> str:
     """Return ``passed``, or the code that a package is refused with, through all the relay runs."""
     try:
-        inspect(body, limits=Limits(), second_opinion=True).verified()
+        inspect_package(body, limits=PackageLimits(), second_opinion=True).verified()
     except AxisError as error:
         return error.code
     return "passed"

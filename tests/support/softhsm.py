@@ -21,7 +21,7 @@ from cryptography.hazmat.primitives.serialization import (
     PrivateFormat,
 )
 
-from axis.trust.certificates import Certificate, read_der
+from axis.trust.certificates import Certificate, parse_der_certificate
 from axis.trust.pki import KeyKind, generate_key
 from axis.trust.token import TokenKey, open_token_key
 from tests.support.authority import name
@@ -71,7 +71,7 @@ class Token:
             .not_valid_after(NOW + timedelta(days=9))
         )
         digest = None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
-        return read_der(builder.sign(key, digest).public_bytes(Encoding.DER))
+        return parse_der_certificate(builder.sign(key, digest).public_bytes(Encoding.DER))
 
     def open(self, kind: KeyKind) -> TokenKey:
         return open_token_key(self.module, token=self.label, label=kind.value, pin_file=self.pin)

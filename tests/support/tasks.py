@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
-from axis.envelope.types.folder import files_of, folder_of
-from axis.envelope.types.registry import State as TypeState
+from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
+from axis.envelope.types.registry import TypeVersionState
 from axis.store.engine import transaction
-from axis.store.messages import MessageRecord, add_messages, add_stories
-from axis.store.types import save_type, set_state
+from axis.store.messages import MessageRecord, insert_messages, insert_package_cases
+from axis.store.types import save_message_type, update_type_state
 from tests.support.report_rows import at, delivery, keep, package
 
 KEY = "VPCP-2026-00127"
@@ -19,8 +19,14 @@ KEY = "VPCP-2026-00127"
 def added(engine: sa.Engine, *names: str) -> None:
     with transaction(engine) as connection:
         for name in names:
-            save_type(connection, name, "1", files_of(folder_of(name, "1")), at=at("01 08:00"))
-            set_state(connection, name, "1", TypeState.ACTIVE, at=at("01 08:00"))
+            save_message_type(
+                connection,
+                name,
+                "1",
+                read_type_files(get_bundled_type_folder(name, "1")),
+                at=at("01 08:00"),
+            )
+            update_type_state(connection, name, "1", TypeVersionState.ACTIVE, at=at("01 08:00"))
 
 
 def said(
@@ -29,7 +35,7 @@ def said(
     """A message of the task, which every receiver has confirmed at once."""
     own = package(by, at(when), kind="task", business_type=None, sign=KEY)
     sent = [
-        delivery(own, one, place, confirmed_at=at(when), state=State.CONFIRMED)
+        delivery(own, one, place, confirmed_at=at(when), state=DeliveryState.CONFIRMED)
         for place, one in enumerate(to)
     ]
     keep(engine, own, *sent)
@@ -45,6 +51,6 @@ def said(
         due_at=at(due) if due else None,
     )
     with transaction(engine) as connection:
-        add_messages(connection, [message])
-        add_stories(connection, {own.id: [("task", KEY)]})
+        insert_messages(connection, [message])
+        insert_package_cases(connection, {own.id: [("task", KEY)]})
     return own, sent

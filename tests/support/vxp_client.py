@@ -14,8 +14,8 @@ from urllib.parse import urlsplit
 import httpx
 import pytest
 
-from adapters.vxp.hashfile import short_hex
-from adapters.vxp.signature import sign_text
+from adapters.vxp.hashfile import format_short_hex
+from adapters.vxp.signature import compute_header_hmac
 from tests.support.http import PLAIN
 
 Header = tuple[str, str]
@@ -38,7 +38,7 @@ def signed_headers(parameters: dict[str, str], secret: bytes) -> list[Header]:
         *((f"XroadVnpt-{name}", value) for name, value in parameters.items()),
         ("XroadVnpt-sign-header-key", ";".join(parameters)),
         ("XroadVnpt-sign-header", text),
-        ("XroadVnpt-hash-header", sign_text(secret, text.encode())),
+        ("XroadVnpt-hash-header", compute_header_hmac(secret, text.encode())),
         *UNSIGNED,
     ]
 
@@ -83,7 +83,7 @@ class JavaClient:
             **{"from": sender},
             servicetype="eDoc",
             messagetype=kind,
-            **({"hash_file": short_hex(hashlib.sha256(package).digest())} | parameters),
+            **({"hash_file": format_short_hex(hashlib.sha256(package).digest())} | parameters),
         )
         assert answer.status_code == 200, answer.text
         return answer.json()

@@ -7,10 +7,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from axis.directory.values import ReceivesBy
+from axis.directory.values import ReceiveMethod
 from axis.store.engine import transaction
-from axis.store.systems import connect_system
-from axis.store.trust import set_signature_policy
+from axis.store.systems import insert_connected_system
+from axis.store.trust import save_signature_policy
 from axis.trust.registry import SignaturePolicy
 from tests.support.gateway import Gateway, gateway_of
 from tests.support.installation import SYSTEM_OF, Installation
@@ -26,17 +26,17 @@ SECRET = b"axis-test-secret"
 def own(axis_on_postgresql: Installation) -> Installation:
     """The small axis; the captured requests' system acts for all offices, and may send unsigned."""
     axis, now = axis_on_postgresql, datetime.now(UTC)
-    connect_system(
+    insert_connected_system(
         axis.engine,
         SYSTEM,
         SYSTEM_OF,
         name="eOffice thử nghiệm",
-        receives_by=ReceivesBy.POLL,
+        receives_by=ReceiveMethod.POLL,
         by="test",
         at=now,
     )
     with transaction(axis.engine) as connection:
-        set_signature_policy(
+        save_signature_policy(
             connection,
             SYSTEM,
             SignaturePolicy.LEGACY_UNSIGNED,

@@ -21,7 +21,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from cryptography.x509.oid import NameOID
 
-from adapters.tools.chaos.endpoint import SIGNS_CERTIFICATES
+from adapters.tools.chaos.endpoint import CA_KEY_USAGE
 from tests.support.paths import CHECKOUT
 
 PAGE = CHECKOUT / "docs/integrate/webhook.md"
@@ -146,7 +146,7 @@ def make_certificate(folder: Path, host: str) -> Path:
         .not_valid_after(now + timedelta(days=1))
         .add_extension(x509.SubjectAlternativeName([x509.IPAddress(ip_address(host))]), False)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(SIGNS_CERTIFICATES, critical=True)
+        .add_extension(CA_KEY_USAGE, critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )

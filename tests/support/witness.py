@@ -11,9 +11,9 @@ import uvicorn
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from axis.ledger.note import COSIGNATURE, NoteSigner
-from axis.services.ledger.witness.app import make_app
-from axis.services.ledger.witness.records import open_records
-from axis.services.ledger.witness.witness import Witness
+from axis.services.ledger.witness.app import create_witness_app
+from axis.services.ledger.witness.records import open_witness_database
+from axis.services.ledger.witness.witness import CheckpointWitness
 
 AT = datetime(2026, 11, 21, 20, 0, tzinfo=UTC)
 SIGNER = NoteSigner("witness.example", Ed25519PrivateKey.from_private_bytes(b"w" * 32), COSIGNATURE)
@@ -23,10 +23,12 @@ class Served:
     """A witness behind a real HTTP server on a free port."""
 
     def __init__(self, folder: Path, *, logs: list[NoteSigner]) -> None:
-        self.records = open_records(str(folder / "witness.db"))
-        witness = Witness(self.records, SIGNER, [log.verifier for log in logs], lambda: AT)
+        self.records = open_witness_database(str(folder / "witness.db"))
+        witness = CheckpointWitness(
+            self.records, SIGNER, [log.verifier for log in logs], lambda: AT
+        )
         config = uvicorn.Config(
-            make_app(witness, SIGNER.verifier), port=0, log_level="error", ws="none"
+            create_witness_app(witness, SIGNER.verifier), port=0, log_level="error", ws="none"
         )
         self.server = uvicorn.Server(config)
         self.thread = threading.Thread(target=self.server.run)

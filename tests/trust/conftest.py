@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from axis.trust.material import Material, load_material
-from axis.trust.pki import KeyKind, init_authority, issue
-from axis.trust.sign import Signer, signer_of
-from axis.trust.values import Shape
+from axis.trust.material import TrustMaterial, load_trust_material
+from axis.trust.pki import KeyKind, init_authority, issue_certificate
+from axis.trust.sign import Signer, create_signer
+from axis.trust.values import SignatureShape
 from tests.support.signing import NOW, Office
 from tests.support.softhsm import certificates, fresh, token
 
@@ -25,9 +25,9 @@ def authority(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="session")
-def material(authority: Path) -> Material:
+def material(authority: Path) -> TrustMaterial:
     """The anchors, intermediates and fresh CRLs of that authority."""
-    return load_material(authority)
+    return load_trust_material(authority)
 
 
 @pytest.fixture(scope="session")
@@ -35,8 +35,8 @@ def offices(authority: Path) -> dict[KeyKind, Office]:
     """An office for each kind of key."""
     made = {}
     for kind in KeyKind:
-        key, certificate = issue(authority, name=f"Cơ quan {kind}", now=NOW, kind=kind)
-        made[kind] = Office(signer_of(key, certificate), certificate, authority)
+        key, certificate = issue_certificate(authority, name=f"Cơ quan {kind}", now=NOW, kind=kind)
+        made[kind] = Office(create_signer(key, certificate), certificate, authority)
     return made
 
 
@@ -49,11 +49,13 @@ def office(offices: dict[KeyKind, Office]) -> Office:
 @pytest.fixture(scope="session")
 def other(authority: Path) -> Signer:
     """Another office of the same authority."""
-    key, certificate = issue(authority, name="Cơ quan khác", now=NOW, kind=KeyKind.RSA2048)
-    return signer_of(key, certificate)
+    key, certificate = issue_certificate(
+        authority, name="Cơ quan khác", now=NOW, kind=KeyKind.RSA2048
+    )
+    return create_signer(key, certificate)
 
 
-@pytest.fixture(params=list(Shape))
-def shape(request: pytest.FixtureRequest) -> Shape:
+@pytest.fixture(params=list(SignatureShape))
+def shape(request: pytest.FixtureRequest) -> SignatureShape:
     """Both signature shapes."""
-    return Shape(request.param)
+    return SignatureShape(request.param)

@@ -16,7 +16,13 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import load_der_public_key
 from lxml import etree
 
-from axis.trust.algorithms import ENVELOPED, METHODS, PublicKey, fits, is_signature
+from axis.trust.algorithms import (
+    ENVELOPED_TRANSFORM,
+    SIGNATURE_METHODS,
+    PublicKey,
+    is_key_compatible,
+    is_valid_signature,
+)
 from tests.support.signing import DS
 
 DS11 = "http://www.w3.org/2009/xmldsig11#"
@@ -56,16 +62,16 @@ def verify(data: bytes, given: PublicKey | None = None) -> bool:
     info = signature.find(f"{{{DS}}}SignedInfo")
     assert info is not None
     uri = info.find(f"{{{DS}}}SignatureMethod").get("Algorithm")
-    if uri not in METHODS:
+    if uri not in SIGNATURE_METHODS:
         raise UnsupportedError(f"method {uri}")
-    method = METHODS[uri]
+    method = SIGNATURE_METHODS[uri]
     keys = [given] if given is not None else _keys(signature)
-    keys = [key for key in keys if fits(method, key)]
+    keys = [key for key in keys if is_key_compatible(method, key)]
     if not keys:
         raise UnsupportedError("no key of the method's kind in KeyInfo")
     value = base64.b64decode(signature.findtext(f"{{{DS}}}SignatureValue", ""))
     signed = _c14n(info, info.find(f"{{{DS}}}CanonicalizationMethod"))
-    if not any(is_signature(method, key, value, signed) for key in keys):
+    if not any(is_valid_signature(method, key, value, signed) for key in keys):
         return False
     return all(
         _reference(root, signature, reference) for reference in info.iter(f"{{{DS}}}Reference")
@@ -87,7 +93,7 @@ def _reference(root: etree._Element, signature: etree._Element, reference: etree
     method: etree._Element | None = None
     for transform in reference.iter(f"{{{DS}}}Transform"):
         name = transform.get("Algorithm")
-        if name == ENVELOPED:
+        if name == ENVELOPED_TRANSFORM:
             target = _without(root, target, signature)
         elif name in C14N:
             method = transform

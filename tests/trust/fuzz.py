@@ -23,19 +23,19 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.serialization import Encoding, pkcs7
 
-from axis.envelope.limits import Limits
-from axis.envelope.unzip import Archive
+from axis.envelope.limits import PackageLimits
+from axis.envelope.unzip import BoundedZipArchive
 from axis.errors import AxisError
-from axis.trust.certificates import read_all
-from axis.trust.inspection.inspect import inspect
-from axis.trust.lexical import LexicalError, tokens
-from axis.trust.links import link_of
-from axis.trust.material import load_material, read_crl
-from axis.trust.ocsp import read_answers
-from axis.trust.path import PathJudge, judge_of
-from axis.trust.pki import init_authority, issue
-from axis.trust.sign import sign, signer_of
-from axis.trust.values import Shape
+from axis.trust.certificates import parse_certificates
+from axis.trust.inspection.inspect import inspect_package
+from axis.trust.lexical import LexicalError, tokenize_xml
+from axis.trust.links import parse_path_certificate
+from axis.trust.material import load_trust_material, read_crl
+from axis.trust.ocsp import parse_ocsp_response
+from axis.trust.path import PathValidator, get_path_validator
+from axis.trust.pki import init_authority, issue_certificate
+from axis.trust.sign import create_signer, sign_package
+from axis.trust.values import SignatureShape
 from tests.support.cpu_time import least_cpu_s
 from tests.support.signing import package
 
@@ -82,32 +82,35 @@ def mutate(data: bytes, chance: random.Random) -> bytes:
 def targets(folder: Path) -> dict[str, tuple[list[bytes], Callable[[bytes], object]]]:
     """Return what is read from outside: samples, and the function that reads them."""
     init_authority(folder, now=NOW)
-    key, certificate = issue(folder, name="Cơ quan", now=NOW)
-    signer = signer_of(key, certificate)
+    key, certificate = issue_certificate(folder, name="Cơ quan", now=NOW)
+    signer = create_signer(key, certificate)
     small = {"a": b"x", "b": b"%PDF"}
-    material = load_material(folder)
+    material = load_trust_material(folder)
 
     def examine(body: bytes) -> None:
-        inspection = inspect(body, limits=Limits(), second_opinion=True)
+        inspection = inspect_package(body, limits=PackageLimits(), second_opinion=True)
         inspection.verified()
 
     def certificates(data: bytes) -> None:
-        for certificate in read_all(data, source="fuzz"):
-            link = link_of(certificate)
-            judge_of(material).find(link, NOW, judge_of(material).rules)
+        for certificate in parse_certificates(data, source="fuzz"):
+            link = parse_path_certificate(certificate)
+            get_path_validator(material).find(link, NOW, get_path_validator(material).rules)
 
     def lists(data: bytes) -> None:
         broken = replace(material, crls=(read_crl(data, source="fuzz"), *material.crls))
-        PathJudge(broken).judge(certificate, NOW)
+        PathValidator(broken).judge(certificate, NOW)
 
     def unpack(data: bytes) -> None:
-        archive = Archive(io.BytesIO(data))
+        archive = BoundedZipArchive(io.BytesIO(data))
         for entry in archive.entries:
             for _ in archive.unpack(entry):
                 pass
 
     return {
-        "package": ([sign(package(small), signer, shape) for shape in Shape], examine),
+        "package": (
+            [sign_package(package(small), signer, shape) for shape in SignatureShape],
+            examine,
+        ),
         "certificate": (
             [
                 certificate.der,
@@ -120,8 +123,11 @@ def targets(folder: Path) -> dict[str, tuple[list[bytes], Callable[[bytes], obje
             [path.read_bytes() for path in (folder / "crls").iterdir()],
             lists,
         ),
-        "ocsp": ([b"0\x82\x01\x00" + bytes(300)], lambda data: read_answers(data, source="fuzz")),
-        "tokens": ([package(small)], tokens),
+        "ocsp": (
+            [b"0\x82\x01\x00" + bytes(300)],
+            lambda data: parse_ocsp_response(data, source="fuzz"),
+        ),
+        "tokens": ([package(small)], tokenize_xml),
         "zip": ([_zip(small), _zip({"a.pdf": bytes(9000)})], unpack),
     }
 

@@ -17,23 +17,29 @@ from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from axis.errors import AxisError
-from axis.trust.algorithms import METHODS, Family, Method, fits, is_signature
-from axis.trust.certificates import Certificate, read_der
+from axis.trust.algorithms import (
+    SIGNATURE_METHODS,
+    KeyFamily,
+    SignatureMethod,
+    is_key_compatible,
+    is_valid_signature,
+)
+from axis.trust.certificates import Certificate, parse_der_certificate
 from axis.trust.keys import PrivateKey
-from axis.trust.pki import KeyKind, issue
+from axis.trust.pki import KeyKind, issue_certificate
 from tests.support.signing import NOW, Office, package, verdict
 from tests.trust.forge import WHOLE, forge
 
 MESSAGE = "Công văn số 7816/VPCP-TTĐT".encode()
 RSA = {KeyKind.RSA2048, KeyKind.RSA3072}
 KINDS = {
-    Family.RSA: RSA,
-    Family.RSA_PSS: RSA,
-    Family.ECDSA: {KeyKind.P256, KeyKind.P384},
-    Family.ED25519: {KeyKind.ED25519},
+    KeyFamily.RSA: RSA,
+    KeyFamily.RSA_PSS: RSA,
+    KeyFamily.ECDSA: {KeyKind.P256, KeyKind.P384},
+    KeyFamily.ED25519: {KeyKind.ED25519},
 }
 #: Beside the value that the library makes.
-ALSO_RIGHT = {Family.RSA: {"the padding of the standard"}, Family.ECDSA: {"n - s"}}
+ALSO_RIGHT = {KeyFamily.RSA: {"the padding of the standard"}, KeyFamily.ECDSA: {"n - s"}}
 #: The order of each group: FIPS 186-5 with SP 800-186, RFC 8032 §5.1.
 ORDERS = {
     "secp256r1": 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551,
@@ -50,13 +56,15 @@ OIDS = {
 
 @pytest.fixture(scope="module")
 def issued(authority) -> dict[KeyKind, tuple[PrivateKey, Certificate]]:
-    return {kind: issue(authority, name="Cơ quan", now=NOW, kind=kind) for kind in KeyKind}
+    return {
+        kind: issue_certificate(authority, name="Cơ quan", now=NOW, kind=kind) for kind in KeyKind
+    }
 
 
-def sign(method: Method, key: PrivateKey, message: bytes = MESSAGE) -> bytes:
+def sign(method: SignatureMethod, key: PrivateKey, message: bytes = MESSAGE) -> bytes:
     """Return the right value."""
     match key:
-        case rsa.RSAPrivateKey() if method.family is Family.RSA_PSS:
+        case rsa.RSAPrivateKey() if method.family is KeyFamily.RSA_PSS:
             assert method.hash
             scheme = padding.PSS(padding.MGF1(method.hash), method.hash.digest_size)
             return key.sign(message, scheme, method.hash)
@@ -189,14 +197,14 @@ def eddsa(key: ed25519.Ed25519PrivateKey) -> dict[str, bytes]:
     }
 
 
-def values(method: Method, key: PrivateKey) -> Mapping[str, bytes]:
+def values(method: SignatureMethod, key: PrivateKey) -> Mapping[str, bytes]:
     value = sign(method, key)
     signatures = wrong_for_all(value)
     signatures["of another message"] = sign(method, key, MESSAGE + b" ")
     signatures |= {
         f"by {uri}": sign(other, key)
-        for uri, other in METHODS.items()
-        if other is not method and fits(other, key.public_key())
+        for uri, other in SIGNATURE_METHODS.items()
+        if other is not method and is_key_compatible(other, key.public_key())
     }
     match key:
         case rsa.RSAPrivateKey():
@@ -204,7 +212,7 @@ def values(method: Method, key: PrivateKey) -> Mapping[str, bytes]:
             signatures |= wrong_for_rsa(key, value)
             signatures |= (
                 pkcs1(key, method.hash.name)
-                if method.family is Family.RSA
+                if method.family is KeyFamily.RSA
                 else pss(key, method.hash)
             )
         case ec.EllipticCurvePrivateKey():
@@ -215,13 +223,13 @@ def values(method: Method, key: PrivateKey) -> Mapping[str, bytes]:
     return signatures | {"right": value}
 
 
-@pytest.mark.parametrize("uri", METHODS)
+@pytest.mark.parametrize("uri", SIGNATURE_METHODS)
 def test_of_all_values_only_the_right_one_is_accepted(
     uri: str,
     issued: dict[KeyKind, tuple[PrivateKey, Certificate]],
     offices: dict[KeyKind, Office],
 ) -> None:
-    method = METHODS[uri]
+    method = SIGNATURE_METHODS[uri]
     expected = {"right"} | ALSO_RIGHT.get(method.family, set())
     for kind in KINDS[method.family]:
         key, public = issued[kind][0], issued[kind][1].key
@@ -229,23 +237,27 @@ def test_of_all_values_only_the_right_one_is_accepted(
         accepted = {
             name
             for name, value in signatures.items()
-            if is_signature(method, public, value, MESSAGE)
+            if is_valid_signature(method, public, value, MESSAGE)
         }
         assert accepted == expected, kind
-        assert not is_signature(method, offices[kind].certificate.key, signatures["right"], MESSAGE)
+        assert not is_valid_signature(
+            method, offices[kind].certificate.key, signatures["right"], MESSAGE
+        )
         for changed in (b"", MESSAGE[:-1], MESSAGE + b"\0", MESSAGE.upper()):
-            assert not is_signature(method, public, signatures["right"], changed)
+            assert not is_valid_signature(method, public, signatures["right"], changed)
 
 
-@pytest.mark.parametrize("uri", METHODS)
+@pytest.mark.parametrize("uri", SIGNATURE_METHODS)
 def test_a_package_may_be_signed_by_each_method_with_its_kind_of_key(
     uri: str, issued: dict[KeyKind, tuple[PrivateKey, Certificate]]
 ) -> None:
-    method = METHODS[uri]
+    method = SIGNATURE_METHODS[uri]
     answers = {}
     for kind, (key, certificate) in issued.items():
         methods = [
-            method for method in (method, *METHODS.values()) if fits(method, key.public_key())
+            method
+            for method in (method, *SIGNATURE_METHODS.values())
+            if is_key_compatible(method, key.public_key())
         ]
         form = WHOLE.but(
             method=f'<SignatureMethod Algorithm="{uri}"/>',
@@ -266,4 +278,4 @@ def test_a_certificate_whose_key_is_on_no_curve_is_not_read(
     changed = certificate.der.replace(point, point[:-1] + bytes([point[-1] ^ 1]))
     assert changed != certificate.der
     with pytest.raises(AxisError, match=r"^certificate\.unreadable:"):
-        read_der(changed)
+        parse_der_certificate(changed)

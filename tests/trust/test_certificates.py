@@ -17,17 +17,23 @@ from cryptography.hazmat.primitives.serialization import (
 
 from axis.errors import AxisError
 from axis.services.certificates.files import find_certificates
-from axis.trust.certificates import Certificate, read_all, read_der, read_each, read_one
+from axis.trust.certificates import (
+    Certificate,
+    parse_certificates,
+    parse_der_certificate,
+    parse_leaf_certificate,
+    parse_leaf_certificates,
+)
 from axis.trust.keys import load_key
-from axis.trust.pki import issue
+from axis.trust.pki import issue_certificate
 from tests.support.signing import NOW
 
 
 @pytest.fixture(scope="module")
 def files(authority) -> dict[str, bytes]:
-    key, certificate = issue(authority, name="Cơ quan", now=NOW)
+    key, certificate = issue_certificate(authority, name="Cơ quan", now=NOW)
     office_certificate = certificate.x509
-    (chain,) = read_all(
+    (chain,) = parse_certificates(
         (authority / "intermediates" / "issuing.pem").read_bytes(), source="issuing"
     )
     both = [chain, office_certificate]
@@ -53,7 +59,7 @@ def files(authority) -> dict[str, bytes]:
 def test_the_owner_s_certificate_is_found_in_each_kind_of_file(
     files: dict[str, bytes], kind: str
 ) -> None:
-    assert read_one(files[kind], source=kind).sha256 == files["sha256"]
+    assert parse_leaf_certificate(files[kind], source=kind).sha256 == files["sha256"]
 
 
 def test_pem_is_read_as_mail_notepad_and_windows_leave_it(files: dict[str, bytes]) -> None:
@@ -70,10 +76,10 @@ def test_pem_is_read_as_mail_notepad_and_windows_leave_it(files: dict[str, bytes
     ):
         for encoding in ("utf-8-sig", "utf-16"):
             data = text.encode(encoding)
-            assert read_one(data, source="test").sha256 == files["sha256"], text
-    assert read_one(files["der"] + b"\r\n", source="test").sha256 == files["sha256"]
+            assert parse_leaf_certificate(data, source="test").sha256 == files["sha256"], text
+    assert parse_leaf_certificate(files["der"] + b"\r\n", source="test").sha256 == files["sha256"]
     damaged = pem.replace("MII", "AAA", 1)
-    broken, good = read_each((damaged + pem).encode("utf-16"), source="test")
+    broken, good = parse_leaf_certificates((damaged + pem).encode("utf-16"), source="test")
     assert isinstance(broken, AxisError)
     assert isinstance(good, Certificate)
 
@@ -89,7 +95,7 @@ def test_pem_is_read_as_mail_notepad_and_windows_leave_it(files: dict[str, bytes
 )
 def test_what_a_file_is_instead_is_named(data: bytes, problem: str, kind: str | None) -> None:
     with pytest.raises(AxisError) as caught:
-        read_one(data, source="test")
+        parse_leaf_certificate(data, source="test")
     assert (caught.value.facts["problem"], caught.value.facts["kind"]) == (problem, kind)
 
 
@@ -134,10 +140,13 @@ def test_a_list_names_certificates_as_people_do(files: dict[str, bytes], tmp_pat
 
 
 def test_a_p12_needs_its_password(files: dict[str, bytes]) -> None:
-    assert read_one(files["p12"], source="p12", password=b"secret").sha256 == files["sha256"]
+    assert (
+        parse_leaf_certificate(files["p12"], source="p12", password=b"secret").sha256
+        == files["sha256"]
+    )
     for password in (None, b"wrong"):
         with pytest.raises(AxisError) as caught:
-            read_one(files["p12"], source="p12", password=password)
+            parse_leaf_certificate(files["p12"], source="p12", password=password)
         assert caught.value.code == "certificate.unreadable"
         assert caught.value.facts["problem"] == "certificate.password"
 
@@ -149,21 +158,21 @@ def test_a_p12_needs_its_password(files: dict[str, bytes]) -> None:
 )  # fmt: skip
 def test_what_is_no_certificate_is_refused(data: bytes) -> None:
     with pytest.raises(AxisError) as caught:
-        read_all(data, source="test")
+        parse_certificates(data, source="test")
     assert caught.value.code == "certificate.unreadable"
 
 
 def test_two_offices_in_one_file_are_refused(files: dict[str, bytes], authority) -> None:
-    other = issue(authority, name="Khác", now=NOW)[1]
+    other = issue_certificate(authority, name="Khác", now=NOW)[1]
     with pytest.raises(AxisError) as caught:
-        read_one(files["pem"] + other.x509.public_bytes(Encoding.PEM), source="both")
+        parse_leaf_certificate(files["pem"] + other.x509.public_bytes(Encoding.PEM), source="both")
     assert caught.value.code == "certificate.unreadable"
     assert caught.value.facts["problem"] == "certificate.several"
 
 
 def test_a_certificate_of_a_signature_is_bounded(files: dict[str, bytes]) -> None:
-    assert read_der(files["der"]) is read_der(files["der"])
+    assert parse_der_certificate(files["der"]) is parse_der_certificate(files["der"])
     for data in (files["der"] + bytes(20_000), files["der"][:-1], files["der"] + b"\x00"):
         with pytest.raises(AxisError) as caught:
-            read_der(data)
+            parse_der_certificate(data)
         assert caught.value.code == "certificate.unreadable"

@@ -8,9 +8,9 @@ import re
 import pytest
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from axis.trust.pki import KeyKind, issue
-from axis.trust.sign import sign
-from axis.trust.values import Shape
+from axis.trust.pki import KeyKind, issue_certificate
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureShape
 from tests.support.signing import DS, NOW, Office, package, verdict
 from tests.trust.forge import WHOLE, forge, manifest_form
 
@@ -32,9 +32,9 @@ P256_ORDER = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
     ],
 )
 def test_spellings_that_mean_the_same_pass(
-    office: Office, shape: Shape, old: bytes, new: bytes
+    office: Office, shape: SignatureShape, old: bytes, new: bytes
 ) -> None:
-    body = sign(package(), office.signer, shape)
+    body = sign_package(package(), office.signer, shape)
     assert old in body
     assert verdict(body.replace(old, new, 1)) == "passed"
 
@@ -48,20 +48,22 @@ def test_spellings_that_mean_the_same_pass(
     ],
 )
 def test_other_versions_and_encodings_do_not(
-    office: Office, shape: Shape, old: bytes, new: bytes, expected: str
+    office: Office, shape: SignatureShape, old: bytes, new: bytes, expected: str
 ) -> None:
-    assert verdict(sign(package(), office.signer, shape).replace(old, new, 1)) == expected
+    assert verdict(sign_package(package(), office.signer, shape).replace(old, new, 1)) == expected
 
 
-def test_line_ends_of_another_system_change_no_text(office: Office, shape: Shape) -> None:
-    body = sign(package(), office.signer, shape)
+def test_line_ends_of_another_system_change_no_text(office: Office, shape: SignatureShape) -> None:
+    body = sign_package(package(), office.signer, shape)
     assert verdict(body.replace(b"\n", b"\r\n")) == "passed"
 
 
-def test_both_signs_of_s_are_accepted(offices: dict[KeyKind, Office], shape: Shape) -> None:
+def test_both_signs_of_s_are_accepted(
+    offices: dict[KeyKind, Office], shape: SignatureShape
+) -> None:
     import base64
 
-    body = sign(package(), offices[KeyKind.P256].signer, shape)
+    body = sign_package(package(), offices[KeyKind.P256].signer, shape)
     match = re.search(rb"<ds:SignatureValue>([^<]+)<", body)
     assert match is not None
     value = base64.b64decode(match.group(1))
@@ -71,12 +73,14 @@ def test_both_signs_of_s_are_accepted(offices: dict[KeyKind, Office], shape: Sha
     assert verdict(body.replace(match.group(1), other)) == "passed"
 
 
-def test_ecdsa_values_in_der_are_refused(offices: dict[KeyKind, Office], shape: Shape) -> None:
+def test_ecdsa_values_in_der_are_refused(
+    offices: dict[KeyKind, Office], shape: SignatureShape
+) -> None:
     import base64
 
     from cryptography.hazmat.primitives.asymmetric.utils import encode_dss_signature
 
-    body = sign(package(), offices[KeyKind.P256].signer, shape)
+    body = sign_package(package(), offices[KeyKind.P256].signer, shape)
     match = re.search(rb"<ds:SignatureValue>([^<]+)<", body)
     assert match is not None
     value = base64.b64decode(match.group(1))
@@ -86,7 +90,7 @@ def test_ecdsa_values_in_der_are_refused(offices: dict[KeyKind, Office], shape: 
 
 
 def test_references_of_the_manifest_shape_come_in_any_order(authority) -> None:
-    key, certificate = issue(authority, name="Cơ quan", now=NOW)
+    key, certificate = issue_certificate(authority, name="Cơ quan", now=NOW)
     assert isinstance(key, rsa.RSAPrivateKey)
     files = {"a-1": b"one", "a-2": b"two"}
     form = manifest_form(files)
@@ -102,15 +106,15 @@ def test_references_of_the_manifest_shape_come_in_any_order(authority) -> None:
 
 @pytest.mark.parametrize("prefix", ["ds", "sig"])
 def test_a_prefix_declared_above_the_signature_passes(
-    office: Office, shape: Shape, prefix: str
+    office: Office, shape: SignatureShape, prefix: str
 ) -> None:
     declared = f'<edXML xmlns:{prefix}="{DS}" xmlns'.encode()
     unsigned = package().replace(b"<edXML xmlns", declared, 1)
-    assert verdict(sign(unsigned, office.signer, shape)) == "passed"
+    assert verdict(sign_package(unsigned, office.signer, shape)) == "passed"
 
 
 def test_ids_inside_the_signature_pass_in_the_whole_shape(authority) -> None:
-    key, certificate = issue(authority, name="Cơ quan", now=NOW)
+    key, certificate = issue_certificate(authority, name="Cơ quan", now=NOW)
     assert isinstance(key, rsa.RSAPrivateKey)
     form = WHOLE.but(
         signature_attributes=' Id="sig-1"',
@@ -121,19 +125,19 @@ def test_ids_inside_the_signature_pass_in_the_whole_shape(authority) -> None:
 
 
 def test_an_attribute_of_the_signature_s_namespace_above_it_is_refused_by_name(
-    office: Office, shape: Shape
+    office: Office, shape: SignatureShape
 ) -> None:
     unsigned = package().replace(
         b"<edXML:edXMLHeader>", f'<edXML:edXMLHeader xmlns:ds="{DS}" ds:x="y">'.encode(), 1
     )
-    body = sign(unsigned, office.signer, shape)
+    body = sign_package(unsigned, office.signer, shape)
     assert verdict(body).split(".")[0] in ("schema", "signature", "passed")
 
 
 @pytest.mark.parametrize("count", [0, 1, 1000])
 def test_as_many_attachments_as_are_allowed_are_covered(office: Office, count: int) -> None:
     contents = {f"a-{number}": b"x" for number in range(count)}
-    for shape in Shape:
-        body = sign(package(contents), office.signer, shape)
+    for shape in SignatureShape:
+        body = sign_package(package(contents), office.signer, shape)
         code = verdict(body)
         assert code == "passed" or code.startswith(("envelope.", "attachment.")), (shape, code)

@@ -25,11 +25,11 @@ import cli
 from axis.store.engine import open_engine
 from axis.store.tables import METADATA
 from axis.store.tables.trust import CERTIFICATE
-from axis.trust.certificates import read_one
+from axis.trust.certificates import parse_leaf_certificate
 from axis.trust.file_problems import find_file_problems
 from axis.trust.keys import load_key
 from axis.trust.material import TrustFolder
-from axis.trust.pki import init_authority, issue_into, revoke, write_crls
+from axis.trust.pki import init_authority, issue_certificate_files, revoke_certificate, write_crls
 from tests.support.authority import crl, make, malformed, usage
 from tests.support.signing import package
 
@@ -69,7 +69,7 @@ def axis(
 def ca(tmp_path: Path) -> Path:
     folder = tmp_path / "ca"
     init_authority(folder, now=datetime.now(UTC))
-    issue_into(folder, name="Văn phòng Chính phủ", code="G22", now=datetime.now(UTC))
+    issue_certificate_files(folder, name="Văn phòng Chính phủ", code="G22", now=datetime.now(UTC))
     return folder
 
 
@@ -175,7 +175,7 @@ def test_a_package_is_judged_at_the_instant_that_is_asked_for(
     axis: Call, ca: Path, signed: Path
 ) -> None:
     office = ca / "offices" / "G22.pem"
-    certificate = read_one(office.read_bytes(), source="test")
+    certificate = parse_leaf_certificate(office.read_bytes(), source="test")
     late = (certificate.not_after + timedelta(days=1)).isoformat()
     early = (certificate.not_before - timedelta(days=1)).isoformat()
     for at, expected in ((late, "certificate.expired"), (early, "certificate.not-yet-valid")):
@@ -187,7 +187,7 @@ def test_a_package_is_judged_at_the_instant_that_is_asked_for(
 def test_a_certificate_that_is_not_the_pinned_one_is_refused(
     axis: Call, ca: Path, signed: Path
 ) -> None:
-    other, _ = issue_into(ca, name="Khác", code="H49", now=datetime.now(UTC))
+    other, _ = issue_certificate_files(ca, name="Khác", code="H49", now=datetime.now(UTC))
     code, out, _ = axis("envelope", "verify", signed, "--pin", other, "--json")
     assert (code, rows(out)[0]["code"]) == (1, "certificate.unregistered")
 
@@ -269,8 +269,8 @@ def test_an_authority_is_not_registered_as_a_signer(axis: Call, ca: Path) -> Non
 
 
 def test_a_revoked_certificate_is_refused(axis: Call, ca: Path, signed: Path) -> None:
-    certificate = read_one((ca / "offices" / "G22.pem").read_bytes(), source="test")
-    revoke(ca, certificate, now=datetime.now(UTC) - timedelta(minutes=1))
+    certificate = parse_leaf_certificate((ca / "offices" / "G22.pem").read_bytes(), source="test")
+    revoke_certificate(ca, certificate, now=datetime.now(UTC) - timedelta(minutes=1))
     code, out, _ = axis("envelope", "verify", signed, "--trust", ca, "--json")
     assert (code, rows(out)[0]["code"]) == (1, "certificate.revoked")
 
@@ -369,7 +369,7 @@ def test_a_list_of_certificates_registers_all_that_can_be_used(
     offices = "code,name,level\nG22,Văn phòng Chính phủ,central\nH49,UBND tỉnh Mẫu,provincial\n"
     (tmp_path / "offices.csv").write_text(offices)
     assert axis("office", "import", "offices.csv")[0] == 0
-    issue_into(ca, name="UBND tỉnh Mẫu", code="H49", now=datetime.now(UTC))
+    issue_certificate_files(ca, name="UBND tỉnh Mẫu", code="H49", now=datetime.now(UTC))
     (ca / "offices/broken.cer").write_bytes(b"\x30\x82 no certificate")
     listed = "Mã cơ quan;Tệp chứng thư\nG22;offices\\G22.pem\nH49;offices/broken.cer\n"
     (ca / "list.csv").write_bytes((listed + "H50;offices/H49.pem\nH49;\n").encode("utf-16"))
@@ -400,7 +400,7 @@ def test_a_package_is_signed_and_mended_with_a_p12_file(
     axis: Call, ca: Path, tmp_path: Path
 ) -> None:
     key = load_key(ca / "offices/G22.key")
-    certificate = read_one((ca / "offices/G22.pem").read_bytes(), source="G22")
+    certificate = parse_leaf_certificate((ca / "offices/G22.pem").read_bytes(), source="G22")
     store = tmp_path / "office.p12"
     store.touch(mode=0o600)
     store.write_bytes(
@@ -427,7 +427,7 @@ def test_real_seals_are_registered_with_the_state_of_their_path(
 ) -> None:
     government, certs = shared / "data" / "government", tmp_path / "home" / "certs"
     seal = government / "seals" / "ministry-of-education-g1.pem"
-    if read_one(seal.read_bytes(), source="seal").not_after < datetime.now(UTC):
+    if parse_leaf_certificate(seal.read_bytes(), source="seal").not_after < datetime.now(UTC):
         pytest.skip("the seal expired in April 2029")
     code, _, err = axis("cert", "register", seal)
     assert (code, "certificate.no-anchors" in err) == (0, True)

@@ -6,19 +6,19 @@ import random
 
 import pytest
 
-from axis.envelope.limits import Limits
+from axis.envelope.limits import PackageLimits
 from axis.envelope.tree import parse_tree
 from axis.errors import AxisError
-from axis.trust.canonical import canonical
-from axis.trust.inspection.inspect import inspect
-from axis.trust.sign import sign
-from axis.trust.values import Shape
+from axis.trust.canonical import canonicalize_element
+from axis.trust.inspection.inspect import inspect_package
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureShape
 from tests.support.signing import DS, Office, Q, package, tree
 
 CONTENTS = {"a-1": b"Noi dung cua tep dinh kem", "a-2": b"%PDF"}
 
 
-def readable(body: bytes, shape: Shape) -> tuple[bytes, dict[str, bytes]]:
+def readable(body: bytes, shape: SignatureShape) -> tuple[bytes, dict[str, bytes]]:
     """Return the canonical form of what is read, and the attachments that are apart from it."""
     root = tree(body)
     signature = next(root.iter(f"{{{DS}}}Signature"))
@@ -27,8 +27,8 @@ def readable(body: bytes, shape: Shape) -> tuple[bytes, dict[str, bytes]]:
     parent.remove(signature)
     if before is not None:
         before.tail = (before.tail or "") + (tail or "")
-    if shape is Shape.WHOLE:
-        return canonical(root), {}
+    if shape is SignatureShape.WHOLE:
+        return canonicalize_element(root), {}
     envelope = next(root.iter(f"{{{Q}}}edXMLEnvelope"))
     contents = {
         attachment.findtext(f"{{{Q}}}ContentId", "").strip().removeprefix("cid:"): b"".join(
@@ -36,13 +36,13 @@ def readable(body: bytes, shape: Shape) -> tuple[bytes, dict[str, bytes]]:
         )
         for attachment in root.iter(f"{{{Q}}}Attachment")
     }
-    return canonical(envelope), contents
+    return canonicalize_element(envelope), contents
 
 
 def refused(body: bytes, office: Office) -> str | None:
     """Return why the axis refuses a package; the registry knows the office's certificate only."""
     try:
-        verified = inspect(body, limits=Limits(), second_opinion=True).verified()
+        verified = inspect_package(body, limits=PackageLimits(), second_opinion=True).verified()
     except AxisError as error:
         return error.code
     known = verified.certificate_sha256 == office.certificate.sha256
@@ -54,9 +54,9 @@ def flip(body: bytes, at: int, bits: int) -> bytes:
 
 
 def test_flipping_any_byte_is_refused_or_changes_nothing_that_is_read(
-    office: Office, shape: Shape, capsys: pytest.CaptureFixture[str]
+    office: Office, shape: SignatureShape, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    body = sign(package(CONTENTS), office.signer, shape)
+    body = sign_package(package(CONTENTS), office.signer, shape)
     expected = readable(body, shape)
     chance = random.Random(shape)
     passed = []
@@ -81,9 +81,9 @@ def test_flipping_any_byte_is_refused_or_changes_nothing_that_is_read(
 
 @pytest.mark.parametrize("seed", range(4))
 def test_cutting_doubling_and_moving_bytes_is_refused_or_changes_nothing(
-    office: Office, shape: Shape, seed: int
+    office: Office, shape: SignatureShape, seed: int
 ) -> None:
-    body = sign(package(CONTENTS), office.signer, shape)
+    body = sign_package(package(CONTENTS), office.signer, shape)
     expected = readable(body, shape)[0]
     chance = random.Random(f"{seed}{shape}")
     for _ in range(300):
@@ -104,6 +104,6 @@ def test_cutting_doubling_and_moving_bytes_is_refused_or_changes_nothing(
             assert readable(changed, shape)[0] == expected
 
 
-def test_the_trees_of_both_parsers_are_the_same(office: Office, shape: Shape) -> None:
-    body = sign(package(CONTENTS), office.signer, shape)
-    assert canonical(parse_tree(body)) == canonical(tree(body))
+def test_the_trees_of_both_parsers_are_the_same(office: Office, shape: SignatureShape) -> None:
+    body = sign_package(package(CONTENTS), office.signer, shape)
+    assert canonicalize_element(parse_tree(body)) == canonicalize_element(tree(body))

@@ -15,10 +15,10 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from axis.errors import AxisError, Fault
-from axis.trust.pki import issue
-from axis.trust.values import Shape
-from axis.trust.verify import verify
+from axis.errors import AxisError, FaultCategory
+from axis.trust.pki import issue_certificate
+from axis.trust.values import SignatureShape
+from axis.trust.verify import verify_package_signature
 from tests.support.cpu_time import least_cpu_s
 from tests.support.signing import CONTENT, DS, NOW, package, tree
 from tests.trust.forge import BOTH, ENVELOPED, EXC, WHOLE, Form, forge, manifest_form
@@ -30,13 +30,13 @@ MORE7 = "http://www.w3.org/2007/05/xmldsig-more#"
 
 @pytest.fixture(scope="module")
 def signing(authority) -> tuple[rsa.RSAPrivateKey, bytes]:
-    key, certificate = issue(authority, name="Cơ quan xấu", now=NOW)
+    key, certificate = issue_certificate(authority, name="Cơ quan xấu", now=NOW)
     assert isinstance(key, rsa.RSAPrivateKey)
     return key, certificate.der
 
 
-def form_of(shape: Shape) -> Form:
-    return WHOLE if shape is Shape.WHOLE else manifest_form(FILES)
+def form_of(shape: SignatureShape) -> Form:
+    return WHOLE if shape is SignatureShape.WHOLE else manifest_form(FILES)
 
 
 def code_of(body: bytes) -> str:
@@ -44,9 +44,9 @@ def code_of(body: bytes) -> str:
 
     def read() -> None:
         try:
-            verify(tree(body))
+            verify_package_signature(tree(body))
         except AxisError as error:
-            assert error.fault is Fault.INPUT  # noqa: PT017
+            assert error.fault is FaultCategory.INPUT  # noqa: PT017
             codes.append(error.code)
         else:
             codes.append("passed")
@@ -283,7 +283,7 @@ FORBIDDEN: list[tuple[str, dict[str, object], str]] = [
 )
 def test_a_valid_signature_of_a_forbidden_form_is_refused(
     signing: tuple[rsa.RSAPrivateKey, bytes],
-    shape: Shape,
+    shape: SignatureShape,
     changes: dict[str, object],
     expected: str,
 ) -> None:
@@ -292,7 +292,10 @@ def test_a_valid_signature_of_a_forbidden_form_is_refused(
 
 
 def test_a_signature_leads_to_no_file_and_no_server(
-    signing: tuple[rsa.RSAPrivateKey, bytes], shape: Shape, tmp_path: Path, uncalled_url: str
+    signing: tuple[rsa.RSAPrivateKey, bytes],
+    shape: SignatureShape,
+    tmp_path: Path,
+    uncalled_url: str,
 ) -> None:
     file = tmp_path / "document.xml"
     file.write_text("<document/>")
@@ -304,7 +307,7 @@ def test_a_signature_leads_to_no_file_and_no_server(
 
 
 def test_the_forger_makes_signatures_that_pass(
-    signing: tuple[rsa.RSAPrivateKey, bytes], shape: Shape
+    signing: tuple[rsa.RSAPrivateKey, bytes], shape: SignatureShape
 ) -> None:
     """The negative control: without a forbidden change the same signer is believed."""
     assert code_of(forge(package(FILES), form_of(shape), *signing)) == "passed"
@@ -323,7 +326,7 @@ def test_the_forger_makes_signatures_that_pass(
     ],
 )
 def test_a_subject_name_and_an_issuer_serial_are_accepted_and_ignored(
-    signing: tuple[rsa.RSAPrivateKey, bytes], shape: Shape, key_info: str
+    signing: tuple[rsa.RSAPrivateKey, bytes], shape: SignatureShape, key_info: str
 ) -> None:
     assert code_of(forge(package(FILES), form_of(shape).but(key_info=key_info), *signing)) == (
         "passed"
@@ -332,7 +335,7 @@ def test_a_subject_name_and_an_issuer_serial_are_accepted_and_ignored(
 
 @pytest.mark.parametrize("name", ["sha384", "sha512"])
 def test_stronger_digests_are_accepted(
-    signing: tuple[rsa.RSAPrivateKey, bytes], shape: Shape, name: str
+    signing: tuple[rsa.RSAPrivateKey, bytes], shape: SignatureShape, name: str
 ) -> None:
     uri = {"sha384": f"{MORE}sha384", "sha512": "http://www.w3.org/2001/04/xmlenc#sha512"}[name]
     form = form_of(shape).but(
@@ -343,7 +346,7 @@ def test_stronger_digests_are_accepted(
 
 
 def test_a_key_of_the_attacker_beside_a_certificate_of_another_is_refused(
-    signing: tuple[rsa.RSAPrivateKey, bytes], office, shape: Shape
+    signing: tuple[rsa.RSAPrivateKey, bytes], office, shape: SignatureShape
 ) -> None:
     body = forge(package(FILES), form_of(shape), signing[0], office.certificate.der)
     assert code_of(body) == "signature.value-mismatch"
@@ -351,7 +354,7 @@ def test_a_key_of_the_attacker_beside_a_certificate_of_another_is_refused(
 
 @pytest.mark.parametrize("shown", ["pem", "der", "spki"])
 def test_an_hmac_keyed_with_what_is_public_is_refused(
-    signing: tuple[rsa.RSAPrivateKey, bytes], shape: Shape, shown: str
+    signing: tuple[rsa.RSAPrivateKey, bytes], shape: SignatureShape, shown: str
 ) -> None:
     public = signing[0].public_key()
     secret = {
@@ -367,7 +370,7 @@ def test_an_hmac_keyed_with_what_is_public_is_refused(
 
 
 def test_a_pss_salt_of_another_length_is_refused(
-    signing: tuple[rsa.RSAPrivateKey, bytes], shape: Shape
+    signing: tuple[rsa.RSAPrivateKey, bytes], shape: SignatureShape
 ) -> None:
     for salt, expected in ((32, "passed"), (20, "signature.value-mismatch")):
         form = form_of(shape).but(
@@ -403,12 +406,12 @@ def b64(value: bytes) -> str:
     ],
 )
 def test_a_value_is_strict_base64_of_the_key_s_length(
-    signing: tuple[rsa.RSAPrivateKey, bytes], shape: Shape, value, expected: str
+    signing: tuple[rsa.RSAPrivateKey, bytes], shape: SignatureShape, value, expected: str
 ) -> None:
     assert code_of(forge(package(FILES), form_of(shape).but(value=value), *signing)) == expected
 
 
-def test_no_signature_at_all(shape: Shape) -> None:
+def test_no_signature_at_all(shape: SignatureShape) -> None:
     assert code_of(package(FILES)) == "signature.missing"
 
 

@@ -15,21 +15,26 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import ExtensionOID, NameOID
 
 from adapters.client.trust import Trust
-from axis.delivery.admission.admit import admit
-from axis.envelope.limits import Limits
+from axis.delivery.admission.admit import admit_package
+from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
 from axis.services.certificates.registry import register_certificate
-from axis.trust.certificates import load_certificate, read_der, read_one, subject_of
-from axis.trust.inspection.explain import Outcome, explain
-from axis.trust.inspection.inspect import inspect
-from axis.trust.links import link_of
-from axis.trust.material import G1_FINGERPRINTS, Material, load_material
-from axis.trust.ocsp import OcspAnswers, read_answers
-from axis.trust.path import PathJudge
+from axis.trust.certificates import (
+    format_subject,
+    load_certificate,
+    parse_der_certificate,
+    parse_leaf_certificate,
+)
+from axis.trust.inspection.explain import InspectionOutcome, explain_inspection
+from axis.trust.inspection.inspect import inspect_package
+from axis.trust.links import parse_path_certificate
+from axis.trust.material import G1_FINGERPRINTS, TrustMaterial, load_trust_material
+from axis.trust.ocsp import OcspResponseIndex, parse_ocsp_response
+from axis.trust.path import PathValidator
 from axis.trust.policies import PathRules
-from axis.trust.sign import sign, signer_of
-from axis.trust.values import Weakness
-from tests.support import documents as papers
+from axis.trust.sign import create_signer, sign_package
+from axis.trust.values import SignatureWeakness
+from tests.support import documents
 from tests.support.authority import Made, crl, make, malformed, name, resign_with_sha1, with_sha1
 from tests.support.installation import build
 from tests.support.signing import package
@@ -38,10 +43,14 @@ DECEMBER_2026 = datetime(2026, 12, 26, tzinfo=UTC)
 EMPTY_ISSUER_NAME = (malformed(ExtensionOID.ISSUER_ALTERNATIVE_NAME), False)
 
 
-def judge(material: Material, certificate: x509.Certificate, at: datetime, **rules: bool) -> str:
+def judge(
+    material: TrustMaterial, certificate: x509.Certificate, at: datetime, **rules: bool
+) -> str:
     """Return ``strong``, ``weak``, or the most exact code of the error."""
     try:
-        path = PathJudge(material).find(link_of(certificate), at, PathRules(**rules))
+        path = PathValidator(material).find(
+            parse_path_certificate(certificate), at, PathRules(**rules)
+        )
     except AxisError as error:
         return str(error.facts.get("problem", error.code))
     return "weak" if path.weak else "strong"
@@ -53,8 +62,8 @@ def government(shared: Path) -> Path:
 
 
 def test_all_real_authorities_load(government: Path) -> None:
-    material = load_material(government)
-    links = [link_of(each) for each in (*material.anchors, *material.intermediates)]
+    material = load_trust_material(government)
+    links = [parse_path_certificate(each) for each in (*material.anchors, *material.intermediates)]
     assert (len(material.anchors), len(material.intermediates)) == (3, 4)
     assert all(link.is_authority and link.key is not None for link in links)
     assert {link.fingerprint for link in links} > G1_FINGERPRINTS
@@ -73,7 +82,7 @@ def test_all_real_authorities_load(government: Path) -> None:
 def test_real_seals_have_their_expected_path(
     government: Path, seal: str, at: datetime, expected: str
 ) -> None:
-    material = load_material(government)
+    material = load_trust_material(government)
     certificate = load_certificate(government / "seals" / f"{seal}.pem").x509
     if expected in {"weak", "strong"}:
         assert judge(material, certificate, at) == "certificate.revocation-no-list"
@@ -82,18 +91,20 @@ def test_real_seals_have_their_expected_path(
 
 
 def test_the_real_g1_authority_is_not_accepted_from_a_document(government: Path) -> None:
-    material = load_material(government)
+    material = load_trust_material(government)
     carried = replace(material, intermediates=(), carried=material.intermediates)
     seal = load_certificate(government / "seals" / "ministry-of-education-g1.pem").x509
     assert judge(carried, seal, DECEMBER_2026) == "certificate.weak-hash"
 
 
 def test_the_real_ocsp_response_is_authentic_for_three_hours(government: Path) -> None:
-    (answer,) = read_answers((government / "ocsp-response-2024.der").read_bytes(), source="real")
-    issuer = link_of(load_material(government).intermediates[0])
+    (answer,) = parse_ocsp_response(
+        (government / "ocsp-response-2024.der").read_bytes(), source="real"
+    )
+    issuer = parse_path_certificate(load_trust_material(government).intermediates[0])
     # The response identifies its certificate by issuer and serial number only.
     stand_in = make("Signer", now=DECEMBER_2026, serial=answer.single.serial_number)
-    link, answers = link_of(stand_in.certificate), OcspAnswers([answer])
+    link, answers = parse_path_certificate(stand_in.certificate), OcspResponseIndex([answer])
     good = answers.check(link, issuer, datetime(2024, 5, 3, 4, tzinfo=UTC))
     assert good is not None
     assert good.until - good.since == timedelta(hours=3)
@@ -111,7 +122,7 @@ class FirstGeneration:
             "Finance", self.root, ca=True, key=rsa.generate_private_key(65537, 2048)
         )
         self.office = self.issue("Office", self.issuing)
-        self.material = Material(
+        self.material = TrustMaterial(
             anchors=(self.root.certificate,),
             intermediates=(self.issuing.certificate,),
             crls=(self.list_revoked(self.root), self.list_revoked(self.issuing)),
@@ -158,7 +169,7 @@ def test_a_carried_authority_never_gets_the_exception(g1: FirstGeneration) -> No
 def test_a_carried_authority_with_a_strong_signature_completes_a_path(now: datetime) -> None:
     root = make("Root", now=now, ca=True)
     issuing = make("Issuing", now=now, ca=True, issuer=root)
-    material = Material(
+    material = TrustMaterial(
         anchors=(root.certificate,),
         carried=(issuing.certificate,),
         crls=(crl(root, now=now), crl(issuing, now=now)),
@@ -178,31 +189,33 @@ def test_a_sha1_crl_of_a_legacy_authority_revokes(g1: FirstGeneration) -> None:
 
 
 def test_a_package_under_a_legacy_authority_passes_every_verifier(g1: FirstGeneration) -> None:
-    certificate = read_der(g1.office.certificate.public_bytes(Encoding.DER))
-    body = sign(package(), signer_of(g1.office.key, certificate))
-    report = explain(body, at=g1.now, limits=Limits(), material=g1.material)
-    assert {step.outcome for step in report.steps} == {Outcome.PASSED}
+    certificate = parse_der_certificate(g1.office.certificate.public_bytes(Encoding.DER))
+    body = sign_package(package(), create_signer(g1.office.key, certificate))
+    report = explain_inspection(body, at=g1.now, limits=PackageLimits(), material=g1.material)
+    assert {step.outcome for step in report.steps} == {InspectionOutcome.PASSED}
 
 
 def test_the_axis_and_the_receiver_mark_such_a_package_as_weak(
     g1: FirstGeneration, tmp_path: Path, sqlite_engine: sa.Engine
 ) -> None:
     axis = build(tmp_path, sqlite_engine, "amqp://unused.invalid", now=g1.now, authority="G1")
-    certificate = read_der(g1.office.certificate.public_bytes(Encoding.DER))
+    certificate = parse_der_certificate(g1.office.certificate.public_bytes(Encoding.DER))
     register_certificate(
-        axis.engine, certificate, office=papers.G22, valid_from=None, valid_to=None, now=g1.now
+        axis.engine, certificate, office=documents.G22, valid_from=None, valid_to=None, now=g1.now
     )
-    body = sign(papers.package(papers.document(1)), signer_of(g1.office.key, certificate))
-    reference = axis.make_worker().reference.current()
-    admission = admit(
-        inspect(body, limits=Limits(), second_opinion=True),
+    body = sign_package(
+        documents.package(documents.document(1)), create_signer(g1.office.key, certificate)
+    )
+    reference = axis.make_worker().reference.get_current()
+    admission = admit_package(
+        inspect_package(body, limits=PackageLimits(), second_opinion=True),
         system_id="vpcp",
         directory=reference.directory,
         registry=reference.registry.replace_material(g1.material),
         now=g1.now,
     )
     _, signature = Trust(anchors=g1.material).open(body, at=g1.now)
-    assert admission.weak is signature.weak is Weakness.AUTHORITY
+    assert admission.weak is signature.weak is SignatureWeakness.AUTHORITY
 
 
 def test_an_authority_with_a_malformed_extension_is_not_taken_for_the_owner(
@@ -211,7 +224,7 @@ def test_an_authority_with_a_malformed_extension_is_not_taken_for_the_owner(
     chain = b"".join(
         made.certificate.public_bytes(Encoding.PEM) for made in (g1.issuing, g1.office, g1.root)
     )
-    assert read_one(chain, source="chain.pem").x509 == g1.office.certificate
+    assert parse_leaf_certificate(chain, source="chain.pem").x509 == g1.office.certificate
 
 
 @pytest.mark.parametrize(
@@ -253,8 +266,8 @@ def test_a_missing_path_names_its_true_cause(g1: FirstGeneration) -> None:
     below = make("End", now=now, issuer=stranger)
     assert g1.judge(below, intermediates=misplaced) == "certificate.root-not-trusted"
     with pytest.raises(AxisError) as caught:
-        PathJudge(replace(g1.material, anchors=misplaced)).find(
-            link_of(end.certificate), now, PathRules()
+        PathValidator(replace(g1.material, anchors=misplaced)).find(
+            parse_path_certificate(end.certificate), now, PathRules()
         )
     assert (caught.value.facts["subject"], caught.value.facts["issuer"]) == (
         "CN=Finance",
@@ -283,4 +296,4 @@ def test_a_subject_is_shown_without_identity_numbers(
     now: datetime, oid: x509.ObjectIdentifier, value: str, shown: str
 ) -> None:
     subject = x509.Name([x509.NameAttribute(oid, value), *name("Người ký")])
-    assert subject_of(make(subject, now=now).certificate) == f"CN=Người ký,{shown}"
+    assert format_subject(make(subject, now=now).certificate) == f"CN=Người ký,{shown}"

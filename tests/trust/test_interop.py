@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from axis.envelope.limits import Limits
-from axis.errors import AxisError, Fault
-from axis.trust.inspection.inspect import inspect
+from axis.envelope.limits import PackageLimits
+from axis.errors import AxisError, FaultCategory
+from axis.trust.inspection.inspect import inspect_package
 from tests.support.cpu_time import least_cpu_s
 from tests.trust import engine
 
@@ -22,9 +22,9 @@ def refusal(body: bytes) -> str:
 
     def read() -> None:
         try:
-            inspect(body, limits=Limits(), second_opinion=True).verified()
+            inspect_package(body, limits=PackageLimits(), second_opinion=True).verified()
         except AxisError as error:
-            assert error.fault is Fault.INPUT, error.code  # noqa: PT017
+            assert error.fault is FaultCategory.INPUT, error.code  # noqa: PT017
             codes.append(error.code)
         else:
             codes.append("passed")
@@ -96,14 +96,14 @@ def test_what_openssl_signed_is_accepted(tmp_path: Path, authority: Path) -> Non
     from cryptography.hazmat.primitives.asymmetric import rsa
 
     from axis.trust.keys import write_key
-    from axis.trust.pki import issue
+    from axis.trust.pki import issue_certificate
     from tests.support.signing import NOW, package
     from tests.trust.forge import WHOLE, forge
 
     openssl = shutil.which("openssl")
     if openssl is None:
         pytest.skip("the command openssl is not installed")
-    key, certificate = issue(authority, name="openssl", now=NOW)
+    key, certificate = issue_certificate(authority, name="openssl", now=NOW)
     assert isinstance(key, rsa.RSAPrivateKey)
     write_key(tmp_path / "office.key", key)
 

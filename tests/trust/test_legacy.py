@@ -13,15 +13,15 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from lxml import etree
 
-from adapters.agent.compose import signed_package
-from axis.envelope.limits import Limits
+from adapters.agent.compose import sign_if_unsigned
+from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
-from axis.trust.inspection.inspect import Inspection, inspect
-from axis.trust.legacy import verify_legacy
-from axis.trust.pki import issue
-from axis.trust.registry import Registry, SignaturePolicy, SystemPolicy
-from axis.trust.sign import sign
-from axis.trust.values import Weakness
+from axis.trust.inspection.inspect import PackageInspection, inspect_package
+from axis.trust.legacy import verify_legacy_signature
+from axis.trust.pki import issue_certificate
+from axis.trust.registry import CertificateRegistry, SignaturePolicy, SystemSignaturePolicy
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureWeakness
 from tests.support.signing import DS, NOW, Office, Q, package, tree
 from tests.trust.wrapping import SHAPES, Wrap, a_signed_info_in_an_object
 
@@ -34,22 +34,22 @@ LEAVE = ("old-eoffice", "older-eoffice")
 
 @pytest.fixture(scope="module")
 def signing(authority) -> tuple[rsa.RSAPrivateKey, bytes]:
-    key, certificate = issue(authority, name="Hệ thống cũ", now=NOW)
+    key, certificate = issue_certificate(authority, name="Hệ thống cũ", now=NOW)
     assert isinstance(key, rsa.RSAPrivateKey)
     return key, certificate.der
 
 
-def registry(now: datetime) -> Registry:
+def registry(now: datetime) -> CertificateRegistry:
     day = timedelta(days=1)
     policies = [
-        SystemPolicy(
+        SystemSignaturePolicy(
             system_id=LEAVE[0], policy=SignaturePolicy.LEGACY_SHA1, until=now + day, reason="cũ"
         ),
-        SystemPolicy(
+        SystemSignaturePolicy(
             system_id=LEAVE[1], policy=SignaturePolicy.LEGACY_UNSIGNED, until=now + day, reason="cũ"
         ),
     ]
-    return Registry(1, [], policies)
+    return CertificateRegistry(1, [], policies)
 
 
 def today(
@@ -88,11 +88,11 @@ def today(
     return etree.tostring(root, xml_declaration=True, encoding="UTF-8")
 
 
-def look(body: bytes) -> Inspection:
-    return inspect(body, limits=Limits(), second_opinion=True)
+def look(body: bytes) -> PackageInspection:
+    return inspect_package(body, limits=PackageLimits(), second_opinion=True)
 
 
-def outcome(inspection: Inspection, system: str, at: datetime) -> str:
+def outcome(inspection: PackageInspection, system: str, at: datetime) -> str:
     try:
         accepted = registry(NOW).accept(
             inspection.signature, inspection.weak, system_id=system, at=at
@@ -109,8 +109,8 @@ def test_signatures_of_today_count_as_weak_for_a_system_that_has_leave(
     signing: tuple[rsa.RSAPrivateKey, bytes], namespace: str, c14n: str, content: str | None
 ) -> None:
     inspection = look(today(*signing, namespace=namespace, c14n=c14n, content=content))
-    assert outcome(inspection, LEAVE[0], NOW) == Weakness.SHA1
-    assert outcome(inspection, LEAVE[1], NOW) == Weakness.SHA1
+    assert outcome(inspection, LEAVE[0], NOW) == SignatureWeakness.SHA1
+    assert outcome(inspection, LEAVE[1], NOW) == SignatureWeakness.SHA1
     assert inspection.weak is not None
     assert inspection.weak.certificate_der == signing[1]
 
@@ -127,7 +127,7 @@ def test_a_strict_system_sends_no_sha1_whatever_others_may(
 def test_leave_ends_at_its_date(signing: tuple[rsa.RSAPrivateKey, bytes]) -> None:
     inspection = look(today(*signing))
     end = NOW + timedelta(days=1)
-    assert outcome(inspection, LEAVE[0], end - timedelta(seconds=1)) == Weakness.SHA1
+    assert outcome(inspection, LEAVE[0], end - timedelta(seconds=1)) == SignatureWeakness.SHA1
     assert outcome(inspection, LEAVE[0], end) == "signature.canonicalization"
 
 
@@ -137,13 +137,13 @@ def test_leave_ends_at_its_date(signing: tuple[rsa.RSAPrivateKey, bytes]) -> Non
 )
 def test_an_unsigned_package_counts_only_with_leave_for_it(signature: str) -> None:
     inspection = look(package(signature=signature))
-    assert outcome(inspection, LEAVE[1], NOW) == Weakness.UNSIGNED
+    assert outcome(inspection, LEAVE[1], NOW) == SignatureWeakness.UNSIGNED
     assert outcome(inspection, LEAVE[0], NOW) == "signature.missing"
     assert outcome(inspection, "another", NOW) == "signature.missing"
 
 
 def test_taking_the_signature_away_opens_no_door_for_a_strict_system(office: Office, shape) -> None:
-    root = tree(sign(package(), office.signer, shape))
+    root = tree(sign_package(package(), office.signer, shape))
     signature = next(root.iter(f"{{{DS}}}Signature"))
     parent = signature.getparent()
     assert parent is not None
@@ -199,15 +199,15 @@ def test_a_wrapped_signature_of_today_is_refused(
     signing: tuple[rsa.RSAPrivateKey, bytes], wrap: Wrap
 ) -> None:
     root = tree(today(*signing))
-    assert verify_legacy(root).weak is Weakness.SHA1
+    assert verify_legacy_signature(root).weak is SignatureWeakness.SHA1
     wrap(root)
     with pytest.raises(AxisError) as caught:
-        verify_legacy(tree(etree.tostring(root)))
+        verify_legacy_signature(tree(etree.tostring(root)))
     assert caught.value.code.startswith("signature.")
 
 
 def test_a_strong_signature_is_never_counted_as_weak(office: Office, shape) -> None:
-    inspection = look(sign(package(), office.signer, shape))
+    inspection = look(sign_package(package(), office.signer, shape))
     assert inspection.weak is None
     assert outcome(inspection, LEAVE[1], NOW) == "strict"
 
@@ -232,9 +232,9 @@ def test_a_placeholder_counts_as_no_signature(
         f'<Signature xmlns="{namespace}">\n  <SignedInfo/>\n</Signature>',
     ):
         body = package(signature=placeholder)
-        assert outcome(look(body), LEAVE[1], NOW) == Weakness.UNSIGNED
+        assert outcome(look(body), LEAVE[1], NOW) == SignatureWeakness.UNSIGNED
         assert outcome(look(body), LEAVE[0], NOW).startswith("signature.")
-        assert outcome(look(signed_package(body, office.signer)), "another", NOW) == "strict"
+        assert outcome(look(sign_if_unsigned(body, office.signer)), "another", NOW) == "strict"
 
 
 def test_the_official_samples_count_as_unsigned(shared: Path) -> None:
@@ -242,7 +242,7 @@ def test_the_official_samples_count_as_unsigned(shared: Path) -> None:
     del samples["edoc"]  # it is not well-formed XML
     assert len(samples) > 10
     for name, body in samples.items():
-        assert outcome(look(body), LEAVE[1], NOW) == Weakness.UNSIGNED, name
+        assert outcome(look(body), LEAVE[1], NOW) == SignatureWeakness.UNSIGNED, name
 
 
 def test_the_sample_value_is_a_placeholder_with_any_certificate(
@@ -251,11 +251,11 @@ def test_the_sample_value_is_a_placeholder_with_any_certificate(
     sample = (shared / "data/edxml/edoc_new.edxml").read_bytes()
     body = re.sub(rb"(?<=<X509Certificate>)\w+", base64.b64encode(signing[1]), sample)
     assert body != sample
-    assert outcome(look(body), LEAVE[1], NOW) == Weakness.UNSIGNED
+    assert outcome(look(body), LEAVE[1], NOW) == SignatureWeakness.UNSIGNED
 
 
 def test_a_modern_signature_with_a_damaged_certificate_is_no_placeholder(office: Office) -> None:
-    damaged = re.sub(rb"(X509Certificate>)MII", rb"\1AAA", sign(package(), office.signer))
+    damaged = re.sub(rb"(X509Certificate>)MII", rb"\1AAA", sign_package(package(), office.signer))
     assert outcome(look(damaged), LEAVE[1], NOW) == "certificate.unreadable"
 
 
@@ -272,7 +272,7 @@ def test_a_change_after_legacy_signing_is_reported_as_a_change(
 
 
 def test_indenting_a_signed_package_is_refused_with_both_possible_causes(office: Office) -> None:
-    root = tree(sign(package(), office.signer))
+    root = tree(sign_package(package(), office.signer))
     etree.indent(root)
     with pytest.raises(AxisError) as caught:
         look(etree.tostring(root)).verified()

@@ -13,10 +13,10 @@ from cryptography.x509 import ocsp
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from axis.errors import AxisError
-from axis.trust.links import link_of
-from axis.trust.material import Material, load_material
-from axis.trust.ocsp import OcspAnswers, read_answers
-from axis.trust.path import PathJudge
+from axis.trust.links import parse_path_certificate
+from axis.trust.material import TrustMaterial, load_trust_material
+from axis.trust.ocsp import OcspResponseIndex, parse_ocsp_response
+from axis.trust.path import PathValidator
 from axis.trust.policies import PathRules
 from tests.support.authority import Made, crl, make
 
@@ -66,14 +66,18 @@ class World:
 
     def judge(self, *answers: bytes, at: datetime | None = None, with_list: bool = False) -> str:
         lists = [*self.lists, *([crl(self.issuing, now=self.now)] if with_list else [])]
-        material = Material(
+        material = TrustMaterial(
             anchors=(self.root.certificate,),
             intermediates=(self.issuing.certificate,),
             crls=tuple(lists),
-            answers=tuple(a for response in answers for a in read_answers(response, source="test")),
+            answers=tuple(
+                a for response in answers for a in parse_ocsp_response(response, source="test")
+            ),
         )
         try:
-            PathJudge(material).find(link_of(self.office.certificate), at or self.now, PathRules())
+            PathValidator(material).find(
+                parse_path_certificate(self.office.certificate), at or self.now, PathRules()
+            )
         except AxisError as error:
             return error.code
         return "valid"
@@ -160,20 +164,20 @@ def test_answers_are_read_from_the_folder_of_lists(
     )
     (tmp_path / "crls" / "office.ors").write_bytes(world.answer())
     (tmp_path / "crls" / "root.crl").write_bytes(world.lists[0].public_bytes(Encoding.DER))
-    material = load_material(tmp_path)
+    material = load_trust_material(tmp_path)
     assert (len(material.answers), len(material.crls)) == (1, 1)
 
 
 @pytest.mark.parametrize("data", [b"", b"x", b"0\x00", bytes(100)])
 def test_what_is_no_answer_is_refused(data: bytes) -> None:
     with pytest.raises(AxisError) as caught:
-        read_answers(data, source="test")
+        parse_ocsp_response(data, source="test")
     assert caught.value.code == "certificate.unreadable"
 
 
 def test_an_unsuccessful_answer_says_nothing() -> None:
     failed = ocsp.OCSPResponseBuilder.build_unsuccessful(ocsp.OCSPResponseStatus.TRY_LATER)
-    assert read_answers(failed.public_bytes(Encoding.DER), source="test") == []
+    assert parse_ocsp_response(failed.public_bytes(Encoding.DER), source="test") == []
 
 
 def test_a_certificate_with_an_extension_twice_leads_nowhere(now: datetime) -> None:
@@ -185,15 +189,18 @@ def test_a_certificate_with_an_extension_twice_leads_nowhere(now: datetime) -> N
     twice = der.replace(b"\x55\x1d\x13", b"\x55\x1d\x0f")  # basic constraints become key usage
     assert twice != der
     with pytest.raises(AxisError) as caught:
-        link_of(x509.load_der_x509_certificate(twice))
+        parse_path_certificate(x509.load_der_x509_certificate(twice))
     assert caught.value.code == "certificate.no-path"
 
 
 def test_a_later_response_decides_about_an_earlier_instant_only_on_request(world: World) -> None:
-    office, issuer = link_of(world.office.certificate), link_of(world.issuing.certificate)
+    office, issuer = (
+        parse_path_certificate(world.office.certificate),
+        parse_path_certificate(world.issuing.certificate),
+    )
 
     def check(response: bytes, at: datetime, *, accept_later: bool = True) -> bool:
-        answers = OcspAnswers(read_answers(response, source="test"))
+        answers = OcspResponseIndex(parse_ocsp_response(response, source="test"))
         return answers.check(office, issuer, at, accept_later=accept_later) is not None
 
     later = {"since": 5 * HOUR, "until": 8 * HOUR}

@@ -12,11 +12,11 @@ from cryptography.hazmat.primitives.asymmetric import dsa, ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from axis.errors import AxisError, Fault
-from axis.trust.certificates import read_der
-from axis.trust.links import link_of
-from axis.trust.material import Material
-from axis.trust.path import PathJudge
+from axis.errors import AxisError, FaultCategory
+from axis.trust.certificates import parse_der_certificate
+from axis.trust.links import parse_path_certificate
+from axis.trust.material import TrustMaterial
+from axis.trust.path import PathValidator
 from axis.trust.policies import PathRules
 from tests.support.authority import Made, crl, make, name, usage
 
@@ -43,7 +43,7 @@ class World:
         anchors: Sequence[Made] | None = None,
         at: datetime | None = None,
     ) -> str:
-        material = Material(
+        material = TrustMaterial(
             anchors=tuple(e.certificate for e in ([self.root] if anchors is None else anchors)),
             intermediates=tuple(
                 e.certificate for e in ([self.issuing] if between is None else between)
@@ -52,10 +52,12 @@ class World:
         )
         certificate = (end or self.office).certificate
         try:
-            PathJudge(material).find(link_of(certificate), at or self.now, PathRules())
+            PathValidator(material).find(
+                parse_path_certificate(certificate), at or self.now, PathRules()
+            )
         except AxisError as error:
             self.problem = error.facts.get("problem")  # which text the user reads
-            if (error.fault is Fault.OUTAGE) != (error.code in CANNOT_TELL):
+            if (error.fault is FaultCategory.OUTAGE) != (error.code in CANNOT_TELL):
                 return f"{error.code} with fault {error.fault}"
             return error.code
         return "valid"
@@ -200,7 +202,7 @@ def test_weak_keys_and_weak_digests_are_refused(world: World, now: datetime) -> 
         end = make("End", now=now, issuer=world.issuing, key=key)
         assert world.judge(end) == "certificate.weak-key"
         with pytest.raises(AxisError) as caught:
-            read_der(end.certificate.public_bytes(Encoding.DER))
+            parse_der_certificate(end.certificate.public_bytes(Encoding.DER))
         assert caught.value.code == "certificate.weak-key"
     large = rsa.generate_private_key(65537, 2048)
     issuing = make("Issuing", now=now, issuer=world.root, ca=True, key=large)
@@ -293,13 +295,13 @@ def test_a_list_for_authorities_only_tells_nothing_of_an_office(
 
 
 def test_a_judgement_is_kept_only_while_it_holds(world: World, now: datetime) -> None:
-    material = Material(
+    material = TrustMaterial(
         anchors=(world.root.certificate,),
         intermediates=(world.issuing.certificate,),
         crls=tuple(world.crls),
     )
-    judge = PathJudge(material)
-    certificate = read_der(world.office.certificate.public_bytes(Encoding.DER))
+    judge = PathValidator(material)
+    certificate = parse_der_certificate(world.office.certificate.public_bytes(Encoding.DER))
     first = judge.judge(certificate, now)
     assert judge.judge(certificate, now + timedelta(hours=1)) is first
     with pytest.raises(AxisError) as caught:

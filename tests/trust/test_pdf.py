@@ -28,13 +28,20 @@ from pyhanko.sign.validation.dss import DocumentSecurityStore
 from adapters.tools.signed_pdfs import create_pdf, resave_pdf, sign_pdf
 from axis.errors import AxisError
 from axis.services.attachments.inspection.pdf_process import PdfReaderProcess
-from axis.trust.certificates import read_der
+from axis.trust.certificates import parse_der_certificate
 from axis.trust.keys import load_key
-from axis.trust.material import load_material
-from axis.trust.pdf.reading import read_pdf
+from axis.trust.material import load_trust_material
+from axis.trust.pdf.reading import read_pdf_signatures
 from axis.trust.pdf.validation import PdfValidator
 from axis.trust.pdf.values import MAX_PDF_BYTES
-from axis.trust.pki import KeyKind, generate_key, init_authority, issue, revoke, write_crls
+from axis.trust.pki import (
+    KeyKind,
+    generate_key,
+    init_authority,
+    issue_certificate,
+    revoke_certificate,
+    write_crls,
+)
 from cli import axis
 from tests.support.attachments import PROGRAM, build_zip
 
@@ -96,14 +103,16 @@ def test_pdfsig_agrees_on_integrity(government):
 
 def test_a_real_document_is_indeterminate_without_revocation_data(shared):
     folder = shared / "data/government"
-    facts = read_pdf((folder / "documents/gazette-signed.pdf").read_bytes())
-    report = PdfValidator(load_material(folder)).validate(facts, now=datetime.now(UTC)).report
+    facts = read_pdf_signatures((folder / "documents/gazette-signed.pdf").read_bytes())
+    report = PdfValidator(load_trust_material(folder)).validate(facts, now=datetime.now(UTC)).report
     assert (report.status, report.reason) == ("indeterminate", "pdf.revocation-unknown")
 
 
 def test_a_page_replaced_after_the_seals_of_a_real_document_is_invalid(shared):
     signed = (shared / "data/government/documents/decision-4440.pdf").read_bytes()
-    assert "pdf.modified-after-signing" in read_pdf(update(signed, replace_content)).reasons
+    assert (
+        "pdf.modified-after-signing" in read_pdf_signatures(update(signed, replace_content)).reasons
+    )
 
 
 class Authority:
@@ -117,7 +126,7 @@ class Authority:
 
     def issue(self, name="Nguyễn Văn Mẫu", *, since=30, days=60):
         now = self.now - since * DAY
-        return issue(self.folder, name=name, now=now, days=days, kind=KeyKind.P256)
+        return issue_certificate(self.folder, name=name, now=now, days=days, kind=KeyKind.P256)
 
     def timestamper(self, at, purpose=x509.ExtendedKeyUsageOID.TIME_STAMPING):
         issuer = x509.load_pem_x509_certificate(
@@ -143,8 +152,8 @@ class Authority:
         )
 
     def validate(self, pdf):
-        return PdfValidator(load_material(self.folder)).validate(
-            read_pdf(pdf), now=self.now + DAY / 24
+        return PdfValidator(load_trust_material(self.folder)).validate(
+            read_pdf_signatures(pdf), now=self.now + DAY / 24
         )
 
     def reason(self, pdf):
@@ -316,7 +325,7 @@ def test_a_certified_file_may_be_signed_again(authority, unsigned):
 
 
 def test_sha1_is_not_accepted_for_the_document(authority, unsigned):
-    signer = issue(authority.folder, name="A", now=authority.now - DAY)
+    signer = issue_certificate(authority.folder, name="A", now=authority.now - DAY)
     assert (
         authority.reason(sign_pdf(unsigned, *signer, md_algorithm="sha1")) == "pdf.weak-algorithm"
     )
@@ -333,7 +342,7 @@ def test_a_signer_of_another_authority_is_indeterminate(authority, unsigned, tmp
 
 
 def test_a_certificate_for_another_purpose_is_indeterminate(authority, unsigned):
-    certificate = read_der(authority.timestamper(authority.now).tsa_cert.dump())
+    certificate = parse_der_certificate(authority.timestamper(authority.now).tsa_cert.dump())
     pdf = sign_pdf(unsigned, TSA_KEY, certificate)
     assert authority.reason(pdf) == "pdf.certificate-unsuitable"
 
@@ -351,7 +360,7 @@ def test_a_certificate_is_validated_at_the_time_of_a_trusted_time_stamp(authorit
 def test_revocation_counts_only_if_it_precedes_the_signature(authority, unsigned, signed):
     earlier = authority.timestamper(authority.now - 9 * DAY)
     stamped = sign_pdf(unsigned, *authority.signer, timestamper=earlier)
-    revoke(authority.folder, authority.signer[1], now=authority.now - 5 * DAY)
+    revoke_certificate(authority.folder, authority.signer[1], now=authority.now - 5 * DAY)
     assert authority.reason(stamped) == "pdf.valid"
     validated = authority.validate(signed)
     assert validated.report.reason == "pdf.certificate-revoked"
@@ -360,7 +369,7 @@ def test_revocation_counts_only_if_it_precedes_the_signature(authority, unsigned
 
 
 def test_a_later_revocation_makes_a_signature_without_time_stamp_indeterminate(authority, signed):
-    revoke(authority.folder, authority.signer[1], now=authority.now + DAY / 48)
+    revoke_certificate(authority.folder, authority.signer[1], now=authority.now + DAY / 48)
     assert authority.reason(signed) == "pdf.signing-time-unproven"
 
 

@@ -17,9 +17,9 @@ from cryptography import x509
 from cryptography.utils import CryptographyDeprecationWarning
 
 from axis.errors import AxisError
-from axis.trust.links import link_of
-from axis.trust.material import Material
-from axis.trust.path import PathJudge
+from axis.trust.links import parse_path_certificate
+from axis.trust.material import TrustMaterial
+from axis.trust.path import PathValidator
 from axis.trust.policies import PathRules
 
 AT = datetime(2015, 1, 1, tzinfo=UTC)
@@ -36,7 +36,7 @@ def verdict(folder: Path, case: dict[str, Any]) -> str:
         return x509.load_der_x509_certificate((folder / "certs" / name).read_bytes())
 
     try:
-        material = Material(
+        material = TrustMaterial(
             anchors=(certificate(case["trust_anchor"]),),
             intermediates=tuple(map(certificate, case["intermediates"])),
             crls=tuple(
@@ -44,8 +44,8 @@ def verdict(folder: Path, case: dict[str, Any]) -> str:
                 for name in case["crls"]
             ),
         )
-        end = link_of(certificate(case["ee"]))
-        PathJudge(material).find(end, AT, PathRules(for_documents=False))
+        end = parse_path_certificate(certificate(case["ee"]))
+        PathValidator(material).find(end, AT, PathRules(for_documents=False))
     except (AxisError, ValueError):  # ValueError: what cannot even be loaded as a certificate
         return "INVALID"
     return "VALID"

@@ -10,25 +10,25 @@ import sqlalchemy as sa
 from axis.errors import AxisError
 from axis.store.engine import transaction
 from axis.store.trust import (
-    bind_certificate,
-    find_certificate,
-    list_certificates,
-    list_signature_policies,
-    load_registry,
-    register_certificate,
-    registry_version,
-    revoke_certificate,
-    set_signature_policy,
+    find_certificate_by_prefix,
+    insert_certificate,
+    insert_certificate_binding,
+    load_certificate_registry,
+    mark_certificate_revoked,
+    save_signature_policy,
+    select_registered_certificates,
+    select_registry_version,
+    select_signature_policies,
 )
-from axis.trust.material import Material
-from axis.trust.pki import issue
-from axis.trust.registry import CertificateState, Registry, SignaturePolicy
+from axis.trust.material import TrustMaterial
+from axis.trust.pki import issue_certificate
+from axis.trust.registry import CertificateRegistry, CertificateState, SignaturePolicy
 from tests.support.signing import Office
 
 DAY = timedelta(days=1)
 
 
-def admitted(registry: Registry, sha256: bytes, office: str, at: datetime) -> str:
+def admitted(registry: CertificateRegistry, sha256: bytes, office: str, at: datetime) -> str:
     try:
         registry.admit(sha256, office_id=office, at=at)
     except AxisError as error:
@@ -39,18 +39,18 @@ def admitted(registry: Registry, sha256: bytes, office: str, at: datetime) -> st
 @pytest.fixture
 def filled(engine: sa.Engine, office: Office, now: datetime) -> sa.Engine:
     with transaction(engine) as connection:
-        register_certificate(connection, office.certificate, at=now)
-        bind_certificate(connection, office.certificate.sha256, "G22", valid_from=now)
+        insert_certificate(connection, office.certificate, at=now)
+        insert_certificate_binding(connection, office.certificate.sha256, "G22", valid_from=now)
     return engine
 
 
-def load(engine: sa.Engine, material: Material) -> Registry:
+def load(engine: sa.Engine, material: TrustMaterial) -> CertificateRegistry:
     with transaction(engine) as connection:
-        return load_registry(connection, material)
+        return load_certificate_registry(connection, material)
 
 
 def test_a_bound_certificate_speaks_for_its_office_and_no_other(
-    filled: sa.Engine, office: Office, material: Material, now: datetime
+    filled: sa.Engine, office: Office, material: TrustMaterial, now: datetime
 ) -> None:
     registry = load(filled, material)
     assert admitted(registry, office.certificate.sha256, "G22", now) == "admitted"
@@ -59,15 +59,15 @@ def test_a_bound_certificate_speaks_for_its_office_and_no_other(
 
 
 def test_only_the_diagonal_of_offices_and_names_passes(
-    engine: sa.Engine, authority, material: Material, now: datetime
+    engine: sa.Engine, authority, material: TrustMaterial, now: datetime
 ) -> None:
     names = [f"O{number}" for number in range(6)]
     with transaction(engine) as connection:
         certificates = {}
         for name in names:
-            certificates[name] = issue(authority, name=name, now=now)[1]
-            register_certificate(connection, certificates[name], at=now)
-            bind_certificate(connection, certificates[name].sha256, name, valid_from=now)
+            certificates[name] = issue_certificate(authority, name=name, now=now)[1]
+            insert_certificate(connection, certificates[name], at=now)
+            insert_certificate_binding(connection, certificates[name].sha256, name, valid_from=now)
     registry = load(engine, material)
     for signer in names:
         for sender in names:
@@ -76,11 +76,13 @@ def test_only_the_diagonal_of_offices_and_names_passes(
 
 
 def test_a_delegation_holds_from_its_first_instant_until_its_last(
-    filled: sa.Engine, office: Office, material: Material, now: datetime
+    filled: sa.Engine, office: Office, material: TrustMaterial, now: datetime
 ) -> None:
     sha256 = office.certificate.sha256
     with transaction(filled) as connection:
-        bind_certificate(connection, sha256, "H49.1", valid_from=now + DAY, valid_to=now + 2 * DAY)
+        insert_certificate_binding(
+            connection, sha256, "H49.1", valid_from=now + DAY, valid_to=now + 2 * DAY
+        )
     registry = load(filled, material)
     second = timedelta(seconds=1)
     for at, expected in (
@@ -93,13 +95,15 @@ def test_a_delegation_holds_from_its_first_instant_until_its_last(
 
 
 def test_old_and_new_certificates_of_an_office_overlap(
-    engine: sa.Engine, office: Office, authority, material: Material, now: datetime
+    engine: sa.Engine, office: Office, authority, material: TrustMaterial, now: datetime
 ) -> None:
-    renewed = issue(authority, name="Văn phòng", now=now)[1]
+    renewed = issue_certificate(authority, name="Văn phòng", now=now)[1]
     with transaction(engine) as connection:
         for certificate, end in ((office.certificate, now + 7 * DAY), (renewed, None)):
-            register_certificate(connection, certificate, at=now)
-            bind_certificate(connection, certificate.sha256, "G22", valid_from=now, valid_to=end)
+            insert_certificate(connection, certificate, at=now)
+            insert_certificate_binding(
+                connection, certificate.sha256, "G22", valid_from=now, valid_to=end
+            )
     registry = load(engine, material)
     for sha256, until in ((office.certificate.sha256, 7), (renewed.sha256, 30)):
         at = now + until * DAY
@@ -111,12 +115,12 @@ def test_old_and_new_certificates_of_an_office_overlap(
 
 
 def test_a_revocation_counts_from_its_instant_and_changes_nothing_before(
-    filled: sa.Engine, office: Office, material: Material, now: datetime
+    filled: sa.Engine, office: Office, material: TrustMaterial, now: datetime
 ) -> None:
     with transaction(filled) as connection:
-        sha256 = find_certificate(connection, office.certificate.sha256.hex()[:8]).sha256
-        assert revoke_certificate(connection, sha256, at=now + DAY, reason="mất thẻ")
-        assert not revoke_certificate(connection, sha256, at=now + 2 * DAY, reason="again")
+        sha256 = find_certificate_by_prefix(connection, office.certificate.sha256.hex()[:8]).sha256
+        assert mark_certificate_revoked(connection, sha256, at=now + DAY, reason="mất thẻ")
+        assert not mark_certificate_revoked(connection, sha256, at=now + 2 * DAY, reason="again")
     registry = load(filled, material)
     assert admitted(registry, sha256, "G22", now + DAY - timedelta(seconds=1)) == "admitted"
     assert admitted(registry, sha256, "G22", now + DAY) == "certificate.revoked"
@@ -125,7 +129,7 @@ def test_a_revocation_counts_from_its_instant_and_changes_nothing_before(
 
 
 def test_before_it_was_registered_a_certificate_speaks_for_nobody(
-    filled: sa.Engine, office: Office, material: Material, now: datetime
+    filled: sa.Engine, office: Office, material: TrustMaterial, now: datetime
 ) -> None:
     at = now - timedelta(seconds=1)
     code = admitted(load(filled, material), office.certificate.sha256, "G22", at)
@@ -136,33 +140,35 @@ def test_registering_and_binding_again_change_nothing(
     filled: sa.Engine, office: Office, now: datetime
 ) -> None:
     with transaction(filled) as connection:
-        version = registry_version(connection)
-        assert not register_certificate(connection, office.certificate, at=now + DAY)
-        assert not bind_certificate(
+        version = select_registry_version(connection)
+        assert not insert_certificate(connection, office.certificate, at=now + DAY)
+        assert not insert_certificate_binding(
             connection, office.certificate.sha256, "G22", valid_from=now + DAY
         )
-        assert registry_version(connection) == version
+        assert select_registry_version(connection) == version
 
 
 def test_every_change_raises_the_version(filled: sa.Engine, office: Office, now: datetime) -> None:
     sha256 = office.certificate.sha256
     with transaction(filled) as connection:
-        version = registry_version(connection)
-        bind_certificate(connection, sha256, "H49", valid_from=now)
-        assert registry_version(connection) > version
-        version = registry_version(connection)
-        revoke_certificate(connection, sha256, at=now, reason="x")
-        assert registry_version(connection) > version
-        version = registry_version(connection)
-        set_signature_policy(
+        version = select_registry_version(connection)
+        insert_certificate_binding(connection, sha256, "H49", valid_from=now)
+        assert select_registry_version(connection) > version
+        version = select_registry_version(connection)
+        mark_certificate_revoked(connection, sha256, at=now, reason="x")
+        assert select_registry_version(connection) > version
+        version = select_registry_version(connection)
+        save_signature_policy(
             connection, "s", SignaturePolicy.LEGACY_SHA1, until=now, reason="x", at=now
         )
-        assert registry_version(connection) > version
+        assert select_registry_version(connection) > version
 
 
-def test_a_weak_policy_ends_by_itself(engine: sa.Engine, material: Material, now: datetime) -> None:
+def test_a_weak_policy_ends_by_itself(
+    engine: sa.Engine, material: TrustMaterial, now: datetime
+) -> None:
     with transaction(engine) as connection:
-        set_signature_policy(
+        save_signature_policy(
             connection,
             "old-eoffice",
             SignaturePolicy.LEGACY_UNSIGNED,
@@ -170,7 +176,7 @@ def test_a_weak_policy_ends_by_itself(engine: sa.Engine, material: Material, now
             reason="thay phần mềm",
             at=now,
         )
-        assert [policy.system_id for policy in list_signature_policies(connection)] == [
+        assert [policy.system_id for policy in select_signature_policies(connection)] == [
             "old-eoffice"
         ]
     registry = load(engine, material)
@@ -182,19 +188,19 @@ def test_a_weak_policy_ends_by_itself(engine: sa.Engine, material: Material, now
 def test_what_expires_first_is_listed_first(
     filled: sa.Engine, authority, office: Office, now: datetime
 ) -> None:
-    soon = issue(authority, name="Sắp hết hạn", now=now, days=10)[1]
+    soon = issue_certificate(authority, name="Sắp hết hạn", now=now, days=10)[1]
     with transaction(filled) as connection:
-        register_certificate(connection, soon, at=now)
-        listed = [certificate.sha256 for certificate in list_certificates(connection)]
+        insert_certificate(connection, soon, at=now)
+        listed = [certificate.sha256 for certificate in select_registered_certificates(connection)]
         assert listed == [soon.sha256, office.certificate.sha256]
-        expiring = list_certificates(connection, expiring_before=now + 30 * DAY)
+        expiring = select_registered_certificates(connection, expiring_before=now + 30 * DAY)
         assert [certificate.sha256 for certificate in expiring] == [soon.sha256]
-        of_office = list_certificates(connection, office_id="G22")
+        of_office = select_registered_certificates(connection, office_id="G22")
         assert [certificate.sha256 for certificate in of_office] == [office.certificate.sha256]
 
 
 def test_a_digest_that_names_no_certificate_is_refused(filled: sa.Engine) -> None:
     for digest in ("", "zz", "00" * 32):
         with transaction(filled) as connection, pytest.raises(AxisError) as caught:
-            find_certificate(connection, digest)
+            find_certificate_by_prefix(connection, digest)
         assert caught.value.code == "certificate.not-found"

@@ -11,25 +11,32 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from lxml import etree
 
-from axis.envelope.prescan import prescan
-from axis.envelope.skeleton import Skeleton
+from axis.envelope.prescan import prescan_package
+from axis.envelope.skeleton import PackageSkeleton
 from axis.errors import AxisError
-from axis.trust.canonical import canonical
-from axis.trust.lexical import LexicalError, Scope, Tag, character_data, root_scope, tokens
-from axis.trust.second_verifier import compare, read_again
-from axis.trust.sign import sign
+from axis.trust.canonical import canonicalize_element
+from axis.trust.lexical import (
+    LexicalError,
+    NamespaceScope,
+    StartTag,
+    canonicalize_text,
+    get_root_scope,
+    tokenize_xml,
+)
+from axis.trust.second_verifier import compare_verifiers, verify_independently
+from axis.trust.sign import sign_package
 from axis.trust.signxml_check import check_with_signxml
-from axis.trust.values import Shape
-from axis.trust.verify import verify, verify_forms
+from axis.trust.values import SignatureShape
+from axis.trust.verify import verify_package_signature, verify_with_canonical_data
 from tests.support.signing import Office, package, tree
 
 
 def lexical(body: bytes) -> bytes:
     """Return the exclusive canonical form of a document by our tokens."""
     out: list[bytes] = []
-    scope = root_scope()
-    stack: list[tuple[Tag, Scope]] = []
-    read = tokens(body)
+    scope = get_root_scope()
+    stack: list[tuple[StartTag, NamespaceScope]] = []
+    read = tokenize_xml(body)
     for text_of_tag, text in zip(read.tags, read.texts, strict=True):
         if text_of_tag.startswith(b"/"):
             tag, scope = stack.pop()
@@ -43,7 +50,7 @@ def lexical(body: bytes) -> bytes:
                 stack.append((tag, scope))
                 scope = tag.inner
         if stack:
-            out.append(character_data(text))
+            out.append(canonicalize_text(text))
     return b"".join(out)
 
 
@@ -127,7 +134,7 @@ def documents(draw: st.DrawFn) -> bytes:
 @given(documents())
 def test_our_tokens_give_the_canonical_form_of_libxml2(body: bytes) -> None:
     try:
-        expected = canonical(tree(body))
+        expected = canonicalize_element(tree(body))
     except etree.XMLSyntaxError:
         return  # two attributes that turn out to be the same, and the like
     assert lexical(body) == expected
@@ -152,7 +159,7 @@ def test_the_canonical_forms_that_others_publish(
         root = etree.fromstring(data)
         elements = root.xpath(f"//{whole.group(1)}", namespaces=declared)
         expected = (results / path.stem).read_bytes()
-        assert canonical(elements[0]) == expected
+        assert canonicalize_element(elements[0]) == expected
         assert lexical(etree.tostring(elements[0], with_tail=False)) == expected
         driven += 1
     with capsys.disabled():
@@ -170,43 +177,45 @@ def test_the_references_of_merlin_s_exclusive_c14n(shared: Path) -> None:
     target = root.xpath("//*[@Id='to-be-signed']")[0]
     first = next(root.iter(f"{ds}Reference"))
     value = base64.b64decode(first.findtext(f"{ds}DigestValue", ""))
-    assert hashlib.sha1(canonical(target)).digest() == value
+    assert hashlib.sha1(canonicalize_element(target)).digest() == value
 
 
 @pytest.mark.parametrize("large", [False, True])
-def test_both_verifiers_and_signxml_agree(office: Office, shape: Shape, large: bool) -> None:
+def test_both_verifiers_and_signxml_agree(
+    office: Office, shape: SignatureShape, large: bool
+) -> None:
     contents = {"a": bytes(range(256)) * (2000 if large else 1), "b": b"x" * 30_000, "c": b""}
-    body = sign(package(contents), office.signer, shape)
-    texts = prescan(body).attachment_texts
-    assert len(Skeleton(body, texts)) == (2 if large else 1)
-    verified = verify(tree(body))
-    skeleton = Skeleton(body, texts)
-    lean, forms = verify_forms(tree(skeleton.skeleton), skeleton=skeleton)
+    body = sign_package(package(contents), office.signer, shape)
+    texts = prescan_package(body).attachment_texts
+    assert len(PackageSkeleton(body, texts)) == (2 if large else 1)
+    verified = verify_package_signature(tree(body))
+    skeleton = PackageSkeleton(body, texts)
+    lean, forms = verify_with_canonical_data(tree(skeleton.skeleton), skeleton=skeleton)
     assert lean == verified
-    read_again(body, verified)
-    compare(skeleton, verified, forms)
+    verify_independently(body, verified)
+    compare_verifiers(skeleton, verified, forms)
     check_with_signxml(body, verified)
 
 
-def test_folded_base64_is_hashed_where_it_lies(office: Office, shape: Shape) -> None:
+def test_folded_base64_is_hashed_where_it_lies(office: Office, shape: SignatureShape) -> None:
     body = package({"a": bytes(range(256)) * 2000})
-    start, end = prescan(body).attachment_texts[0]
+    start, end = prescan_package(body).attachment_texts[0]
     lines = re.sub(rb".{76}", rb"\g<0>\n", body[start:end])
     for text in (lines, lines.replace(b"\n", b"\r\n"), lines.replace(b"\n", b" &#32;")):
-        signed = sign(body[:start] + text + body[end:], office.signer, shape)
-        if b"&" in text and shape is Shape.MANIFEST:
+        signed = sign_package(body[:start] + text + body[end:], office.signer, shape)
+        if b"&" in text and shape is SignatureShape.MANIFEST:
             signed = signed.replace(b"&#32;", b" ")
-        skeleton = Skeleton(signed, prescan(signed).attachment_texts)
+        skeleton = PackageSkeleton(signed, prescan_package(signed).attachment_texts)
         assert len(skeleton) == 1
-        verified, forms = verify_forms(tree(skeleton.skeleton), skeleton=skeleton)
-        assert verified == verify(tree(signed))
-        read_again(signed, verified)
-        compare(skeleton, verified, forms)
+        verified, forms = verify_with_canonical_data(tree(skeleton.skeleton), skeleton=skeleton)
+        assert verified == verify_package_signature(tree(signed))
+        verify_independently(signed, verified)
+        compare_verifiers(skeleton, verified, forms)
 
 
-def test_base64_as_java_breaks_it_is_read_alike(office: Office, shape: Shape) -> None:
+def test_base64_as_java_breaks_it_is_read_alike(office: Office, shape: SignatureShape) -> None:
     """The JDK's XML Signature writes CR LF within its values, the CR as a reference."""
-    signed = sign(package({"a": b"x" * 100}), office.signer, shape)
+    signed = sign_package(package({"a": b"x" * 100}), office.signer, shape)
     for name in (b"X509Certificate", b"SignatureValue"):
         signed = re.sub(
             rb"(<ds:%b>)([^<]*)" % name,
@@ -214,38 +223,40 @@ def test_base64_as_java_breaks_it_is_read_alike(office: Office, shape: Shape) ->
             signed,
         )
     assert b"&#13;" in signed
-    skeleton = Skeleton(signed, prescan(signed).attachment_texts)
-    verified, forms = verify_forms(tree(skeleton.skeleton), skeleton=skeleton)
-    read_again(signed, verified)
-    compare(skeleton, verified, forms)
+    skeleton = PackageSkeleton(signed, prescan_package(signed).attachment_texts)
+    verified, forms = verify_with_canonical_data(tree(skeleton.skeleton), skeleton=skeleton)
+    verify_independently(signed, verified)
+    compare_verifiers(skeleton, verified, forms)
     check_with_signxml(signed, verified)
 
 
-def test_what_looks_like_a_mark_is_only_text(office: Office, shape: Shape) -> None:
+def test_what_looks_like_a_mark_is_only_text(office: Office, shape: SignatureShape) -> None:
     """The mark is a digest of what is kept: whoever writes it into the package changes it."""
     contents = {"a": bytes(30_000)}
-    body = sign(package(contents), office.signer, shape)
-    mark = Skeleton(body, prescan(body).attachment_texts).mark
-    forged = sign(package({**contents, "b": b""}).replace(b">7816<", b">" + mark + b"<"),
+    body = sign_package(package(contents), office.signer, shape)
+    mark = PackageSkeleton(body, prescan_package(body).attachment_texts).mark
+    forged = sign_package(package({**contents, "b": b""}).replace(b">7816<", b">" + mark + b"<"),
                   office.signer, shape)  # fmt: skip
-    skeleton = Skeleton(forged, prescan(forged).attachment_texts)
+    skeleton = PackageSkeleton(forged, prescan_package(forged).attachment_texts)
     assert skeleton.mark not in {mark, b""}
-    compare(skeleton, *verify_forms(tree(skeleton.skeleton), skeleton=skeleton))
+    compare_verifiers(
+        skeleton, *verify_with_canonical_data(tree(skeleton.skeleton), skeleton=skeleton)
+    )
 
 
 def disagreement(body: bytes, verified) -> str:
     try:
-        read_again(body, verified)
+        verify_independently(body, verified)
     except AxisError as error:
         return error.code
     return "agreed"
 
 
 def test_the_second_reading_refuses_by_itself_what_was_changed(
-    office: Office, other, shape: Shape
+    office: Office, other, shape: SignatureShape
 ) -> None:
-    body = sign(package(), office.signer, shape)
-    verified = verify(tree(body))
+    body = sign_package(package(), office.signer, shape)
+    verified = verify_package_signature(tree(body))
     signature = re.search(rb"<ds:Signature .*</ds:Signature>", body, re.DOTALL)
     assert signature is not None
     for changed in (
@@ -253,7 +264,7 @@ def test_the_second_reading_refuses_by_itself_what_was_changed(
         body.replace(b"JVBERi0xLjcgAP8=", b"JVBERi0xLjcgAP4="),
         body.replace(signature.group(), b""),
         body.replace(signature.group(), signature.group() * 2),
-        sign(package(), other, shape),
+        sign_package(package(), other, shape),
         body.replace(b"<edXML:Subject>", b"<edXML:Subject><!---->"),
         body[:-20],
         body + b"<x/>",
@@ -273,7 +284,7 @@ def test_the_second_reading_refuses_by_itself_what_was_changed(
 def test_a_thousand_different_tags_are_not_all_remembered() -> None:
     for number in range(3):
         body = b"<r>" + b"".join(b"<t%d-%d/>" % (number, i) for i in range(9000)) + b"</r>"
-        assert lexical(body) == canonical(tree(body))
+        assert lexical(body) == canonicalize_element(tree(body))
 
 
 @pytest.mark.parametrize(

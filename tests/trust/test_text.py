@@ -8,18 +8,18 @@ import re
 import pytest
 from lxml import etree
 
-from axis.errors import AxisError, Fault
-from axis.trust.sign import sign
-from axis.trust.values import Shape
-from axis.trust.verify import verify
+from axis.errors import AxisError, FaultCategory
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureShape
+from axis.trust.verify import verify_package_signature
 from tests.support.signing import DS, Office, package, read_fields, tree
 
 
 def verdict(body: bytes) -> str:
     try:
-        verify(tree(body))
+        verify_package_signature(tree(body))
     except AxisError as error:
-        return error.code if error.fault is Fault.INPUT else f"{error.code} {error.fault}"
+        return error.code if error.fault is FaultCategory.INPUT else f"{error.code} {error.fault}"
     return "passed"
 
 
@@ -33,9 +33,9 @@ def texts(body: bytes) -> list[tuple[int, int]]:
     "inserted", [b"<!---->", b"<!-- x -->", b"<?x?>", b"<?x y?>"], ids=["c1", "c2", "p1", "p2"]
 )
 def test_a_comment_or_instruction_at_every_text_of_every_field_is_refused(
-    office: Office, shape: Shape, inserted: bytes
+    office: Office, shape: SignatureShape, inserted: bytes
 ) -> None:
-    body = sign(package(), office.signer, shape)
+    body = sign_package(package(), office.signer, shape)
     places = {at for start, end in texts(body) for at in (start, (start + end) // 2, end)}
     assert len(places) > 100
     for at in sorted(places):
@@ -47,9 +47,9 @@ def test_a_comment_or_instruction_at_every_text_of_every_field_is_refused(
 @pytest.mark.parametrize("inserted", [b"<!-- x -->", b"<?x?>"])
 @pytest.mark.parametrize("where", ["before", "after"])
 def test_nothing_stands_beside_the_root(
-    office: Office, shape: Shape, inserted: bytes, where: str
+    office: Office, shape: SignatureShape, inserted: bytes, where: str
 ) -> None:
-    body = sign(package(), office.signer, shape)
+    body = sign_package(package(), office.signer, shape)
     if where == "after":
         changed = body + inserted
     else:
@@ -57,21 +57,21 @@ def test_nothing_stands_beside_the_root(
     assert verdict(changed) == "signature.foreign-node"
 
 
-def test_a_document_type_is_refused(office: Office, shape: Shape) -> None:
-    body = sign(package(), office.signer, shape)
+def test_a_document_type_is_refused(office: Office, shape: SignatureShape) -> None:
+    body = sign_package(package(), office.signer, shape)
     changed = body.replace(b"<edXML xmlns", b'<!DOCTYPE edXML [<!ENTITY a "b">]><edXML xmlns', 1)
     assert verdict(changed) == "signature.foreign-node"
 
 
-def test_an_entity_in_a_field_is_refused(office: Office, shape: Shape) -> None:
-    body = sign(package(), office.signer, shape)
+def test_an_entity_in_a_field_is_refused(office: Office, shape: SignatureShape) -> None:
+    body = sign_package(package(), office.signer, shape)
     changed = body.replace(b"<edXML xmlns", b'<!DOCTYPE edXML [<!ENTITY a "b">]><edXML xmlns', 1)
     changed = changed.replace(b"<edXML:OrganId>G22", b"<edXML:OrganId>G22&a;", 1)
     assert verdict(changed) == "signature.foreign-node"
 
 
-def test_cdata_is_text_and_reads_as_what_was_signed(office: Office, shape: Shape) -> None:
-    body = sign(package(), office.signer, shape)
+def test_cdata_is_text_and_reads_as_what_was_signed(office: Office, shape: SignatureShape) -> None:
+    body = sign_package(package(), office.signer, shape)
     fields = read_fields(tree(body))
     for start, end in texts(body):
         if b"&" in body[start:end]:
@@ -86,8 +86,8 @@ def test_cdata_is_text_and_reads_as_what_was_signed(office: Office, shape: Shape
             assert read_fields(tree(changed)) == fields
 
 
-def test_a_comment_between_two_cdata_is_refused(office: Office, shape: Shape) -> None:
-    body = sign(package(), office.signer, shape)
+def test_a_comment_between_two_cdata_is_refused(office: Office, shape: SignatureShape) -> None:
+    body = sign_package(package(), office.signer, shape)
     changed = body.replace(b">H49<", b"><![CDATA[H]]><!-- --><![CDATA[49]]><", 1)
     assert verdict(changed) == "signature.foreign-node"
 
@@ -109,7 +109,7 @@ def test_a_comment_between_two_cdata_is_refused(office: Office, shape: Shape) ->
 def test_a_second_id_anywhere_is_refused_in_the_manifest_shape(
     office: Office, attribute: bytes
 ) -> None:
-    body = sign(package(), office.signer, Shape.MANIFEST)
+    body = sign_package(package(), office.signer, SignatureShape.MANIFEST)
     starts = [m.end() for m in re.finditer(rb"<[A-Za-z:]+(?=[ >/])", body)]
     chance = random.Random(attribute)
     envelope = re.search(rb"<edXML:edXMLEnvelope", body)
@@ -125,7 +125,7 @@ def test_a_second_id_anywhere_is_refused_in_the_manifest_shape(
 
 
 def test_an_id_of_another_name_than_the_reference_is_refused(office: Office) -> None:
-    body = sign(package(), office.signer, Shape.MANIFEST)
+    body = sign_package(package(), office.signer, SignatureShape.MANIFEST)
     assert verdict(body.replace(b' Id="envelope"', b' Id="other"')) == "signature.reference"
     assert verdict(body.replace(b' Id="envelope"', b"")) == "signature.reference"
     assert verdict(body.replace(b' Id="envelope"', b' ID="envelope"')) == "signature.reference"
@@ -147,24 +147,26 @@ def test_an_id_of_another_name_than_the_reference_is_refused(office: Office) -> 
     ],
 )
 def test_what_was_changed_after_signing_is_refused(
-    office: Office, shape: Shape, old: bytes, new: bytes
+    office: Office, shape: SignatureShape, old: bytes, new: bytes
 ) -> None:
-    body = sign(package(), office.signer, shape)
+    body = sign_package(package(), office.signer, shape)
     changed = body.replace(old, new, 1)
     if changed != body:
         assert verdict(changed) == "signature.digest-mismatch"
 
 
 def test_redeclared_prefixes_that_mean_the_same_change_the_canonical_form(
-    office: Office, shape: Shape
+    office: Office, shape: SignatureShape
 ) -> None:
-    body = sign(package(), office.signer, shape)
+    body = sign_package(package(), office.signer, shape)
     changed = body.replace(b"edXML:", b"q:").replace(b"xmlns:edXML=", b"xmlns:q=")
     assert verdict(changed) == "signature.digest-mismatch"
 
 
-def test_an_unused_namespace_declaration_changes_nothing(office: Office, shape: Shape) -> None:
-    body = sign(package(), office.signer, shape)
+def test_an_unused_namespace_declaration_changes_nothing(
+    office: Office, shape: SignatureShape
+) -> None:
+    body = sign_package(package(), office.signer, shape)
     changed = body.replace(b"<edXML xmlns", b'<edXML xmlns:unused="urn:x" xmlns', 1)
     assert verdict(changed) == "passed"
 
@@ -193,7 +195,7 @@ def test_an_unused_namespace_declaration_changes_nothing(office: Office, shape: 
 def test_attachments_of_the_manifest_shape_are_bound_by_their_content(
     office: Office, old: bytes, new: bytes, expected: str
 ) -> None:
-    body = sign(package(), office.signer, Shape.MANIFEST)
+    body = sign_package(package(), office.signer, SignatureShape.MANIFEST)
     assert old in body
     assert verdict(body.replace(old, new, 1)) == expected
 
@@ -217,12 +219,12 @@ def test_attachments_of_the_manifest_shape_are_bound_by_their_content(
 def test_beside_the_envelope_nothing_stands_that_is_not_covered(
     office: Office, old: bytes, new: bytes
 ) -> None:
-    body = sign(package(), office.signer, Shape.MANIFEST)
+    body = sign_package(package(), office.signer, SignatureShape.MANIFEST)
     assert verdict(body.replace(old, new, 1)) == "signature.uncovered"
 
 
 def test_a_second_attachment_of_the_same_id_is_refused(office: Office) -> None:
-    body = sign(package(), office.signer, Shape.MANIFEST)
+    body = sign_package(package(), office.signer, SignatureShape.MANIFEST)
     start, end = body.index(b"<Attachment>"), body.index(b"</Attachment>") + len(b"</Attachment>")
     assert verdict(body[:end] + body[start:end] + body[end:]) == "signature.attachment"
     extra = body[start:end].replace(b"a-1", b"a-7")
@@ -231,7 +233,7 @@ def test_a_second_attachment_of_the_same_id_is_refused(office: Office) -> None:
 
 def test_an_attachment_listed_and_not_signed_is_refused(office: Office) -> None:
     """Who leaves a ``cid:`` reference out signs another SignedInfo: the forms come first."""
-    body = sign(package(), office.signer, Shape.MANIFEST)
+    body = sign_package(package(), office.signer, SignatureShape.MANIFEST)
     cut = re.sub(rb'<ds:Reference URI="cid:a-2">.*?</ds:Reference>', b"", body, flags=re.DOTALL)
     assert cut != body
     assert verdict(cut) == "signature.value-mismatch"
@@ -239,6 +241,6 @@ def test_an_attachment_listed_and_not_signed_is_refused(office: Office) -> None:
 
 @pytest.mark.parametrize("end", [f"</{DS}>".encode(), b""])
 def test_a_truncated_package_is_not_well_formed(office: Office, end: bytes) -> None:
-    body = sign(package(), office.signer)
+    body = sign_package(package(), office.signer)
     with pytest.raises(etree.XMLSyntaxError):
         tree(body[: len(body) // 2] + end)

@@ -10,13 +10,13 @@ from cryptography.hazmat.primitives.serialization import (
     Encoding,
 )
 
-from axis.commands.support.signing_key import open_signer
+from axis.commands.support.signing_key import create_signer_from_options
 from axis.errors import AxisError
 from axis.trust.certificates import Certificate
 from axis.trust.pki import KeyKind, generate_key
-from axis.trust.sign import sign
-from axis.trust.token import open_token_key, signer_of_token
-from axis.trust.verify import verify
+from axis.trust.sign import sign_package
+from axis.trust.token import create_token_signer, open_token_key
+from axis.trust.verify import verify_package_signature
 from tests.support.signing import package, tree
 from tests.support.softhsm import PIN, Token
 
@@ -25,8 +25,8 @@ from tests.support.softhsm import PIN, Token
 def test_a_key_in_a_token_signs_packages(
     token: Token, certificates: dict[KeyKind, Certificate], kind: KeyKind, shape
 ) -> None:
-    signer = signer_of_token(token.open(kind), certificates[kind])
-    verified = verify(tree(sign(package(), signer, shape)))
+    signer = create_token_signer(token.open(kind), certificates[kind])
+    verified = verify_package_signature(tree(sign_package(package(), signer, shape)))
     assert verified.certificate_sha256 == certificates[kind].sha256
 
 
@@ -37,7 +37,9 @@ def test_a_command_takes_a_key_in_a_token_by_its_uri(
     certificate.write_bytes(certificates[KeyKind.P256].x509.public_bytes(Encoding.PEM))
     place = f"module-path={token.module}&pin-source=file:{token.pin}"
     uri = f"pkcs11:token={token.label};object={KeyKind.P256.value}?{place}"
-    verified = verify(tree(sign(package(), open_signer(uri, certificate, None))))
+    verified = verify_package_signature(
+        tree(sign_package(package(), create_signer_from_options(uri, certificate, None)))
+    )
     assert verified.certificate_sha256 == certificates[KeyKind.P256].sha256
 
 
@@ -53,7 +55,7 @@ def test_a_key_of_another_certificate_is_refused(
     token: Token, certificates: dict[KeyKind, Certificate]
 ) -> None:
     with pytest.raises(AxisError) as caught:
-        signer_of_token(token.open(KeyKind.P256), certificates[KeyKind.P384])
+        create_token_signer(token.open(KeyKind.P256), certificates[KeyKind.P384])
     assert caught.value.code == "key.unreadable"
 
 

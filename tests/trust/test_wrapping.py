@@ -13,11 +13,11 @@ import random
 import pytest
 from lxml import etree
 
-from axis.errors import AxisError, Fault
-from axis.trust.canonical import canonical
-from axis.trust.sign import sign
-from axis.trust.values import Shape
-from axis.trust.verify import verify
+from axis.errors import AxisError, FaultCategory
+from axis.trust.canonical import canonicalize_element
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureShape
+from axis.trust.verify import verify_package_signature
 from tests.support.signing import Office, Q, package, tree
 from tests.support.signing import verdict as through_the_relay
 from tests.trust.wrapping import ENVELOPE, EVIL, HEADER, SHAPES, Wrap, evil_first, part, take
@@ -27,9 +27,9 @@ def verdict(root: etree._Element) -> str:
     """Judge what arrives: the bytes are written and read again, as they travel."""
     arrived = tree(etree.tostring(root))
     try:
-        verify(arrived)
+        verify_package_signature(arrived)
     except AxisError as error:
-        return error.code if error.fault is Fault.INPUT else f"{error.code} {error.fault}"
+        return error.code if error.fault is FaultCategory.INPUT else f"{error.code} {error.fault}"
     return "passed"
 
 
@@ -38,17 +38,19 @@ def verdict(root: etree._Element) -> str:
     [pytest.param(wrap, code, id=wrap.__name__ + str(i)) for i, (wrap, code) in enumerate(SHAPES)],
 )
 def test_a_wrapped_signature_is_refused(
-    office: Office, shape: Shape, wrap: Wrap, expected: str
+    office: Office, shape: SignatureShape, wrap: Wrap, expected: str
 ) -> None:
-    root = tree(sign(package(), office.signer, shape))
+    root = tree(sign_package(package(), office.signer, shape))
     wrap(root)
     assert verdict(root) == expected
     assert through_the_relay(etree.tostring(root)) != "passed"
 
 
-def test_the_signature_may_stand_anywhere_in_the_header(office: Office, shape: Shape) -> None:
+def test_the_signature_may_stand_anywhere_in_the_header(
+    office: Office, shape: SignatureShape
+) -> None:
     for position in range(3):
-        root = tree(sign(package(), office.signer, shape))
+        root = tree(sign_package(package(), office.signer, shape))
         signature = take(root)
         part(root, HEADER).insert(position, signature)
         assert verdict(root) == "passed"
@@ -56,17 +58,17 @@ def test_the_signature_may_stand_anywhere_in_the_header(office: Office, shape: S
 
 def test_naive_readers_would_have_believed_the_forgeries(office: Office) -> None:
     """The negative control: the forged text is what a reader of the first envelope finds."""
-    root = tree(sign(package(), office.signer))
+    root = tree(sign_package(package(), office.signer))
     evil_first(root)
     name = root.findtext(f"{ENVELOPE}/{HEADER}/{{{Q}}}MessageHeader/{{{Q}}}From/{{{Q}}}OrganName")
     assert name == EVIL
 
 
 def test_a_thousand_seeded_combinations_never_show_what_was_not_signed(
-    office: Office, shape: Shape, capsys: pytest.CaptureFixture[str]
+    office: Office, shape: SignatureShape, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Random moves of whole parts: what passes is, without its signature, what was signed."""
-    signed = sign(package(), office.signer, shape)
+    signed = sign_package(package(), office.signer, shape)
     original = tree(signed)
     take(original)
     allowed = _readable(original, shape)
@@ -89,17 +91,17 @@ def test_a_thousand_seeded_combinations_never_show_what_was_not_signed(
     assert len(counts) > 3
 
 
-def _readable(root: etree._Element, shape: Shape) -> tuple[bytes, dict[str, str | None]]:
+def _readable(root: etree._Element, shape: SignatureShape) -> tuple[bytes, dict[str, str | None]]:
     """Return what a reader reads: the canonical form, and what stands apart from it."""
-    if shape is Shape.WHOLE:
-        return canonical(root), {}
+    if shape is SignatureShape.WHOLE:
+        return canonicalize_element(root), {}
     contents = {
         attachment.findtext(f"{{{Q}}}ContentId", ""): attachment.findtext(
             f"{{{Q}}}ContentTransferEncoded"
         )
         for attachment in root.iter(f"{{{Q}}}Attachment")
     }
-    return canonical(part(root, ENVELOPE)), contents
+    return canonicalize_element(part(root, ENVELOPE)), contents
 
 
 def _shuffle(root: etree._Element, chance: random.Random) -> None:

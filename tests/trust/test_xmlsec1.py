@@ -10,9 +10,9 @@ import pytest
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from axis.trust.keys import write_key
-from axis.trust.pki import KeyKind, issue
-from axis.trust.sign import sign
-from axis.trust.values import Shape
+from axis.trust.pki import KeyKind, issue_certificate
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureShape
 from tests.support.signing import DS, NOW, Office, package, verdict
 from tests.trust.forge import BOTH, EXC, RSA_SHA256, SHA256
 
@@ -53,7 +53,7 @@ def test_what_xmlsec1_signs_is_accepted(
     indent: str,
     manifest: bool,
 ) -> None:
-    key, certificate = issue(authority, name="xmlsec1", now=NOW, kind=kind)
+    key, certificate = issue_certificate(authority, name="xmlsec1", now=NOW, kind=kind)
     write_key(tmp_path / "office.key", key)
     (tmp_path / "office.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
     uri = "#envelope" if manifest else ""
@@ -76,7 +76,7 @@ def test_what_we_sign_xmlsec1_accepts(
 ) -> None:
     office = offices[kind]
     (tmp_path / "office.pem").write_bytes(office.certificate.x509.public_bytes(Encoding.PEM))
-    body = sign(package(), office.signer, Shape.WHOLE)
+    body = sign_package(package(), office.signer, SignatureShape.WHOLE)
     for content, expected in ((body, 0), (body.replace(b">7816<", b">7817<"), 1)):
         (tmp_path / "signed.xml").write_bytes(content)
         done = subprocess.run(

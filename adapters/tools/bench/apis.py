@@ -16,21 +16,26 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from adapters.tools.bench.country import SENDER_SYSTEM, Country, country_of, packages
-from adapters.tools.bench.http import Client, open_client
-from adapters.tools.bench.percentiles import spread_ms
-from adapters.tools.bench.resource_usage import Watch, cpu_s
-from adapters.tools.bench.servers import Servers
-from adapters.tools.bench.serving import Serving, serving
+from adapters.tools.bench.country import (
+    SENDER_SYSTEM,
+    BenchOffices,
+    create_bench_offices,
+    generate_packages,
+)
+from adapters.tools.bench.http import BenchHttpClient, open_client
+from adapters.tools.bench.percentiles import compute_percentiles_ms
+from adapters.tools.bench.resource_usage import ResourceMonitor, get_cpu_seconds
+from adapters.tools.bench.servers import BenchServers
+from adapters.tools.bench.serving import HttpBenchInstallation, run_http_installation
 from axis.errors import AxisError
 from axis.settings import Settings
-from axis.workers.process import loop_factory
+from axis.workers.process import get_event_loop_factory
 
 LARGE_BYTES: Final = 50 * 1024 * 1024
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ProtocolsBench:
+class ApiBenchOptions:
     """The parameters of the HTTP API benchmark."""
 
     trips: int  #: round trips for each number of connections
@@ -42,7 +47,7 @@ class ProtocolsBench:
 
 
 @dataclass(slots=True)
-class Times:
+class RoundTripTimes:
     """The duration of each round-trip step, in seconds, and the number of failures."""
 
     submit: list[float] = field(default_factory=list)
@@ -53,8 +58,8 @@ class Times:
     wrong: int = 0
 
 
-def run(
-    bench: ProtocolsBench, where: Servers, home: Path, say: Callable[..., None]
+def run_api_bench(
+    bench: ApiBenchOptions, where: BenchServers, home: Path, say: Callable[..., None]
 ) -> dict[str, Any]:
     """Run the HTTP API benchmark and return its results.
 
@@ -67,20 +72,25 @@ def run(
     """
     max_connections = max(bench.connections)
     is_spread = bench.minutes is not None
-    with serving(where, home, country_of(max_connections, max_connections), scheduler=is_spread) as axis:
-        return _measure(bench, where, axis, say)
+    with run_http_installation(
+        where, home, create_bench_offices(max_connections, max_connections), scheduler=is_spread
+    ) as axis:
+        return _measure_api(bench, where, axis, say)
 
 
-def _measure(
-    bench: ProtocolsBench, where: Servers, axis: Serving, say: Callable[..., None]
+def _measure_api(
+    bench: ApiBenchOptions,
+    where: BenchServers,
+    axis: HttpBenchInstallation,
+    say: Callable[..., None],
 ) -> dict[str, Any]:
     country, signer, supervisor = axis.country, axis.signer, axis.supervisor
-    load = _Load(axis.settings, country, axis.tokens)
-    with asyncio.Runner(loop_factory=loop_factory()) as runner:
-        runner.run(axis.until_ready())
+    load = _ApiLoadGenerator(axis.settings, country, axis.tokens)
+    with asyncio.Runner(loop_factory=get_event_loop_factory()) as runner:
+        runner.run(axis.wait_until_ready())
         gateway = supervisor.process_ids()["gateway"]
         results: dict[str, Any] = {"package_bytes": 0, "trips": [], "series": []}
-        made = packages(
+        made = generate_packages(
             country,
             signer,
             count=bench.trips * len(bench.connections),
@@ -89,7 +99,7 @@ def _measure(
         for turn, connections in enumerate(bench.connections):
             say("signing {count} packages …", count=bench.trips)
             fresh = [next(made) for _ in range(bench.trips)]
-            work = _addressed(country, fresh, first=turn * bench.trips)
+            work = _pair_with_receivers(country, fresh, first=turn * bench.trips)
             results["package_bytes"] = len(work[0][1])
             say(
                 "{trips} round trips over {connections} connections …",
@@ -98,17 +108,17 @@ def _measure(
             )
             gc.freeze()
             pids = {**supervisor.process_ids(), "callers": os.getpid(), **where.pids}
-            with Watch(pids) as watch:
+            with ResourceMonitor(pids) as watch:
                 began = time.perf_counter()
                 times = runner.run(
-                    load.trips(work, connections, spread_s=(bench.minutes or 0.0) * 60)
+                    load.run_round_trips(work, connections, spread_s=(bench.minutes or 0.0) * 60)
                 )
                 seconds = time.perf_counter() - began
-                used = watch.figures(units=max(1, len(times.trip)))
-                used["grown_mib"] = watch.grown_mib()
+                used = watch.summarise_usage(units=max(1, len(times.trip)))
+                used["grown_mib"] = watch.compute_growth_mib()
                 results["series"] += [
                     {**curve, "name": f"{curve['name']}, {connections} connections"}
-                    for curve in watch.series()
+                    for curve in watch.build_series()
                 ]
             results["trips"].append(
                 {
@@ -119,23 +129,23 @@ def _measure(
                     "wrong": times.wrong,
                     **used,
                     **{
-                        name: spread_ms(getattr(times, name))
+                        name: compute_percentiles_ms(getattr(times, name))
                         for name in ("trip", "submit", "poll", "fetch", "confirm")
                     },
                 }
             )
         if bench.polls:
             say("{count} idle long polls …", count=bench.polls)
-            results["polls"] = runner.run(load.polls(bench.polls, gateway))
+            results["polls"] = runner.run(load.measure_idle_polls(bench.polls, gateway))
         if bench.large:
             say("50 MB up and down …")
-            (large,) = packages(country, signer, count=1, size_bytes=LARGE_BYTES)
-            results["large"] = runner.run(load.large(large, gateway))
-        results["wrong"] = _wrong(results)
+            (large,) = generate_packages(country, signer, count=1, size_bytes=LARGE_BYTES)
+            results["large"] = runner.run(load.measure_large_package(large, gateway))
+        results["wrong"] = _list_problems(results)
         return results
 
 
-def _wrong(results: dict[str, Any]) -> list[str]:
+def _list_problems(results: dict[str, Any]) -> list[str]:
     """Return the failed requests and wrong responses that invalidate the results."""
     wrong = [
         f"{row['wrong']} round trips over {row['connections']} connections went wrong"
@@ -149,23 +159,23 @@ def _wrong(results: dict[str, Any]) -> list[str]:
     return wrong
 
 
-class _Load:
+class _ApiLoadGenerator:
     """A load generator that sends all requests of the sender and the receivers."""
 
-    def __init__(self, settings: Settings, country: Country, tokens: dict[str, str]) -> None:
+    def __init__(self, settings: Settings, country: BenchOffices, tokens: dict[str, str]) -> None:
         self._host, self._port = settings.gateway.host, settings.gateway.port
         self._country = country
         self._tokens = tokens
 
-    async def trips(
+    async def run_round_trips(
         self, work: list[tuple[str, bytes]], connections: int, *, spread_s: float
-    ) -> Times:
+    ) -> RoundTripTimes:
         """Run a round trip for each package, over ``connections`` parallel connections.
 
         The round trips begin at regular intervals within ``spread_s`` seconds. With 0, they run as
         fast as possible.
         """
-        times = Times()
+        times = RoundTripTimes()
         by_system: dict[str, list[bytes]] = {}
         for system, package in work:
             by_system.setdefault(system, []).append(package)
@@ -173,14 +183,14 @@ class _Load:
         for number, (system, share) in enumerate(by_system.items()):
             shares[number % connections] += [(system, package) for package in share]
         await asyncio.gather(
-            *(self._caller(share, times, spread_s / max(1, len(share))) for share in shares)
+            *(self._run_connection(share, times, spread_s / max(1, len(share))) for share in shares)
         )
         return times
 
-    async def _caller(
-        self, share: list[tuple[str, bytes]], times: Times, interval_s: float
+    async def _run_connection(
+        self, share: list[tuple[str, bytes]], times: RoundTripTimes, interval_s: float
     ) -> None:
-        client = await self._client(SENDER_SYSTEM)
+        client = await self._open_client(SENDER_SYSTEM)
         clock = time.perf_counter
         began = clock()
         for number, (system, package) in enumerate(share):
@@ -188,18 +198,20 @@ class _Load:
                 await asyncio.sleep(max(0.0, began + number * interval_s - clock()))
             token = self._tokens[system]
             t0 = clock()
-            sent = await client.ask("POST", "/v1/packages", package)
+            sent = await client.send_request("POST", "/v1/packages", package)
             t1 = clock()
-            listed = await client.ask("GET", "/v1/mailbox?limit=10&wait=10", token=token)
+            listed = await client.send_request("GET", "/v1/mailbox?limit=10&wait=10", token=token)
             t2 = clock()
             items = listed.json()["items"] if listed.status == 200 else []
             if sent.status != 201 or len(items) != 1:
                 times.wrong += 1
                 continue
             delivery = items[0]["delivery_id"]
-            body = await client.ask("GET", f"/v1/deliveries/{delivery}/body", token=token)
+            body = await client.send_request("GET", f"/v1/deliveries/{delivery}/body", token=token)
             t3 = clock()
-            kept = await client.ask("POST", f"/v1/deliveries/{delivery}/confirm", token=token)
+            kept = await client.send_request(
+                "POST", f"/v1/deliveries/{delivery}/confirm", token=token
+            )
             t4 = clock()
             if body.body != package or kept.status != 200:
                 times.wrong += 1
@@ -210,19 +222,20 @@ class _Load:
             times.trip.append(t4 - t0)
         client.close()
 
-    async def polls(self, count: int, gateway: int) -> dict[str, Any]:
+    async def measure_idle_polls(self, count: int, gateway: int) -> dict[str, Any]:
         """Open ``count`` idle long polls and return the gateway's memory and CPU use."""
-        idle = _resident_bytes(gateway)
+        idle = _read_resident_bytes(gateway)
         systems = self._country.systems
-        clients = [await self._client(systems[n % len(systems)]) for n in range(count)]
+        clients = [await self._open_client(systems[n % len(systems)]) for n in range(count)]
         waits = [
-            asyncio.create_task(client.ask("GET", "/v1/mailbox?wait=60")) for client in clients
+            asyncio.create_task(client.send_request("GET", "/v1/mailbox?wait=60"))
+            for client in clients
         ]
         await asyncio.sleep(3)
-        used = cpu_s(gateway)
+        used = get_cpu_seconds(gateway)
         await asyncio.sleep(5)
-        used = cpu_s(gateway) - used
-        grown = _resident_bytes(gateway) - idle
+        used = get_cpu_seconds(gateway) - used
+        grown = _read_resident_bytes(gateway) - idle
         answered = sum(task.done() for task in waits)
         for task in waits:
             task.cancel()
@@ -237,28 +250,28 @@ class _Load:
             "cores": round(used / 5, 3),
         }
 
-    async def large(self, package: bytes, gateway: int) -> dict[str, Any]:
+    async def measure_large_package(self, package: bytes, gateway: int) -> dict[str, Any]:
         """Submit and fetch one large package; return times and the gateway's peak memory."""
-        client = await self._client(SENDER_SYSTEM)
-        idle = _resident_bytes(gateway)
-        _forget_peak(gateway)
+        client = await self._open_client(SENDER_SYSTEM)
+        idle = _read_resident_bytes(gateway)
+        _reset_peak_memory(gateway)
         began = time.perf_counter()
-        sent = await client.ask("POST", "/v1/packages", package)
-        up_s, up_peak = time.perf_counter() - began, _peak_bytes(gateway)
+        sent = await client.send_request("POST", "/v1/packages", package)
+        up_s, up_peak = time.perf_counter() - began, _read_peak_bytes(gateway)
         if sent.status not in (201, 202):
             raise AxisError("bench.servers-in-use", queue="/v1/packages", count=sent.status)
         if sent.status == 202:
             where = sent.json()["links"]["self"]
-            sent = await client.ask("GET", f"{where}&wait=60")
+            sent = await client.send_request("GET", f"{where}&wait=60")
         delivery = sent.json()["recipients"][0]
         system = next(
             name for name, codes in self._country.offices.items() if delivery["address"] in codes
         )
-        _forget_peak(gateway)
+        _reset_peak_memory(gateway)
         began = time.perf_counter()
         path = f"/v1/deliveries/{delivery['delivery_id']}/body"
-        body = await client.ask("GET", path, token=self._tokens[system], keep=False)
-        down_s, down_peak = time.perf_counter() - began, _peak_bytes(gateway)
+        body = await client.send_request("GET", path, token=self._tokens[system], keep=False)
+        down_s, down_peak = time.perf_counter() - began, _read_peak_bytes(gateway)
         client.close()
         return {
             "package_bytes": len(package),
@@ -269,11 +282,13 @@ class _Load:
             "download_more_bytes": down_peak - idle,
         }
 
-    async def _client(self, system: str) -> Client:
+    async def _open_client(self, system: str) -> BenchHttpClient:
         return await open_client(self._host, self._port, self._tokens[system])
 
 
-def _addressed(country: Country, made: Sequence[bytes], *, first: int) -> list[tuple[str, bytes]]:
+def _pair_with_receivers(
+    country: BenchOffices, made: Sequence[bytes], *, first: int
+) -> list[tuple[str, bytes]]:
     """Pair each package with its receiving system, cycling through all offices."""
     system_of = {code: system for system, codes in country.offices.items() for code in codes}
     codes = country.codes
@@ -283,16 +298,16 @@ def _addressed(country: Country, made: Sequence[bytes], *, first: int) -> list[t
     ]
 
 
-def _resident_bytes(pid: int) -> int:
+def _read_resident_bytes(pid: int) -> int:
     pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
     return pages * os.sysconf("SC_PAGE_SIZE")
 
 
-def _forget_peak(pid: int) -> None:
+def _reset_peak_memory(pid: int) -> None:
     Path(f"/proc/{pid}/clear_refs").write_text("5")
 
 
-def _peak_bytes(pid: int) -> int:
+def _read_peak_bytes(pid: int) -> int:
     for line in Path(f"/proc/{pid}/status").read_text().splitlines():
         if line.startswith("VmHWM:"):
             return int(line.split()[1]) * 1024

@@ -18,51 +18,58 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
-from adapters.tools.bench.validation import SMALL, resident
-from axis.envelope.detaching import Unsigned
-from axis.envelope.limits import DEFAULT
-from axis.services.attachments import append_upload, complete_upload, create_upload, store_part
-from axis.services.packages.detached_attachments import parts_for
-from axis.settings import PartSettings
-from axis.store.bodies import DiskBodies
+from adapters.tools.bench.validation import SMALL_PACKAGE, read_memory_counter
+from axis.envelope.detaching import UnsignedPackage
+from axis.envelope.limits import DEFAULT_LIMITS
+from axis.services.attachments import (
+    append_upload,
+    complete_upload,
+    create_upload,
+    store_attachment,
+)
+from axis.services.packages.detached_attachments import load_detached_attachments
+from axis.settings import DetachedAttachmentSettings
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine
-from axis.store.migrate import upgrade
-from axis.trust.inspection.inspect import inspect
-from axis.trust.pki import init_authority, issue
-from axis.trust.sign import sign, signer_of
-from axis.trust.values import Shape
+from axis.store.migrate import upgrade_schema
+from axis.trust.inspection.inspect import inspect_package
+from axis.trust.pki import init_authority, issue_certificate
+from axis.trust.sign import create_signer, sign_package
+from axis.trust.values import SignatureShape
 
 MIB: Final = 1024 * 1024
-_SYSTEM: Final = "bench"
-_PIECE: Final = 256 * 1024
+_SYSTEM_ID: Final = "bench"
+_CHUNK_BYTES: Final = 256 * 1024
 
 
-def run(megabytes: int, folder: Path | None = None) -> dict[str, Any]:
+def run_attachment_bench(megabytes: int, folder: Path | None = None) -> dict[str, Any]:
     """Return the duration of each step and the peak memory for an attachment of this size."""
     context = multiprocessing.get_context("spawn")
     ours, theirs = context.Pipe()
     with tempfile.TemporaryDirectory(dir=folder) as home:
-        process = context.Process(target=_measure, args=(theirs, Path(home), megabytes))
+        process = context.Process(target=_measure_attachment, args=(theirs, Path(home), megabytes))
         process.start()
         row: dict[str, Any] = ours.recv()
         process.join()
     return row
 
 
-def _measure(pipe: Any, home: Path, megabytes: int) -> None:
+def _measure_attachment(pipe: Any, home: Path, megabytes: int) -> None:
     engine = open_engine(f"sqlite:///{home / 'bench.db'}")
-    upgrade(engine)
-    bodies = DiskBodies(home / "bodies")
+    upgrade_schema(engine)
+    bodies = DiskBodyStore(home / "bodies")
     now = datetime.now(UTC)
     init_authority(home / "ca", now=now)
-    key, certificate = issue(home / "ca", name="Bench", now=now)
-    world = _World(engine, bodies, signer_of(key, certificate), PartSettings())
-    world.go(1, seed=1)
-    idle = resident("VmRSS")
+    key, certificate = issue_certificate(home / "ca", name="Bench", now=now)
+    world = _AttachmentBench(
+        engine, bodies, create_signer(key, certificate), DetachedAttachmentSettings()
+    )
+    world.run_steps(1, seed=1)
+    idle = read_memory_counter("VmRSS")
     if idle is not None:
         Path("/proc/self/clear_refs").write_text("5")  # resets the peak
-    seconds = world.go(megabytes, seed=2)
-    peak = resident("VmHWM")
+    seconds = world.run_steps(megabytes, seed=2)
+    peak = read_memory_counter("VmHWM")
     row: dict[str, Any] = {"bytes": megabytes * MIB}
     row |= {f"{name}_s": round(value, 3) for name, value in seconds.items()}
     row["idle_mib"] = None if idle is None else round(idle / MIB, 1)
@@ -72,18 +79,18 @@ def _measure(pipe: Any, home: Path, megabytes: int) -> None:
     pipe.send(row)
 
 
-class _World:
+class _AttachmentBench:
     """The database, body store and signer that the attachment benchmark uses."""
 
     def __init__(
-        self, engine: Any, bodies: DiskBodies, signer: Any, settings: PartSettings
+        self, engine: Any, bodies: DiskBodyStore, signer: Any, settings: DetachedAttachmentSettings
     ) -> None:
         self.engine = engine
         self.bodies = bodies
         self.signer = signer
         self.settings = settings
 
-    def go(self, megabytes: int, seed: int) -> dict[str, float]:
+    def run_steps(self, megabytes: int, seed: int) -> dict[str, float]:
         """Run all steps with one attachment and return the duration of each, in seconds."""
         seconds: dict[str, float] = {}
         at = time.perf_counter()
@@ -93,9 +100,9 @@ class _World:
             seconds[name], at = time.perf_counter() - at, time.perf_counter()
 
         part = asyncio.run(
-            store_part(
-                _pieces(megabytes, seed),
-                system_id=_SYSTEM,
+            store_attachment(
+                _generate_chunks(megabytes, seed),
+                system_id=_SYSTEM_ID,
                 engine=self.engine,
                 bodies=self.bodies,
                 settings=self.settings,
@@ -105,12 +112,16 @@ class _World:
         passed("bring")
         asyncio.run(self._upload(megabytes, seed + 100))
         passed("resume")
-        unsigned = Unsigned(SMALL).without_attachments()
-        body = sign(unsigned, self.signer, Shape.MANIFEST, apart={"a": part.digest})
+        unsigned = UnsignedPackage(SMALL_PACKAGE).without_attachments()
+        body = sign_package(
+            unsigned, self.signer, SignatureShape.MANIFEST, apart={"a": part.digest}
+        )
         passed("sign")
-        inspection = inspect(body, limits=DEFAULT, second_opinion=True)
-        uploaded = parts_for(self.engine, [(_SYSTEM, inspection)], now=datetime.now(UTC))
-        if ("sha256", part.digest) not in uploaded[_SYSTEM]:
+        inspection = inspect_package(body, limits=DEFAULT_LIMITS, second_opinion=True)
+        uploaded = load_detached_attachments(
+            self.engine, [(_SYSTEM_ID, inspection)], now=datetime.now(UTC)
+        )
+        if ("sha256", part.digest) not in uploaded[_SYSTEM_ID]:
             raise AssertionError("the part was not found")
         passed("examine")
         hasher = hashlib.sha256()
@@ -123,15 +134,15 @@ class _World:
 
     async def _upload(self, megabytes: int, seed: int) -> None:
         """Upload another attachment in two chunks, with a new store object for each."""
-        common: dict[str, Any] = {"system_id": _SYSTEM, "now": datetime.now(UTC)}
+        common: dict[str, Any] = {"system_id": _SYSTEM_ID, "now": datetime.now(UTC)}
         more = common | {"settings": self.settings}
         first = max(1, megabytes // 2)
         upload = create_upload(self.engine, self.bodies, **more)
         for count, offset in ((first, 0), (megabytes - first, first * MIB)):
             await append_upload(
-                _pieces(count, seed + offset),
+                _generate_chunks(count, seed + offset),
                 engine=self.engine,
-                bodies=DiskBodies(self.bodies.root),
+                bodies=DiskBodyStore(self.bodies.root),
                 upload_id=upload.id,
                 offset=offset,
                 **more,
@@ -139,8 +150,8 @@ class _World:
         complete_upload(self.engine, self.bodies, upload_id=upload.id, **common)
 
 
-async def _pieces(megabytes: int, seed: int) -> AsyncIterator[bytes]:
+async def _generate_chunks(megabytes: int, seed: int) -> AsyncIterator[bytes]:
     """Yield chunks of content that is distinct for each seed, without buffering it all."""
-    block = hashlib.shake_256(str(seed).encode()).digest(_PIECE - 8)
-    for number in range(megabytes * MIB // _PIECE):
+    block = hashlib.shake_256(str(seed).encode()).digest(_CHUNK_BYTES - 8)
+    for number in range(megabytes * MIB // _CHUNK_BYTES):
         yield number.to_bytes(8) + block

@@ -11,18 +11,18 @@ from pathlib import Path
 from statistics import median
 from typing import Any, Final
 
-from adapters.tools.bench.relay import RelayBench, run
-from adapters.tools.bench.servers import Servers
+from adapters.tools.bench.relay import RelayBenchOptions, run_relay_bench
+from adapters.tools.bench.servers import BenchServers
 from axis.errors import AxisError
 
 TIMEOUT_S: Final = 900
 #: Attachment size in bytes → number of packages, chosen so that a run takes some seconds.
-SIZES: Final = {5_000: 8_000, 30_000: 6_000, 300_000: 2_000}
+PACKAGE_COUNT_BY_SIZE: Final = {5_000: 8_000, 30_000: 6_000, 300_000: 2_000}
 
 
-def run_pairs(
-    bench: RelayBench,
-    where: Servers,
+def run_with_baseline(
+    bench: RelayBenchOptions,
+    where: BenchServers,
     home: Path,
     *,
     pairs: int,
@@ -41,10 +41,10 @@ def run_pairs(
     results, baseline_rates = [], []
     for pair in range(pairs):
         say("run {pair} of {pairs} …", pair=pair + 1, pairs=pairs)
-        results.append(run(bench, where, home / f"run-{pair}"))
+        results.append(run_relay_bench(bench, where, home / f"run-{pair}"))
         shutil.rmtree(home / f"run-{pair}", ignore_errors=True)
         if script is not None:
-            baseline_rates.append(run_floor(script, bench, where))
+            baseline_rates.append(run_baseline_script(script, bench, where))
     median_rate = median(result["docs_per_s"] for result in results)
     summary = results[-1] | {
         "docs_per_s": median_rate,
@@ -61,9 +61,9 @@ def run_pairs(
     return summary
 
 
-def run_sizes(
-    benches: Iterable[RelayBench],
-    where: Servers,
+def compare_at_sizes(
+    benches: Iterable[RelayBenchOptions],
+    where: BenchServers,
     home: Path,
     *,
     pairs: int,
@@ -73,12 +73,12 @@ def run_sizes(
     """Compare the relay with the baseline script at several attachment sizes.
 
     Raises:
-        AxisError: see :func:`run_pairs`.
+        AxisError: see :func:`run_with_baseline`.
     """
     rows, wrong = [], []
     for bench in benches:
         say("attachments of {size} bytes …", size=bench.size_bytes)
-        medians = run_pairs(bench, where, home, pairs=pairs, script=script, say=say)
+        medians = run_with_baseline(bench, where, home, pairs=pairs, script=script, say=say)
         wrong += [f"{bench.size_bytes} bytes: {why}" for why in medians["wrong"]]
         rows.append(
             {
@@ -96,7 +96,7 @@ def run_sizes(
     return {"sizes": rows, "pairs": pairs, "wrong": wrong}
 
 
-def run_floor(script: Path, bench: RelayBench, where: Servers) -> float:
+def run_baseline_script(script: Path, bench: RelayBenchOptions, where: BenchServers) -> float:
     """Return the documents per second that the baseline script reaches.
 
     Raises:

@@ -11,18 +11,23 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from adapters.tools.country import ConnectedSystem, build_country, issue_certificates, read_signer
-from adapters.tools.documents import document
-from axis.directory.values import ReceivesBy
-from axis.envelope.writer import encode
-from axis.trust.sign import Signer, sign
+from adapters.tools.country import (
+    ConnectedSystem,
+    issue_certificates,
+    populate_directory,
+    read_signer,
+)
+from adapters.tools.documents import build_document_envelope
+from axis.directory.values import ReceiveMethod
+from axis.envelope.writer import encode_package
+from axis.trust.sign import Signer, sign_package
 
-SENDER: Final = "H57.01"
+SENDER_CODE: Final = "H57.01"
 SENDER_SYSTEM: Final = "bench-sender"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Country:
+class BenchOffices:
     """The receiving offices of a benchmark, grouped by the system that serves them."""
 
     offices: Mapping[str, Sequence[str]]
@@ -38,54 +43,58 @@ class Country:
         return [code for codes in self.offices.values() for code in codes]
 
 
-def country_of(offices: int, systems: int) -> Country:
+def create_bench_offices(offices: int, systems: int) -> BenchOffices:
     """Return ``offices`` receiving offices, distributed evenly over ``systems`` systems."""
     shared: dict[str, list[str]] = {f"bench-{number}": [] for number in range(systems)}
     for number in range(offices):
         shared[f"bench-{number % systems}"].append(f"G{number % 90 + 10}.{number // 90 + 1:03d}")
-    return Country(offices=shared)
+    return BenchOffices(offices=shared)
 
 
 def prepare_offices(
     engine: sa.Engine,
     authority: Path,
-    country: Country,
+    country: BenchOffices,
     *,
-    receives_by: ReceivesBy = ReceivesBy.AMQP,
+    receives_by: ReceiveMethod = ReceiveMethod.AMQP,
 ) -> Signer:
     """Record the sender, the receivers and their systems, and return the sender's signer."""
-    now = _record(engine, country, receives_by)
-    files = issue_certificates(engine, authority, {SENDER: [SENDER]}, name="Bench", now=now)
-    return read_signer(*files[SENDER])
+    now = _record_offices(engine, country, receives_by)
+    files = issue_certificates(
+        engine, authority, {SENDER_CODE: [SENDER_CODE]}, name="Bench", now=now
+    )
+    return read_signer(*files[SENDER_CODE])
 
 
-def prepare_correspondents(
-    engine: sa.Engine, authority: Path, country: Country
+def prepare_signing_systems(
+    engine: sa.Engine, authority: Path, country: BenchOffices
 ) -> dict[str, tuple[Path, Path]]:
     """Record all offices and issue each system a certificate that may sign for its offices.
 
     Returns:
         certificate and key (PEM files) of each system.
     """
-    now = _record(engine, country, ReceivesBy.AMQP)
+    now = _record_offices(engine, country, ReceiveMethod.AMQP)
     return issue_certificates(engine, authority, country.offices, name="Bench", now=now)
 
 
-def _record(engine: sa.Engine, country: Country, receives_by: ReceivesBy) -> datetime:
+def _record_offices(
+    engine: sa.Engine, country: BenchOffices, receives_by: ReceiveMethod
+) -> datetime:
     now = datetime.now(UTC).replace(microsecond=0)
-    lines = ["code,name,level", f"{SENDER},Bench sender,provincial"]
+    lines = ["code,name,level", f"{SENDER_CODE},Bench sender,provincial"]
     lines += [f"{code},Bench receiver {code},commune" for code in country.codes]
     systems = [
         ConnectedSystem(system_id=system_id, offices=codes, receives_by=receives_by)
         for system_id, codes in country.offices.items()
     ]
-    systems.append(ConnectedSystem(system_id=SENDER_SYSTEM, offices=[SENDER]))
-    build_country(engine, "\n".join(lines), systems, now=now)
+    systems.append(ConnectedSystem(system_id=SENDER_SYSTEM, offices=[SENDER_CODE]))
+    populate_directory(engine, "\n".join(lines), systems, now=now)
     return now
 
 
-def packages(
-    country: Country, signer: Signer, *, count: int, size_bytes: int, to_all: bool = False
+def generate_packages(
+    country: BenchOffices, signer: Signer, *, count: int, size_bytes: int, to_all: bool = False
 ) -> Iterator[bytes]:
     """Yield distinct signed packages, addressed to each office in turn or to all offices.
 
@@ -99,9 +108,9 @@ def packages(
     codes = country.codes
     for number in range(count):
         to = codes if to_all else [codes[number % len(codes)]]
-        yield sign(_package(number, to, size_bytes), signer)
+        yield sign_package(_build_package(number, to, size_bytes), signer)
 
 
-def _package(number: int, to: Sequence[str], size_bytes: int) -> bytes:
+def _build_package(number: int, to: Sequence[str], size_bytes: int) -> bytes:
     content = os.urandom(max(1, size_bytes * 3 // 4))
-    return encode(document(number, SENDER, to), {"1": content})
+    return encode_package(build_document_envelope(number, SENDER_CODE, to), {"1": content})

@@ -18,29 +18,29 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
-from adapters.tools.bench.country import country_of, prepare_correspondents
-from adapters.tools.bench.offices import Offices
+from adapters.tools.bench.country import create_bench_offices, prepare_signing_systems
+from adapters.tools.bench.offices import BenchOfficeSimulator
 from adapters.tools.bench.packages import DocumentFlow, write_packages
-from adapters.tools.bench.resource_usage import Watch
-from adapters.tools.bench.servers import Servers, installation
-from adapters.tools.bench.traffic_mix import plan
-from adapters.tools.bench.validity import problems_in
-from axis.broker.connection import connected, open_channel
+from adapters.tools.bench.resource_usage import ResourceMonitor
+from adapters.tools.bench.servers import BenchServers, temporary_installation
+from adapters.tools.bench.traffic_mix import plan_traffic
+from adapters.tools.bench.validity import find_result_problems
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.topology import INTAKE_QUEUE
 from axis.settings import RelaySettings, Settings
 from axis.store.engine import open_engine, transaction
-from axis.workers.serve.prepare import prepare
+from axis.workers.serve.prepare import prepare_installation
 from axis.workers.serve.processes import serve_notary
-from axis.workers.serve.supervise import Supervisor
+from axis.workers.serve.supervise import ProcessSupervisor
 
 #: Time limit for the workers to start consuming.
-START_S: Final = 60.0
+START_TIMEOUT_S: Final = 60.0
 #: Time limit for the notary to process the remaining entries after the last confirmation.
-SEALING_S: Final = 600.0
+CHECKPOINT_TIMEOUT_S: Final = 600.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class DayBench:
+class DayBenchOptions:
     """The parameters of the benchmark that simulates one day of traffic."""
 
     scale: float  #: 1 is 90,323 packages
@@ -56,7 +56,9 @@ class DayBench:
     )
 
 
-def run(bench: DayBench, where: Servers, home: Path, say: Callable[..., None]) -> dict[str, Any]:
+def run_day_bench(
+    bench: DayBenchOptions, where: BenchServers, home: Path, say: Callable[..., None]
+) -> dict[str, Any]:
     """Run the one-day traffic benchmark and return its results.
 
     The key ``wrong`` lists the reasons why the results are invalid.
@@ -66,16 +68,16 @@ def run(bench: DayBench, where: Servers, home: Path, say: Callable[..., None]) -
             measurement.
         TimeoutError: nothing arrived for two minutes, or the ledger was not completed in time.
     """
-    country = country_of(bench.offices, bench.systems)
+    country = create_bench_offices(bench.offices, bench.systems)
     relay = RelaySettings(workers=bench.workers, examiners=bench.examiners)
-    with installation(
+    with temporary_installation(
         where, home, relay=relay, second_opinion=bench.second_opinion, systems=country.systems
     ) as settings:
-        prepare(settings)
+        prepare_installation(settings)
         engine = open_engine(settings.database_url)
         try:
-            signers = prepare_correspondents(engine, settings.path("certs"), country)
-            plans = plan(bench.scale, country.codes, seed=bench.seed)
+            signers = prepare_signing_systems(engine, settings.path("certs"), country)
+            plans = plan_traffic(bench.scale, country.codes, seed=bench.seed)
             system_of = {
                 code: system for system, codes in country.offices.items() for code in codes
             }
@@ -89,15 +91,15 @@ def run(bench: DayBench, where: Servers, home: Path, say: Callable[..., None]) -
                         done=len(flows),
                         all=len(plans),
                     )
-            return _measure(bench, settings, where, engine, country.systems, flows, say)
+            return _measure_day(bench, settings, where, engine, country.systems, flows, say)
         finally:
             engine.dispose()
 
 
-def _measure(
-    bench: DayBench,
+def _measure_day(
+    bench: DayBenchOptions,
     settings: Settings,
-    where: Servers,
+    where: BenchServers,
     engine: sa.Engine,
     systems: list[str],
     flows: list[DocumentFlow],
@@ -108,11 +110,11 @@ def _measure(
     addresses = sum(flow.addresses for flow in flows)
     statuses = len(made) - len(flows)
     deliveries = addresses + statuses
-    targets = {f"relay-{number}": _relay for number in range(bench.workers)}
-    supervisor = Supervisor(settings, {**targets, "notary": serve_notary})
+    targets = {f"relay-{number}": _run_relay_worker for number in range(bench.workers)}
+    supervisor = ProcessSupervisor(settings, {**targets, "notary": serve_notary})
     supervisor.start()
     try:
-        asyncio.run(until_taken(settings, bench.workers))
+        asyncio.run(wait_for_consumers(settings, bench.workers))
         say(
             "{packages} packages, {deliveries} deliveries …",
             packages=len(made),
@@ -120,20 +122,20 @@ def _measure(
         )
         pids = {**supervisor.process_ids(), "offices": os.getpid(), **where.pids}
         spread_s = None if bench.minutes is None else bench.minutes * 60
-        offices = Offices(settings, systems, backlog=bench.backlog, spread_s=spread_s)
-        with Watch(pids) as watch:
+        offices = BenchOfficeSimulator(settings, systems, backlog=bench.backlog, spread_s=spread_s)
+        with ResourceMonitor(pids) as watch:
             began = time.perf_counter()
-            with asyncio.Runner(loop_factory=loop_factory()) as runner:
-                totals = runner.run(offices.day(flows))
+            with asyncio.Runner(loop_factory=get_loop_factory()) as runner:
+                totals = runner.run(offices.simulate_day(flows))
             say("all is confirmed; the ledger …")
-            entries = _sealed(engine)
+            entries = _wait_for_checkpoint(engine)
             sealed_s = time.perf_counter() - began
-            used = watch.figures(units=len(made))
-            grown = watch.grown_mib()
-            series = watch.series()
+            used = watch.summarise_usage(units=len(made))
+            grown = watch.compute_growth_mib()
+            series = watch.build_series()
     finally:
         supervisor.stop()
-    counted = _counted(engine)
+    counted = _count_outcomes(engine)
     results: dict[str, Any] = {
         "packages_per_s": round(len(made) / sealed_s, 1),
         "seconds": round(sealed_s, 2),
@@ -147,7 +149,7 @@ def _measure(
         "deliveries_per_s": round(deliveries / sealed_s, 1),
         "ledger_entries": entries,
         "package_mib": round(sum(package.size_bytes for package in made) / 2**20, 1),
-        "way": totals.percentiles(),
+        "way": totals.compute_percentiles(),
         "workers": bench.workers,
         "examiners": bench.examiners,
         "second_opinion": bench.second_opinion,
@@ -161,15 +163,15 @@ def _measure(
         "series": series,
     }
     loads = bench.minutes is None and bench.workers >= (os.cpu_count() or 1)
-    results["wrong"] = problems_in(results, demands_load=loads)
+    results["wrong"] = find_result_problems(results, demands_load=loads)
     return results
 
 
-async def until_taken(settings: Settings, workers: int) -> None:
+async def wait_for_consumers(settings: Settings, workers: int) -> None:
     """Wait until all workers consume from the intake queue."""
-    async with connected(settings.amqp.url, name="axis bench, waits") as connection:
+    async with open_connection(settings.amqp.url, name="axis bench, waits") as connection:
         channel = await open_channel(connection, confirms=False)
-        until = time.monotonic() + START_S
+        until = time.monotonic() + START_TIMEOUT_S
         while time.monotonic() < until:
             seen = await channel.queue_declare(INTAKE_QUEUE, passive=True)
             if (seen.consumer_count or 0) >= workers:
@@ -178,9 +180,9 @@ async def until_taken(settings: Settings, workers: int) -> None:
     raise TimeoutError("the workers do not take anything")
 
 
-def _sealed(engine: sa.Engine) -> int:
+def _wait_for_checkpoint(engine: sa.Engine) -> int:
     """Wait until a checkpoint covers every ledger entry, and return the number of entries."""
-    until = time.monotonic() + SEALING_S
+    until = time.monotonic() + CHECKPOINT_TIMEOUT_S
     while time.monotonic() < until:
         with transaction(engine) as connection:
             waiting = connection.scalar(sa.text("select count(*) from ledger_inbox"))
@@ -192,7 +194,7 @@ def _sealed(engine: sa.Engine) -> int:
     raise TimeoutError(f"the notary left {waiting} entries without a place")
 
 
-def _counted(engine: sa.Engine) -> dict[str, int]:
+def _count_outcomes(engine: sa.Engine) -> dict[str, int]:
     with transaction(engine) as connection:
         return {
             name: int(connection.scalar(sa.text(f"select count(*) from {what}")) or 0)  # noqa: S608
@@ -204,13 +206,13 @@ def _counted(engine: sa.Engine) -> dict[str, int]:
         }
 
 
-def _relay(settings: Settings) -> None:
-    from axis.workers.relay.run import work
+def _run_relay_worker(settings: Settings) -> None:
+    from axis.workers.relay.run import run_relay_worker
 
-    work(settings)
+    run_relay_worker(settings)
 
 
-def loop_factory() -> type[asyncio.AbstractEventLoop] | None:
+def get_loop_factory() -> type[asyncio.AbstractEventLoop] | None:
     """Return uvloop's event loop where it is installed, else None for the default."""
     try:
         import uvloop

@@ -11,10 +11,10 @@ from axis.errors import AxisError
 from axis.structs import describe_json_error
 
 #: Keys that tables omit, because the report page shows them as plots or in separate sections.
-_APART: Final = frozenset({"series", "machine", "wrong", "bench"})
+_EXCLUDED_KEYS: Final = frozenset({"series", "machine", "wrong", "bench"})
 
 
-class Difference(NamedTuple):
+class MetricDifference(NamedTuple):
     """The values of one metric in two benchmark runs."""
 
     figure: str
@@ -32,40 +32,44 @@ class Difference(NamedTuple):
         return {**self._asdict(), "change": self.change}
 
 
-def flat(results: Mapping[str, Any]) -> dict[str, Any]:
+def flatten_results(results: Mapping[str, Any]) -> dict[str, Any]:
     """Flatten nested benchmark results into a mapping with dotted keys.
 
     The rows of a list are named by their first field.
     """
-    return dict(_flat({name: value for name, value in results.items() if name not in _APART}, ""))
+    return dict(
+        _flatten_value(
+            {name: value for name, value in results.items() if name not in _EXCLUDED_KEYS}, ""
+        )
+    )
 
 
-def _flat(value: object, name: str) -> Iterator[tuple[str, Any]]:
+def _flatten_value(value: object, name: str) -> Iterator[tuple[str, Any]]:
     if isinstance(value, Mapping):
         for key, item in value.items():
-            yield from _flat(item, f"{name}.{key}" if name else str(key))
+            yield from _flatten_value(item, f"{name}.{key}" if name else str(key))
     elif isinstance(value, list | tuple) and value and isinstance(value[0], Mapping):
         for row in value:
             (first, label), *rest = row.items()
             for key, item in rest:
-                yield from _flat(item, f"{name}.{first}={label}.{key}")
+                yield from _flatten_value(item, f"{name}.{first}={label}.{key}")
     elif isinstance(value, list | tuple):
         yield name, ", ".join(str(item) for item in value)
     else:
         yield name, value
 
 
-def differences(before: Mapping[str, Any], now: Mapping[str, Any]) -> list[Difference]:
+def compare_results(before: Mapping[str, Any], now: Mapping[str, Any]) -> list[MetricDifference]:
     """Compare the numeric metrics that both runs have, in the order of the later run."""
-    old = flat(before)
+    old = flatten_results(before)
     return [
-        Difference(name, float(old[name]), float(value))
-        for name, value in flat(now).items()
+        MetricDifference(name, float(old[name]), float(value))
+        for name, value in flatten_results(now).items()
         if _is_number(value) and _is_number(old.get(name))
     ]
 
 
-def parse_figures(content: bytes, *, bench: str, source: str) -> dict[str, Any]:
+def parse_results(content: bytes, *, bench: str, source: str) -> dict[str, Any]:
     """Parse the ``--json`` output of an earlier run of the same benchmark.
 
     Raises:

@@ -23,58 +23,63 @@ from aiormq.abc import DeliveredMessage
 from msgspec.structs import replace
 
 from adapters.tools.bench.country import (
-    SENDER,
+    SENDER_CODE,
     SENDER_SYSTEM,
-    Country,
-    country_of,
-    packages,
+    BenchOffices,
+    create_bench_offices,
+    generate_packages,
     prepare_offices,
 )
-from adapters.tools.bench.day import loop_factory, until_taken
-from adapters.tools.bench.percentiles import spread_ms
-from adapters.tools.bench.resource_usage import Watch
-from adapters.tools.bench.servers import Servers, installation
-from adapters.tools.bench.validity import problems_in
-from adapters.tools.documents import document
-from axis.broker.connection import connected, open_channel
+from adapters.tools.bench.day import get_loop_factory, wait_for_consumers
+from adapters.tools.bench.percentiles import compute_percentiles_ms
+from adapters.tools.bench.resource_usage import ResourceMonitor
+from adapters.tools.bench.servers import BenchServers, temporary_installation
+from adapters.tools.bench.validity import find_result_problems
+from adapters.tools.documents import build_document_envelope
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
-from axis.broker.publisher import Publisher
-from axis.broker.topology import declare_system_queues, declare_topology, intake_queue, system_queue
-from axis.delivery.ids import package_id_of
-from axis.delivery.lanes import Lane
-from axis.delivery.states import Event
-from axis.envelope.writer import encode
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import (
+    declare_system_queues,
+    declare_topology,
+    get_intake_queue,
+    get_system_queue,
+)
+from axis.delivery.ids import derive_package_id
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryEvent
+from axis.envelope.writer import encode_package
 from axis.errors import AxisError
-from axis.services.deliveries.mailbox_batch import StepRequest, take_steps
+from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_step_requests
 from axis.services.installation.resources import open_sealer
 from axis.settings import RelaySettings, Settings
-from axis.store.bodies import Bodies, open_bodies
+from axis.store.bodies import BodyStore, open_configured_body_store
 from axis.store.engine import open_engine, transaction
-from axis.trust.sign import Signer, sign
-from axis.workers.relay.run import work
-from axis.workers.serve.prepare import prepare
+from axis.trust.sign import Signer, sign_package
+from axis.workers.relay.run import run_relay_worker
+from axis.workers.serve.prepare import prepare_installation
 from axis.workers.serve.processes import serve_notary
-from axis.workers.serve.supervise import Supervisor
+from axis.workers.serve.supervise import ProcessSupervisor
 
 #: Minimum number of express documents for a meaningful 99th percentile.
-LEAST: Final = 100
+MIN_EXPRESS_DOCUMENTS: Final = 100
 #: Target for the 99th percentile of the latency, in seconds.
-AIM_S: Final = 1.0
+TARGET_LATENCY_S: Final = 1.0
 #: Give up when the backlog has not shrunk for this long.
-SILENCE_S: Final = 120.0
-_URGENT: Final = 3  #: Priority of an express document
-_LOOK_S: Final = 0.5
+STALL_TIMEOUT_S: Final = 120.0
+_EXPRESS_PRIORITY: Final = 3  #: Priority of an express document
+_POLL_INTERVAL_S: Final = 0.5
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class FairnessBench:
+class FairnessBenchOptions:
     """The parameters of the benchmark for express documents during a backlog."""
 
     circulars: int  #: number of documents that are addressed to every office
     large: int  #: number of documents of ``large_bytes``
     large_bytes: int = 10_000_000
     every_s: float = 0.05  #: interval between two express documents
-    least: int = LEAST
+    least: int = MIN_EXPRESS_DOCUMENTS
     workers: int = 2
     examiners: int = 1
     offices: int = 3321
@@ -82,7 +87,7 @@ class FairnessBench:
 
 
 @dataclass(slots=True)
-class _Express:
+class _ExpressStatistics:
     """The send times, latencies and duplicate count of the express documents."""
 
     sent: dict[UUID, float] = field(default_factory=dict)
@@ -90,8 +95,8 @@ class _Express:
     again: int = 0  #: duplicate notices
 
 
-def run(
-    bench: FairnessBench, where: Servers, home: Path, say: Callable[..., None]
+def run_fairness_bench(
+    bench: FairnessBenchOptions, where: BenchServers, home: Path, say: Callable[..., None]
 ) -> dict[str, Any]:
     """Run the fairness benchmark and return its results.
 
@@ -102,54 +107,56 @@ def run(
             measurement.
         TimeoutError: nothing was processed for two minutes.
     """
-    country = country_of(bench.offices, bench.systems)
+    country = create_bench_offices(bench.offices, bench.systems)
     relay = RelaySettings(workers=bench.workers, examiners=bench.examiners)
-    with installation(
+    with temporary_installation(
         where, home, relay=relay, second_opinion=True, systems=country.systems
     ) as settings:
-        prepare(settings)
+        prepare_installation(settings)
         engine = open_engine(settings.database_url)
         try:
             signer = prepare_offices(engine, settings.path("certs"), country)
-            bodies = open_bodies(settings)
+            bodies = open_configured_body_store(settings)
             say("{count} packages are written and signed …", count=bench.circulars + bench.large)
-            backlog = _stored(
+            backlog = _store_packages(
                 bodies,
-                packages(country, signer, count=bench.circulars, size_bytes=30_000, to_all=True),
-            ) + _stored(
+                generate_packages(
+                    country, signer, count=bench.circulars, size_bytes=30_000, to_all=True
+                ),
+            ) + _store_packages(
                 bodies,
-                packages(country, signer, count=bench.large, size_bytes=bench.large_bytes),
+                generate_packages(country, signer, count=bench.large, size_bytes=bench.large_bytes),
             )
-            return _measure(bench, settings, where, engine, country, signer, backlog, say)
+            return _measure_fairness(bench, settings, where, engine, country, signer, backlog, say)
         finally:
             engine.dispose()
 
 
-def _measure(
-    bench: FairnessBench,
+def _measure_fairness(
+    bench: FairnessBenchOptions,
     settings: Settings,
-    where: Servers,
+    where: BenchServers,
     engine: sa.Engine,
-    country: Country,
+    country: BenchOffices,
     signer: Signer,
     backlog: Sequence[IntakeNotice],
     say: Callable[..., None],
 ) -> dict[str, Any]:
-    targets = {f"relay-{number}": work for number in range(bench.workers)}
-    supervisor = Supervisor(settings, {**targets, "notary": serve_notary})
-    urgent = _Urgent(bench, settings, engine, country, signer)
-    with asyncio.Runner(loop_factory=loop_factory()) as runner:
+    targets = {f"relay-{number}": run_relay_worker for number in range(bench.workers)}
+    supervisor = ProcessSupervisor(settings, {**targets, "notary": serve_notary})
+    urgent = _ExpressTraffic(bench, settings, engine, country, signer)
+    with asyncio.Runner(loop_factory=get_loop_factory()) as runner:
         supervisor.start()
         try:
-            runner.run(until_taken(settings, bench.workers))
+            runner.run(wait_for_consumers(settings, bench.workers))
             say("express documents beside the flood …")
             pids = {**supervisor.process_ids(), "offices": os.getpid(), **where.pids}
-            with Watch(pids) as watch:
+            with ResourceMonitor(pids) as watch:
                 began = time.perf_counter()
-                express = runner.run(urgent.beside(backlog))
+                express = runner.run(urgent.run_during_backlog(backlog))
                 seconds = time.perf_counter() - began
-                used = watch.figures(units=len(backlog) + len(express.sent))
-                series = watch.series()
+                used = watch.summarise_usage(units=len(backlog) + len(express.sent))
+                series = watch.build_series()
         finally:
             supervisor.stop()
     with transaction(engine) as connection:
@@ -164,7 +171,7 @@ def _measure(
         "deliveries": deliveries,
         "deliveries_per_s": round(deliveries / seconds, 1),
         "express": len(express.sent),
-        "express_way": spread_ms(express.way_s),
+        "express_way": compute_percentiles_ms(express.way_s),
         "workers": bench.workers,
         "examiners": bench.examiners,
         **used,
@@ -173,25 +180,25 @@ def _measure(
         "duplicated": max(deliveries - expected, 0) + express.again,
         "series": series,
     }
-    wrong = problems_in(results, demands_load=False)
+    wrong = find_result_problems(results, demands_load=False)
     if len(express.way_s) < bench.least:
         wrong.append(
             f"only {len(express.way_s)} express documents were sent while the flood was under way"
         )
-    slow = express.way_s and results["express_way"].get("p99_ms", 0) > AIM_S * 1000
+    slow = express.way_s and results["express_way"].get("p99_ms", 0) > TARGET_LATENCY_S * 1000
     results["aim_kept"] = not slow
     return results | {"wrong": wrong}
 
 
-class _Urgent:
+class _ExpressTraffic:
     """The sender and the receiver of the express documents, in one process."""
 
     def __init__(
         self,
-        bench: FairnessBench,
+        bench: FairnessBenchOptions,
         settings: Settings,
         engine: sa.Engine,
-        country: Country,
+        country: BenchOffices,
         signer: Signer,
     ) -> None:
         self._bench = bench
@@ -199,15 +206,15 @@ class _Urgent:
         self._engine = engine
         self._country = country
         self._signer = signer
-        self._bodies = open_bodies(settings)
+        self._bodies = open_configured_body_store(settings)
         self._sealer = open_sealer(settings)
         self._system, codes = next(iter(country.offices.items()))
         self._code = codes[0]
         self._inbox: asyncio.Queue[DeliveryNotice] = asyncio.Queue()
-        self._express = _Express()
+        self._express = _ExpressStatistics()
         self._confirmed: set[UUID] = set()
 
-    async def beside(self, backlog: Sequence[IntakeNotice]) -> _Express:
+    async def run_during_backlog(self, backlog: Sequence[IntakeNotice]) -> _ExpressStatistics:
         """Publish the backlog and send express documents until it is processed.
 
         Return when all express documents have arrived.
@@ -217,21 +224,21 @@ class _Urgent:
         """
         url = self._settings.amqp.url
         async with (
-            connected(url, name="axis bench, sends") as sending,
-            connected(url, name="axis bench, takes") as taking,
+            open_connection(url, name="axis bench, sends") as sending,
+            open_connection(url, name="axis bench, takes") as taking,
         ):
             channel = await open_channel(sending, confirms=True)
             await declare_topology(channel)
             await declare_system_queues(channel, self._country.systems)
-            publisher = Publisher(channel, window=400, timeout_s=60)
+            publisher = NoticePublisher(channel, window=400, timeout_s=60)
             took = await open_channel(taking, confirms=False)
-            queue = system_queue(self._system, Lane.EXPRESS)
+            queue = get_system_queue(self._system, PriorityLane.EXPRESS)
             await took.basic_consume(queue, self._receive, no_ack=True)
-            await _publish(publisher, backlog, Lane.NORMAL)
-            receiving = asyncio.create_task(self._take())
+            await _publish_notices(publisher, backlog, PriorityLane.NORMAL)
+            receiving = asyncio.create_task(self._process_notices())
             try:
                 await self._send(publisher, len(backlog))
-                async with asyncio.timeout(SILENCE_S):
+                async with asyncio.timeout(STALL_TIMEOUT_S):
                     while self._express.sent.keys() - self._confirmed:
                         await asyncio.sleep(0.05)
                         if receiving.done():
@@ -241,42 +248,42 @@ class _Urgent:
                 await asyncio.gather(receiving, return_exceptions=True)
         return self._express
 
-    async def _send(self, publisher: Publisher, backlog: int) -> None:
-        until = time.monotonic() + SILENCE_S
+    async def _send(self, publisher: NoticePublisher, backlog: int) -> None:
+        until = time.monotonic() + STALL_TIMEOUT_S
         number, done, looked = 0, 0, time.monotonic()
         turn = asyncio.get_running_loop().time()
         while done < backlog:
-            notice = await asyncio.to_thread(self._write, number)
+            notice = await asyncio.to_thread(self._store_express_package, number)
             self._express.sent[notice.package_id] = time.perf_counter()
-            await _publish(publisher, [notice], Lane.EXPRESS)
+            await _publish_notices(publisher, [notice], PriorityLane.EXPRESS)
             number += 1
-            if time.monotonic() - looked > _LOOK_S:
-                before, done = done, await asyncio.to_thread(self._judged)
+            if time.monotonic() - looked > _POLL_INTERVAL_S:
+                before, done = done, await asyncio.to_thread(self._count_validated)
                 looked = time.monotonic()
-                until = looked + SILENCE_S if done > before else until
+                until = looked + STALL_TIMEOUT_S if done > before else until
                 if looked > until:
                     raise TimeoutError(f"{backlog - done} packages of the flood were not judged")
             turn += self._bench.every_s
             await asyncio.sleep(max(0.0, turn - asyncio.get_running_loop().time()))
 
-    def _write(self, number: int) -> IntakeNotice:
-        plain = document(10_000_000 + number, SENDER, [self._code])
-        envelope = replace(plain, other_info=replace(plain.other_info, priority=_URGENT))
-        package = sign(encode(envelope, {"1": os.urandom(15_000)}), self._signer)
-        return _stored(self._bodies, [package])[0]
+    def _store_express_package(self, number: int) -> IntakeNotice:
+        plain = build_document_envelope(10_000_000 + number, SENDER_CODE, [self._code])
+        envelope = replace(plain, other_info=replace(plain.other_info, priority=_EXPRESS_PRIORITY))
+        package = sign_package(encode_package(envelope, {"1": os.urandom(15_000)}), self._signer)
+        return _store_packages(self._bodies, [package])[0]
 
-    def _judged(self) -> int:
+    def _count_validated(self) -> int:
         """Return how many packages of the backlog have been accepted or refused."""
         with transaction(self._engine) as connection:
             query = sa.text("select count(*) from package where coalesce(priority, 0) <> :urgent")
-            return int(connection.scalar(query, {"urgent": _URGENT}) or 0)
+            return int(connection.scalar(query, {"urgent": _EXPRESS_PRIORITY}) or 0)
 
     async def _receive(self, message: DeliveredMessage) -> None:
         notice = parse_notice(message.body, queue=self._system)
         if isinstance(notice, DeliveryNotice):
             self._inbox.put_nowait(notice)
 
-    async def _take(self) -> None:
+    async def _process_notices(self) -> None:
         """Fetch and confirm the deliveries whose notices have arrived."""
         while True:
             notices = [await self._inbox.get()]
@@ -294,24 +301,28 @@ class _Urgent:
     def _confirm(self, notices: Sequence[DeliveryNotice]) -> None:
         for notice in notices:
             self._bodies.check(bytes.fromhex(notice.digest))
-        for step in (Event.FETCH, Event.CONFIRM):
+        for step in (DeliveryEvent.FETCH, DeliveryEvent.CONFIRM):
             orders = [
-                StepRequest(delivery_id=notice.delivery_id, system_id=self._system, step=step)
+                DeliveryStepRequest(
+                    delivery_id=notice.delivery_id, system_id=self._system, step=step
+                )
                 for notice in notices
             ]
-            for answer in take_steps(self._engine, self._sealer, orders, now=datetime.now(UTC)):
+            for answer in apply_step_requests(
+                self._engine, self._sealer, orders, now=datetime.now(UTC)
+            ):
                 if isinstance(answer, AxisError):
                     raise answer
 
 
-def _stored(bodies: Bodies, written: Iterable[bytes]) -> list[IntakeNotice]:
+def _store_packages(bodies: BodyStore, written: Iterable[bytes]) -> list[IntakeNotice]:
     """Store the packages of the sender and return their intake notices."""
     notices = []
     for package in written:
         stored = bodies.put(package)
         notices.append(
             IntakeNotice(
-                package_id=package_id_of(SENDER_SYSTEM, stored.digest),
+                package_id=derive_package_id(SENDER_SYSTEM, stored.digest),
                 system_id=SENDER_SYSTEM,
                 digest=stored.digest.hex(),
                 size_bytes=stored.size_bytes,
@@ -322,8 +333,10 @@ def _stored(bodies: Bodies, written: Iterable[bytes]) -> list[IntakeNotice]:
     return notices
 
 
-async def _publish(publisher: Publisher, notices: Sequence[IntakeNotice], lane: Lane) -> None:
-    messages = [("", intake_queue(lane), encode_notice(notice)) for notice in notices]
+async def _publish_notices(
+    publisher: NoticePublisher, notices: Sequence[IntakeNotice], lane: PriorityLane
+) -> None:
+    messages = [("", get_intake_queue(lane), encode_notice(notice)) for notice in notices]
     for failure in await publisher.publish_all(messages):
         if failure is not None:
             raise failure

@@ -18,29 +18,34 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
-from adapters.tools.bench.country import Country, country_of, packages, prepare_offices
-from adapters.tools.bench.millions import generate
-from adapters.tools.bench.percentiles import asked_ms
-from adapters.tools.bench.relay import SYSTEMS, losses
-from adapters.tools.bench.servers import Servers, installation
-from adapters.tools.bench.validity import problems_in
-from adapters.tools.bench.work import count, fill, work
-from axis.services.deliveries.mailbox import waiting
-from axis.services.search.trace.history import gather
+from adapters.tools.bench.country import (
+    BenchOffices,
+    create_bench_offices,
+    generate_packages,
+    prepare_offices,
+)
+from adapters.tools.bench.millions import generate_documents
+from adapters.tools.bench.percentiles import time_calls_ms
+from adapters.tools.bench.relay import SYSTEM_COUNT, count_losses
+from adapters.tools.bench.servers import BenchServers, temporary_installation
+from adapters.tools.bench.validity import find_result_problems
+from adapters.tools.bench.work import count_records, fill_intake_queue, run_relay_workers
+from axis.services.deliveries.mailbox import list_pending_deliveries
+from axis.services.search.trace.history import load_document_history
 from axis.settings import RelaySettings, Settings
-from axis.store.engine import open_engine, reading
-from axis.store.retention import purgeable
+from axis.store.engine import open_engine, open_read_connection
+from axis.store.retention import list_purgeable_bodies
 from axis.store.tables.delivery import PACKAGE
 from axis.trust.sign import Signer
-from axis.workers.serve.prepare import prepare
+from axis.workers.serve.prepare import prepare_installation
 
 #: Offices of the generated directory, in both databases.
-OFFICES: Final = 3400
-_PURGED: Final = 200  #: number of bodies that one purge step selects
+OFFICE_COUNT: Final = 3400
+_PURGE_BATCH_SIZE: Final = 200  #: number of bodies that one purge step selects
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class GrowthBench:
+class GrowthBenchOptions:
     """The parameters of the database growth benchmark."""
 
     history: int  #: documents in the large database
@@ -53,7 +58,7 @@ class GrowthBench:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Place:
+class _GrowthDatabase:
     """One of the two compared databases, with the runs measured on it."""
 
     settings: Settings
@@ -62,7 +67,9 @@ class _Place:
     runs: list[dict[str, Any]]
 
 
-def run(bench: GrowthBench, where: Servers, home: Path, say: Callable[..., None]) -> dict[str, Any]:
+def run_growth_bench(
+    bench: GrowthBenchOptions, where: BenchServers, home: Path, say: Callable[..., None]
+) -> dict[str, Any]:
     """Benchmark the small and the large database alternately and return the results.
 
     The key ``ratio`` is the cost in the large database divided by the cost in the small one.
@@ -71,20 +78,22 @@ def run(bench: GrowthBench, where: Servers, home: Path, say: Callable[..., None]
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
             measurement.
     """
-    country = country_of(SYSTEMS, SYSTEMS)
+    country = create_bench_offices(SYSTEM_COUNT, SYSTEM_COUNT)
     with (
-        _place(bench, where, home / "few", country, history=bench.few, say=say) as few,
-        _place(bench, where, home / "many", country, history=bench.history, say=say) as many,
+        _open_database(bench, where, home / "few", country, history=bench.few, say=say) as few,
+        _open_database(
+            bench, where, home / "many", country, history=bench.history, say=say
+        ) as many,
     ):
         for pair in range(bench.pairs):
             say("run {pair} of {pairs} …", pair=pair + 1, pairs=bench.pairs)
             for place in (few, many):
-                place.runs.append(_relay(bench, where, place, country))
+                place.runs.append(_measure_relay(bench, where, place, country))
         rows = {
             name: {
-                **_middle(place.runs),
+                **_compute_medians(place.runs),
                 "peak_mib": place.runs[-1]["peak_mib"],
-                **_questions(place, bench.asked),
+                **_measure_queries(place, bench.asked),
             }
             for name, place in (("few", few), ("many", many))
         }
@@ -95,59 +104,65 @@ def run(bench: GrowthBench, where: Servers, home: Path, say: Callable[..., None]
             "docs": bench.docs,
             "pairs": bench.pairs,
             **rows,
-            "ratio": _ratios(rows["few"], rows["many"]),
+            "ratio": _compute_ratios(rows["few"], rows["many"]),
             "lost": sum(result["lost"] for result in runs),
             "duplicated": sum(result["duplicated"] for result in runs),
             "refused": sum(result["refused"] for result in runs),
-            "wrong": [why for result in runs for why in problems_in(result, demands_load=False)],
+            "wrong": [
+                why for result in runs for why in find_result_problems(result, demands_load=False)
+            ],
         }
 
 
 @contextmanager
-def _place(
-    bench: GrowthBench,
-    where: Servers,
+def _open_database(
+    bench: GrowthBenchOptions,
+    where: BenchServers,
     home: Path,
-    country: Country,
+    country: BenchOffices,
     *,
     history: int,
     say: Callable[..., None],
-) -> Iterator[_Place]:
-    with installation(
+) -> Iterator[_GrowthDatabase]:
+    with temporary_installation(
         where,
         home,
         relay=RelaySettings(workers=bench.workers),
         second_opinion=True,
         systems=country.systems,
     ) as settings:
-        prepare(settings)
+        prepare_installation(settings)
         engine = open_engine(settings.database_url)
         try:
-            generate(engine, docs=history, offices=OFFICES, say=say)
+            generate_documents(engine, docs=history, offices=OFFICE_COUNT, say=say)
             signer = prepare_offices(engine, settings.path("certs"), country)
-            asyncio.run(fill(settings, (), country.systems))  # declares the queues that are counted
-            yield _Place(settings=settings, engine=engine, signer=signer, runs=[])
+            asyncio.run(
+                fill_intake_queue(settings, (), country.systems)
+            )  # declares the queues that are counted
+            yield _GrowthDatabase(settings=settings, engine=engine, signer=signer, runs=[])
         finally:
             engine.dispose()
 
 
-def _relay(bench: GrowthBench, where: Servers, place: _Place, country: Country) -> dict[str, Any]:
+def _measure_relay(
+    bench: GrowthBenchOptions, where: BenchServers, place: _GrowthDatabase, country: BenchOffices
+) -> dict[str, Any]:
     settings, systems = place.settings, country.systems
-    made = packages(country, place.signer, count=bench.docs, size_bytes=bench.size_bytes)
-    before = asyncio.run(count(settings, place.engine, systems))
-    asyncio.run(fill(settings, made, systems))
-    worked = work(settings, bench.docs, where)
+    made = generate_packages(country, place.signer, count=bench.docs, size_bytes=bench.size_bytes)
+    before = asyncio.run(count_records(settings, place.engine, systems))
+    asyncio.run(fill_intake_queue(settings, made, systems))
+    worked = run_relay_workers(settings, bench.docs, where)
     # Both databases share the queues: subtract what was in them before this run.
-    done = asyncio.run(count(settings, place.engine, systems)).since(before)
+    done = asyncio.run(count_records(settings, place.engine, systems)).subtract(before)
     return {
         "seconds": worked.seconds,
         "docs_per_s": round(bench.docs / worked.seconds, 1),
         **worked.used,
-        **losses(done, packages=bench.docs, deliveries=bench.docs),
+        **count_losses(done, packages=bench.docs, deliveries=bench.docs),
     }
 
 
-def _middle(runs: list[dict[str, Any]]) -> dict[str, Any]:
+def _compute_medians(runs: list[dict[str, Any]]) -> dict[str, Any]:
     names = runs[0]["cpu_ms"]
     return {
         "docs_per_s": median(result["docs_per_s"] for result in runs),
@@ -157,11 +172,11 @@ def _middle(runs: list[dict[str, Any]]) -> dict[str, Any]:
     }
 
 
-def _questions(place: _Place, repetitions: int) -> dict[str, float]:
+def _measure_queries(place: _GrowthDatabase, repetitions: int) -> dict[str, float]:
     """Return the median duration of common queries, in milliseconds."""
     engine = place.engine
     now = datetime.now(UTC)
-    with reading(engine) as connection:
+    with open_read_connection(engine) as connection:
         oldest: datetime | None = connection.scalar(sa.select(sa.func.min(PACKAGE.c.decided_at)))
         # Half of the documents are old enough to be purged; a search for few would cost more.
         before = now - (now - (oldest or now)) / 2
@@ -182,19 +197,24 @@ def _questions(place: _Place, repetitions: int) -> dict[str, float]:
         )
 
     def purge(_: int) -> None:
-        with reading(engine) as connection:
-            purgeable(connection, kind="document", accepted=True, before=before, limit=_PURGED)
+        with open_read_connection(engine) as connection:
+            list_purgeable_bodies(
+                connection, kind="document", accepted=True, before=before, limit=_PURGE_BATCH_SIZE
+            )
 
     return {
-        "mailbox_ms": asked_ms(lambda _: waiting(engine, system or "", limit=100), repetitions)["p50_ms"],
-        "trace_ms": asked_ms(
-            lambda n: gather(engine, str(package_ids[n % len(package_ids)])), repetitions
+        "mailbox_ms": time_calls_ms(
+            lambda _: list_pending_deliveries(engine, system or "", limit=100), repetitions
         )["p50_ms"],
-        "purge_step_ms": asked_ms(purge, repetitions)["p50_ms"],
+        "trace_ms": time_calls_ms(
+            lambda n: load_document_history(engine, str(package_ids[n % len(package_ids)])),
+            repetitions,
+        )["p50_ms"],
+        "purge_step_ms": time_calls_ms(purge, repetitions)["p50_ms"],
     }
 
 
-def _ratios(few: dict[str, Any], many: dict[str, Any]) -> dict[str, float]:
+def _compute_ratios(few: dict[str, Any], many: dict[str, Any]) -> dict[str, float]:
     """Return the costs in the large database divided by those in the small database.
 
     A ratio above 1 means that the large database is slower.

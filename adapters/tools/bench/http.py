@@ -14,7 +14,7 @@ import msgspec
 
 
 @dataclass(slots=True)
-class Reply:
+class BenchHttpResponse:
     """An HTTP response, with an empty ``body`` if the caller chose to discard it."""
 
     status: int
@@ -26,19 +26,19 @@ class Reply:
         return msgspec.json.decode(self.body)
 
 
-class Client(asyncio.Protocol):
+class BenchHttpClient(asyncio.Protocol):
     """A minimal HTTP client that sends one request at a time over one connection."""
 
     def __init__(self, token: str) -> None:
         self._authorization = f"authorization: Bearer {token}\r\n".encode() if token else b""
         self._transport: asyncio.Transport | None = None
         self._parser: httptools.HttpResponseParser = httptools.HttpResponseParser(self)
-        self._waiting: asyncio.Future[Reply] | None = None
+        self._waiting: asyncio.Future[BenchHttpResponse] | None = None
         self._body: list[bytes] = []
         self._size = 0
         self._keep = True
 
-    async def ask(
+    async def send_request(
         self,
         method: str,
         path: str,
@@ -48,7 +48,7 @@ class Client(asyncio.Protocol):
         media: str = "application/vnd.edxml+xml",
         prefer: str = "",
         keep: bool = True,
-    ) -> Reply:
+    ) -> BenchHttpResponse:
         """Send a request and return the response.
 
         If ``token`` is given, it replaces the client's own token.
@@ -100,15 +100,15 @@ class Client(asyncio.Protocol):
         """Complete the pending request with the parsed response."""
         status = self._parser.get_status_code()
         if status >= 200 and self._waiting is not None and not self._waiting.done():
-            self._waiting.set_result(Reply(status, b"".join(self._body), self._size))
+            self._waiting.set_result(BenchHttpResponse(status, b"".join(self._body), self._size))
 
 
-async def open_client(host: str, port: int, token: str) -> Client:
+async def open_client(host: str, port: int, token: str) -> BenchHttpClient:
     """Return a connected client.
 
     Raises:
         OSError: no server listens at that address.
     """
     loop = asyncio.get_running_loop()
-    _, client = await loop.create_connection(lambda: Client(token), host, port)
+    _, client = await loop.create_connection(lambda: BenchHttpClient(token), host, port)
     return client

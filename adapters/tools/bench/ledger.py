@@ -22,39 +22,39 @@ from statistics import median
 from typing import Any, Final
 from uuid import NAMESPACE_URL, uuid5
 
-from adapters.tools.bench.resource_usage import Watch
+from adapters.tools.bench.resource_usage import ResourceMonitor
 from axis.ledger.checkpoint import Checkpoint
-from axis.ledger.entry import Entry, Sealer
-from axis.ledger.events import Event
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
 from axis.ledger.merkle import (
-    inclusion_proof,
-    leaf_hash,
-    levels_of,
-    node_hash,
-    root_hash,
+    build_inclusion_proof,
+    build_tree_levels,
+    compute_root_hash,
+    hash_children,
+    hash_leaf,
     verify_inclusion,
 )
-from axis.ledger.note import Note, NoteSigner
-from axis.ledger.proof import Proof
-from axis.ledger.tiles import WIDTH, Tile, TileNodes
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import folder_of, signer_of
+from axis.ledger.note import NoteSigner, SignedNote
+from axis.ledger.proof import InclusionProof
+from axis.ledger.tiles import TILE_WIDTH, LedgerTile, TileNodes
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import get_tile_folder, load_log_signer
 from axis.services.ledger.tilefolder import TileFolder
 from axis.services.ledger.verification import verify_log
 from axis.settings import DatabaseSettings, Settings
-from axis.store.checkpoints import checkpoints_of
+from axis.store.checkpoints import list_checkpoints
 from axis.store.engine import open_engine, transaction
-from axis.store.ledger import append, head_size
+from axis.store.ledger import append_ledger_entries, find_log_size
 from axis.store.tables import METADATA
-from axis.workers.notary.term import NotaryTerm
+from axis.workers.notary.term import ActiveNotary
 
-_BATCH: Final = 1000  #: entries in a worker's transaction: 250 packages with 4 entries each
-_PROOFS: Final = 1000
-_SIZES: Final = tuple(10**power for power in range(3, 9))
+_BATCH_SIZE: Final = 1000  #: entries in a worker's transaction: 250 packages with 4 entries each
+_PROOF_COUNT: Final = 1000
+_LOG_SIZES: Final = tuple(10**power for power in range(3, 9))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class LedgerBench:
+class LedgerBenchOptions:
     """The parameters of the ledger benchmark."""
 
     entries: int
@@ -63,45 +63,45 @@ class LedgerBench:
     processes: int  #: processes that verify the log
 
 
-def run(bench: LedgerBench, pg: str, home: Path) -> dict[str, Any]:
+def run_ledger_bench(bench: LedgerBenchOptions, pg: str, home: Path) -> dict[str, Any]:
     """Run the ledger benchmark on the empty database at ``pg`` and return the results."""
     settings = Settings(home=str(home), database=DatabaseSettings(url=pg))
-    make_notary_key(settings.path(settings.notary.key))
-    with Watch({"bench": os.getpid()}) as watch:
+    create_notary_key(settings.path(settings.notary.key))
+    with ResourceMonitor({"bench": os.getpid()}) as watch:
         results = _measure_growth(bench, settings, watch)
-        results |= watch.figures(units=results["entries"])
+        results |= watch.summarise_usage(units=results["entries"])
         results |= _measure_verification(bench, settings)
         results |= measure_proofs(bench.proof_log, home / "large")
-        results["series"] = watch.series()
+        results["series"] = watch.build_series()
     wrong = [] if results["verify_good"] else ["the log did not verify"]
     lost = bench.entries // bench.workers * bench.workers - results["verified"]
     if lost:
         wrong.append(f"lost: {lost}")
-    return results | {"sizes": sizes(), "lost": lost, "wrong": wrong}
+    return results | {"sizes": measure_proof_sizes(), "lost": lost, "wrong": wrong}
 
 
-def sizes() -> list[dict[str, int]]:
+def measure_proof_sizes() -> list[dict[str, int]]:
     """Return the sizes of checkpoint and proof in bytes, for logs of 10³ to 10⁸ entries.
 
     Each proof is verified.
     """
-    key = NoteSigner("axis.example/ledger/2026", _fixed_key())
-    leaf = leaf_hash(b"")
+    key = NoteSigner("axis.example/ledger/2026", _generate_key())
+    leaf = hash_leaf(b"")
     nodes_of_level = [leaf]
     while len(nodes_of_level) < 40:
-        nodes_of_level.append(node_hash(nodes_of_level[-1], nodes_of_level[-1]))
+        nodes_of_level.append(hash_children(nodes_of_level[-1], nodes_of_level[-1]))
 
     def nodes(level: int, _index: int) -> bytes:
         return nodes_of_level[level]
 
     rows = []
-    for size in _SIZES:
-        root = root_hash(nodes, size)
-        path = inclusion_proof(nodes, 0, size)
+    for size in _LOG_SIZES:
+        root = compute_root_hash(nodes, size)
+        path = build_inclusion_proof(nodes, 0, size)
         verify_inclusion(leaf, 0, size, path, root)
         text = str(Checkpoint(origin=key.verifier.name, size=size, root=root))
-        note = str(Note(text=text, signatures=(key.sign(text),)))
-        proof = Proof(index=0, path=tuple(path), checkpoint=note)
+        note = str(SignedNote(text=text, signatures=(key.sign(text),)))
+        proof = InclusionProof(index=0, path=tuple(path), checkpoint=note)
         rows.append(
             {
                 "entries": size,
@@ -121,12 +121,12 @@ def measure_proofs(size: int, home: Path) -> dict[str, Any]:
     built_s = time.perf_counter() - began
     chosen = random.Random(1)  # noqa: S311  not used for security
     spans = []
-    for _ in range(_PROOFS):
+    for _ in range(_PROOF_COUNT):
         index = chosen.randrange(size)
         began = time.perf_counter()
-        path = inclusion_proof(TileNodes(folder.read, size), index, size)
+        path = build_inclusion_proof(TileNodes(folder.read, size), index, size)
         spans.append((time.perf_counter() - began) * 1000)
-        verify_inclusion(leaf_hash(index.to_bytes(8)), index, size, path, root)
+        verify_inclusion(hash_leaf(index.to_bytes(8)), index, size, path, root)
     spans.sort()
     return {
         "proof_log_entries": size,
@@ -137,7 +137,9 @@ def measure_proofs(size: int, home: Path) -> dict[str, Any]:
     }
 
 
-def _measure_growth(bench: LedgerBench, settings: Settings, watch: Watch) -> dict[str, Any]:
+def _measure_growth(
+    bench: LedgerBenchOptions, settings: Settings, watch: ResourceMonitor
+) -> dict[str, Any]:
     engine = open_engine(settings.database_url)
     METADATA.create_all(engine)
     context = multiprocessing.get_context("spawn")
@@ -146,7 +148,7 @@ def _measure_growth(bench: LedgerBench, settings: Settings, watch: Watch) -> dic
     per_worker = bench.entries // bench.workers
     workers = [
         context.Process(
-            target=_append_many,
+            target=_append_entries,
             args=(settings.database_url, n * per_worker, per_worker, ready[n], go),
         )
         for n in range(bench.workers)
@@ -156,7 +158,7 @@ def _measure_growth(bench: LedgerBench, settings: Settings, watch: Watch) -> dic
     watch.add({f"appends-{n}": worker.pid for n, worker in enumerate(workers) if worker.pid})
     for event in ready:
         event.wait()
-    notary = NotaryTerm(
+    notary = ActiveNotary(
         engine,
         settings,
         holder="bench",
@@ -167,13 +169,13 @@ def _measure_growth(bench: LedgerBench, settings: Settings, watch: Watch) -> dic
     go.set()
     began = time.perf_counter()
     while placed < per_worker * bench.workers:
-        placed += notary.round()
+        placed += notary.run_round()
     span = time.perf_counter() - began
     for worker in workers:
         worker.join()
     log = datetime.now(UTC).year
     with transaction(engine) as connection:
-        size, signed = head_size(connection, log), checkpoints_of(connection, log)
+        size, signed = find_log_size(connection, log), list_checkpoints(connection, log)
     engine.dispose()
     times = [checkpoint.signed_at for checkpoint in signed]
     gaps = [(later - earlier).total_seconds() for earlier, later in pairwise(times)]
@@ -188,24 +190,25 @@ def _measure_growth(bench: LedgerBench, settings: Settings, watch: Watch) -> dic
     }
 
 
-def _append_many(url: str, start: int, count: int, ready: EventType, go: EventType) -> None:
+def _append_entries(url: str, start: int, count: int, ready: EventType, go: EventType) -> None:
     """Append ``count`` ledger entries as a relay does, in a separate process."""
     engine = open_engine(url)
-    sealer = Sealer(b"benchmark salt key of 32 bytes..")
+    sealer = EntrySealer(b"benchmark salt key of 32 bytes..")
     with transaction(engine) as connection:
-        append(connection, [])
+        append_ledger_entries(connection, [])
     ready.set()
     go.wait()
-    for low in range(start, start + count, _BATCH):
+    for low in range(start, start + count, _BATCH_SIZE):
         entries = [
-            sealer.seal(_entry(number)) for number in range(low, min(low + _BATCH, start + count))
+            sealer.seal(_build_entry(number))
+            for number in range(low, min(low + _BATCH_SIZE, start + count))
         ]
         with transaction(engine) as connection:
-            append(connection, entries)
+            append_ledger_entries(connection, entries)
     engine.dispose()
 
 
-def _entry(number: int) -> Entry:
+def _build_entry(number: int) -> LedgerEntry:
     """Build the ledger entry with this number.
 
     Every four consecutive entries belong to one delivered document.
@@ -215,8 +218,8 @@ def _entry(number: int) -> Entry:
     delivery_id = uuid5(package_id, "000.00.00.H41")
     at = datetime(2026, 11, 21, tzinfo=UTC)
     if step == 0:
-        return Entry(
-            event=Event.SUBMISSION_ACCEPTANCE,
+        return LedgerEntry(
+            event=LedgerEvent.SUBMISSION_ACCEPTANCE,
             at=at,
             package_id=package_id,
             body_sha256=hashlib.sha256(package_id.bytes).digest(),
@@ -224,8 +227,12 @@ def _entry(number: int) -> Entry:
             system="vpcp",
             document=f"000.00.00.G22,2026/11/21,{document}/VPCP-TTĐT",
         )
-    event = (Event.CONTENT_CONSIGNMENT, Event.CONTENT_FETCH, Event.CONTENT_HANDOVER)[step - 1]
-    return Entry(
+    event = (
+        LedgerEvent.CONTENT_CONSIGNMENT,
+        LedgerEvent.CONTENT_FETCH,
+        LedgerEvent.CONTENT_HANDOVER,
+    )[step - 1]
+    return LedgerEntry(
         event=event,
         at=at,
         package_id=package_id,
@@ -236,27 +243,27 @@ def _entry(number: int) -> Entry:
     )
 
 
-def _measure_verification(bench: LedgerBench, settings: Settings) -> dict[str, Any]:
+def _measure_verification(bench: LedgerBenchOptions, settings: Settings) -> dict[str, Any]:
     log = datetime.now(UTC).year
-    used, began = _cpu_s(), time.perf_counter()
+    used, began = _read_cpu_seconds(), time.perf_counter()
     verdict = verify_log(
         settings.database_url,
         log=log,
-        folder=folder_of(settings, log),
-        key=signer_of(settings, log).verifier,
+        folder=get_tile_folder(settings, log),
+        key=load_log_signer(settings, log).verifier,
         processes=bench.processes,
     )
     span = time.perf_counter() - began
     return {
         "verified": verdict.entries,
-        "verify_good": verdict.is_good,
+        "verify_good": verdict.is_valid,
         "verify_processes": bench.processes,
         "verify_entries_per_s": round(verdict.entries / span),
-        "verify_cpu_us_per_entry": round((_cpu_s() - used) / verdict.entries * 1e6, 1),
+        "verify_cpu_us_per_entry": round((_read_cpu_seconds() - used) / verdict.entries * 1e6, 1),
     }
 
 
-def _cpu_s() -> float:
+def _read_cpu_seconds() -> float:
     """Return the processor seconds of this process and of its finished child processes."""
     times = os.times()
     return times.user + times.system + times.children_user + times.children_system
@@ -269,29 +276,29 @@ def _build_tiles(folder: TileFolder, size: int) -> bytes:
 
     def flush(level: int) -> None:
         row = rows[level]
-        place = folder.path / Tile(level, counts[level], len(row)).path
+        place = folder.path / LedgerTile(level, counts[level], len(row)).path
         place.parent.mkdir(parents=True, exist_ok=True)
         place.write_bytes(b"".join(row))
-        if len(row) == WIDTH:
+        if len(row) == TILE_WIDTH:
             counts[level] += 1
-            above = levels_of(row)[-1][0]
+            above = build_tree_levels(row)[-1][0]
             row.clear()
             rows[level + 1].append(above)
-            if len(rows[level + 1]) == WIDTH:
+            if len(rows[level + 1]) == TILE_WIDTH:
                 flush(level + 1)
 
     hash_of: Callable[[bytes], Any] = hashlib.sha256
     for number in range(size):
         rows[0].append(hash_of(b"\x00" + number.to_bytes(8)).digest())
-        if len(rows[0]) == WIDTH:
+        if len(rows[0]) == TILE_WIDTH:
             flush(0)
     for level, row in enumerate(rows):
         if row:
             flush(level)
-    return root_hash(TileNodes(folder.read, size), size)
+    return compute_root_hash(TileNodes(folder.read, size), size)
 
 
-def _fixed_key() -> Any:
+def _generate_key() -> Any:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
     return Ed25519PrivateKey.from_private_bytes(os.urandom(32))

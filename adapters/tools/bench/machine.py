@@ -15,13 +15,13 @@ def describe_machine() -> dict[str, object]:
         "axis": __version__,
         "python": platform.python_version(),
         "system": platform.platform(terse=True),
-        "processor": _first("/proc/cpuinfo", "model name") or platform.processor(),
+        "processor": _read_proc_field("/proc/cpuinfo", "model name") or platform.processor(),
         "cores": os.cpu_count(),
-        "memory_kib": int((_first("/proc/meminfo", "MemTotal") or "0 kB").split()[0]),
+        "memory_kib": int((_read_proc_field("/proc/meminfo", "MemTotal") or "0 kB").split()[0]),
     }
 
 
-def _first(path: str, key: str) -> str | None:
+def _read_proc_field(path: str, key: str) -> str | None:
     file = Path(path)
     if not file.exists():
         return None

@@ -15,7 +15,7 @@ from adapters.tools.bench.directory import fill_directory
 from axis.store.engine import transaction
 
 #: Words of subjects, the most frequent first.
-WORDS: Final = (
+SUBJECT_WORDS: Final = (
     "ve",
     "viec",
     "bao",
@@ -97,21 +97,21 @@ WORDS: Final = (
     "thon",
 )
 #: Number of offices that send and receive documents; the first ones receive most.
-BUSY: Final = 3400
-_PER_DAY: Final = 40_000
+ACTIVE_OFFICE_COUNT: Final = 3400
+_DOCUMENTS_PER_DAY: Final = 40_000
 
 
 #: SQL for the id, code and system of an office by its number, as in the generated directory.
-_OFFICE: Final = "lpad(to_hex({number}), 20, '0')"
-_CODE: Final = (
+_OFFICE_ID_SQL: Final = "lpad(to_hex({number}), 20, '0')"
+_OFFICE_CODE_SQL: Final = (
     "'H' || lpad(({number} % 34 + 1)::text, 2, '0')"
     " || case when {number} < 34 then '' else '.' || {number} end"
 )
-_SYSTEM: Final = "'s' || lpad(({number} % 34)::text, 2, '0')"
+_SYSTEM_ID_SQL: Final = "'s' || lpad(({number} % 34)::text, 2, '0')"
 #: Ids ascend with the rows, so that index pages fill one after the other.
-_ID: Final = "cast(lpad(to_hex({n}), 8, '0') || '-0000-8000-8000-000000000000' as uuid)"
+_PACKAGE_ID_SQL: Final = "cast(lpad(to_hex({n}), 8, '0') || '-0000-8000-8000-000000000000' as uuid)"
 #: Subjects use frequent words more often, and one word of a long tail of rare ones.
-_PACKAGES: Final = """
+_INSERT_PACKAGES_SQL: Final = """
 insert into package (id, system_id, digest, size_bytes, door, received_at, decided_at, accepted,
   kind, document_id, sign, subject, sender, sender_office, business_type, priority, purged)
 select {id}, {system}, sha256(int8send(n)), 30000, 'rest',
@@ -128,7 +128,7 @@ select {id}, {system}, sha256(int8send(n)), 30000, 'rest',
 from generate_series(cast(:first as int) + 1, cast(:last as int)) as n,
   (select cast(:words as text[]) as known) as words
 """
-_DELIVERIES: Final = """
+_INSERT_DELIVERIES_SQL: Final = """
 insert into delivery (id, package_id, position, address, office_id, system_id, lane, state,
   routed_at, confirmed_at, last_entry, tries)
 select overlay(package.id::text placing lpad(to_hex(position + 1), 4, '0') from 20)::uuid,
@@ -146,7 +146,7 @@ from (
   from generate_series(0, last) as position
 ) as addressed
 """
-_SEARCH: Final = """
+_INSERT_SEARCH_SQL: Final = """
 insert into document_search (package_id, at, words, offices)
 select package.id, decided_at,
   array_to_tsvector(array_remove(string_to_array(
@@ -156,14 +156,14 @@ from package where id > {first} and id <= {last}
 """
 
 
-def generate(
+def generate_documents(
     engine: sa.Engine, *, docs: int, offices: int, say: Callable[..., None]
 ) -> dict[str, float]:
     """Fill the tables with ``docs`` generated documents and return statistics.
 
     The statistics are the duration in seconds, the number of deliveries and the table sizes in MiB.
     """
-    busy = min(BUSY, offices)
+    busy = min(ACTIVE_OFFICE_COUNT, offices)
     now = datetime.now(UTC).replace(microsecond=0)
     started = time.perf_counter()
     say("{offices} offices …", offices=offices)
@@ -171,15 +171,15 @@ def generate(
     given = {
         "docs": docs,
         "offices": busy,
-        "words": list(WORDS),
+        "words": list(SUBJECT_WORDS),
         "rare": docs // 50 + 100,
         "now": now,
-        "spread": f"{max(1, docs // _PER_DAY) * 86400 / docs} seconds",
+        "spread": f"{max(1, docs // _DOCUMENTS_PER_DAY) * 86400 / docs} seconds",
     }
     halves = [(0, docs // 2), (docs // 2, docs)]
     with transaction(engine) as connection:
         dropped = _drop_indexes(connection)
-    with _rare_checkpoints(engine), ThreadPoolExecutor(len(halves)) as threads:
+    with _defer_checkpoints(engine), ThreadPoolExecutor(len(halves)) as threads:
 
         def do(statements: Sequence[sa.TextClause], given: Mapping[str, Any]) -> None:
             with transaction(engine) as connection:
@@ -192,12 +192,12 @@ def generate(
             list(threads.map(lambda order: do([statement], order), orders))
 
         say("{docs} documents …", docs=docs)
-        do_halves(_of_offices(_PACKAGES, "(n % :offices)"))
+        do_halves(_format_statement(_INSERT_PACKAGES_SQL, "(n % :offices)"))
         say("deliveries …")
-        do_halves(_of_offices(_DELIVERIES, "office"))
+        do_halves(_format_statement(_INSERT_DELIVERIES_SQL, "office"))
         say("words …")
         do([sa.text("analyze package"), sa.text("analyze delivery")], {})
-        do_halves(_of_offices(_SEARCH, "0"))
+        do_halves(_format_statement(_INSERT_SEARCH_SQL, "0"))
         say("indexes …")
         list(threads.map(lambda statement: do([sa.text(statement)], {}), dropped))
     generated_s = time.perf_counter() - started
@@ -214,7 +214,7 @@ def generate(
 
 
 @contextmanager
-def _rare_checkpoints(engine: sa.Engine) -> Iterator[None]:
+def _defer_checkpoints(engine: sa.Engine) -> Iterator[None]:
     """Defer PostgreSQL's checkpoints during the bulk load, if the user is a superuser."""
     settings = (
         "alter system set max_wal_size = '16GB'",
@@ -230,16 +230,16 @@ def _rare_checkpoints(engine: sa.Engine) -> Iterator[None]:
             connection.execute(sa.text(setting.partition(" = ")[0].replace(" set ", " reset ")))
 
 
-def _of_offices(statement: str, number: str) -> sa.TextClause:
+def _format_statement(statement: str, number: str) -> sa.TextClause:
     """Fill in the SQL expressions for the office with this number in a statement."""
     return sa.text(
         statement.format(
-            office=_OFFICE.format(number=number),
-            code=_CODE.format(number=number),
-            system=_SYSTEM.format(number=number),
-            id=_ID.format(n="n"),
-            first=_ID.format(n="cast(:first as int)"),
-            last=_ID.format(n="cast(:last as int)"),
+            office=_OFFICE_ID_SQL.format(number=number),
+            code=_OFFICE_CODE_SQL.format(number=number),
+            system=_SYSTEM_ID_SQL.format(number=number),
+            id=_PACKAGE_ID_SQL.format(n="n"),
+            first=_PACKAGE_ID_SQL.format(n="cast(:first as int)"),
+            last=_PACKAGE_ID_SQL.format(n="cast(:last as int)"),
         )
     )
 

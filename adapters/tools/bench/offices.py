@@ -20,30 +20,30 @@ import aiormq
 import sqlalchemy as sa
 from aiormq.abc import DeliveredMessage
 
-from adapters.tools.bench.packages import DocumentFlow, StoredPackage
-from adapters.tools.bench.percentiles import spread_ms
-from axis.broker.connection import connected, open_channel
+from adapters.tools.bench.packages import DocumentFlow, StoredBenchPackage
+from adapters.tools.bench.percentiles import compute_percentiles_ms
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
-from axis.broker.publisher import Publisher
-from axis.broker.topology import INTAKE_QUEUE, declare_system_queues, system_queue
-from axis.delivery.lanes import Lane
-from axis.delivery.states import Event
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import INTAKE_QUEUE, declare_system_queues, get_system_queue
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryEvent
 from axis.errors import AxisError
-from axis.services.deliveries.mailbox_batch import StepRequest, take_steps
+from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_step_requests
 from axis.services.installation.resources import open_sealer
 from axis.settings import Settings
-from axis.store.bodies import DiskBodies
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine
 
 #: Give up when no delivery has arrived for this long.
-SILENCE_S: Final = 120.0
-_WINDOW: Final = 400
-_BATCH: Final = 250
-_PREFETCH: Final = 1000
+STALL_TIMEOUT_S: Final = 120.0
+_PUBLISH_WINDOW: Final = 400
+_BATCH_SIZE: Final = 250
+_PREFETCH_COUNT: Final = 1000
 
 
 @dataclass(slots=True)
-class Totals:
+class OfficeTrafficTotals:
     """The counts and latencies of the deliveries that the simulated offices processed."""
 
     taken: int = 0  #: deliveries that were fetched and confirmed
@@ -55,12 +55,15 @@ class Totals:
     )  #: from submission to confirmation, for each delivery
     status_s: list[float] = field(default_factory=list)
 
-    def percentiles(self) -> dict[str, dict[str, float]]:
+    def compute_percentiles(self) -> dict[str, dict[str, float]]:
         """Return the median and 99th percentile of the time to confirmation, in milliseconds."""
-        return {"document": spread_ms(self.document_s), "status": spread_ms(self.status_s)}
+        return {
+            "document": compute_percentiles_ms(self.document_s),
+            "status": compute_percentiles_ms(self.status_s),
+        }
 
 
-class Offices:
+class BenchOfficeSimulator:
     """A simulator of all sending and receiving offices of a benchmark."""
 
     def __init__(
@@ -83,22 +86,24 @@ class Offices:
         self._settings = settings
         self._systems = list(systems)
         self._engine: sa.Engine = open_engine(settings.database_url)
-        self._bodies = DiskBodies(settings.path(settings.bodies.path))
+        self._bodies = DiskBodyStore(settings.path(settings.bodies.path))
         self._sealer = open_sealer(settings)
         self._backlog = asyncio.Semaphore(backlog)
-        self._burst = max(1, min(_WINDOW, backlog // 4))
+        self._burst = max(1, min(_PUBLISH_WINDOW, backlog // 4))
         self._inbox: deque[tuple[str, DeliveredMessage]] = deque()
         self._arrived = asyncio.Event()
         self._sent: dict[UUID, float] = {}
         self._left: dict[UUID, int] = {}  #: deliveries of a document that are not confirmed yet
-        self._answers: dict[tuple[UUID, str], list[StoredPackage]] = {}  #: by document and address
+        self._answers: dict[
+            tuple[UUID, str], list[StoredBenchPackage]
+        ] = {}  #: by document and address
         self._follow_ups: dict[
-            UUID, list[StoredPackage]
+            UUID, list[StoredBenchPackage]
         ] = {}  #: replies to send once a status is confirmed
         self._seen: set[UUID] = set()
-        self.totals = Totals()
+        self.totals = OfficeTrafficTotals()
 
-    async def day(self, flows: Sequence[DocumentFlow]) -> Totals:
+    async def simulate_day(self, flows: Sequence[DocumentFlow]) -> OfficeTrafficTotals:
         """Send all documents, then fetch, confirm and reply until all deliveries are confirmed.
 
         Raises:
@@ -111,24 +116,24 @@ class Offices:
         self._loop = asyncio.get_running_loop()
         url = self._settings.amqp.url
         async with (
-            connected(url, name="axis bench, takes") as taking,
-            connected(url, name="axis bench, sends") as sending,
+            open_connection(url, name="axis bench, takes") as taking,
+            open_connection(url, name="axis bench, sends") as sending,
         ):
             channel = await open_channel(sending, confirms=True)
             await declare_system_queues(channel, self._systems)
-            publisher = Publisher(channel, window=_WINDOW, timeout_s=60)
+            publisher = NoticePublisher(channel, window=_PUBLISH_WINDOW, timeout_s=60)
             took = await open_channel(taking, confirms=False)
-            await took.basic_qos(prefetch_count=_PREFETCH)
+            await took.basic_qos(prefetch_count=_PREFETCH_COUNT)
             for system in self._systems:
-                for lane in Lane:
+                for lane in PriorityLane:
                     receive = partial(self._receive, system)
-                    await took.basic_consume(system_queue(system, lane), receive)
+                    await took.basic_consume(get_system_queue(system, lane), receive)
             began = time.perf_counter()
             feeding = asyncio.create_task(self._send(flows, publisher))
             try:
                 while self.totals.taken < expected:
-                    batch = await self._batch()
-                    answers = await asyncio.to_thread(self._take, batch)
+                    batch = await self._next_batch()
+                    answers = await asyncio.to_thread(self._process_batch, batch)
                     await took.basic_ack(batch[-1][1].delivery_tag or 0, multiple=True)
                     await self._publish(publisher, answers)
                     if feeding.done():
@@ -140,7 +145,7 @@ class Offices:
                 self._engine.dispose()
         return self.totals
 
-    async def _send(self, flows: Sequence[DocumentFlow], publisher: Publisher) -> None:
+    async def _send(self, flows: Sequence[DocumentFlow], publisher: NoticePublisher) -> None:
         began = self._loop.time()
         burst = self._burst if self._spread_s is None else 1
         for start in range(0, len(flows), burst):
@@ -156,7 +161,9 @@ class Offices:
                     self._answers[document.package_id, code] = answers
             await self._publish(publisher, [flow.document for flow in batch])
 
-    async def _publish(self, publisher: Publisher, packages: Sequence[StoredPackage]) -> None:
+    async def _publish(
+        self, publisher: NoticePublisher, packages: Sequence[StoredBenchPackage]
+    ) -> None:
         now, mark = datetime.now(UTC), time.perf_counter()
         messages = []
         for package in packages:
@@ -179,14 +186,16 @@ class Offices:
             self._inbox.append((system, message))
             self._arrived.set()
 
-    async def _batch(self) -> list[tuple[str, DeliveredMessage]]:
+    async def _next_batch(self) -> list[tuple[str, DeliveredMessage]]:
         if not self._inbox:
             self._arrived.clear()
-            async with asyncio.timeout(SILENCE_S):
+            async with asyncio.timeout(STALL_TIMEOUT_S):
                 await self._arrived.wait()
-        return [self._inbox.popleft() for _ in range(min(len(self._inbox), _BATCH))]
+        return [self._inbox.popleft() for _ in range(min(len(self._inbox), _BATCH_SIZE))]
 
-    def _take(self, batch: Sequence[tuple[str, DeliveredMessage]]) -> list[StoredPackage]:
+    def _process_batch(
+        self, batch: Sequence[tuple[str, DeliveredMessage]]
+    ) -> list[StoredBenchPackage]:
         """Fetch, check and confirm a batch of deliveries, and return the replies to submit.
 
         This method runs in a thread.
@@ -200,22 +209,26 @@ class Offices:
             else:
                 self._seen.add(notice.delivery_id)
                 notices.append((system, notice))
-        self._step(notices, Event.FETCH)
+        self._apply_step(notices, DeliveryEvent.FETCH)
         for digest in {notice.digest for _, notice in notices}:
             self._bodies.check(bytes.fromhex(digest))
-        self._step(notices, Event.CONFIRM)
-        return [made for _, notice in notices for made in self._after(notice)]
+        self._apply_step(notices, DeliveryEvent.CONFIRM)
+        return [made for _, notice in notices for made in self._record_confirmation(notice)]
 
-    def _step(self, notices: Sequence[tuple[str, DeliveryNotice]], step: Event) -> None:
+    def _apply_step(
+        self, notices: Sequence[tuple[str, DeliveryNotice]], step: DeliveryEvent
+    ) -> None:
         requests = [
-            StepRequest(delivery_id=notice.delivery_id, system_id=system, step=step)
+            DeliveryStepRequest(delivery_id=notice.delivery_id, system_id=system, step=step)
             for system, notice in notices
         ]
-        for result in take_steps(self._engine, self._sealer, requests, now=datetime.now(UTC)):
+        for result in apply_step_requests(
+            self._engine, self._sealer, requests, now=datetime.now(UTC)
+        ):
             if isinstance(result, AxisError):
                 raise result
 
-    def _after(self, notice: DeliveryNotice) -> list[StoredPackage]:
+    def _record_confirmation(self, notice: DeliveryNotice) -> list[StoredBenchPackage]:
         """Record a confirmed delivery and return the office's next status reply, if any."""
         package_id = notice.package_id
         took = time.perf_counter() - self._sent[package_id]

@@ -15,21 +15,21 @@ from pathlib import Path
 from typing import Final
 from uuid import UUID
 
-from adapters.tools.bench.traffic_mix import ANSWERS, DocumentPlan
+from adapters.tools.bench.traffic_mix import REPLY_STATUS_CODES, DocumentPlan
 from adapters.tools.country import read_signer
-from adapters.tools.documents import document, status
-from axis.delivery.ids import package_id_of
+from adapters.tools.documents import build_document_envelope, build_status_envelope
+from axis.delivery.ids import derive_package_id
 from axis.envelope.values import StatusCode
-from axis.envelope.writer import encode
-from axis.store.bodies import DiskBodies
-from axis.trust.sign import Signer, sign
+from axis.envelope.writer import encode_package
+from axis.store.bodies import DiskBodyStore
+from axis.trust.sign import Signer, sign_package
 
-_BARE: Final = 4_500  #: size of a signed package without its attachment, in bytes
-_CHUNK: Final = 40  #: documents that a process writes at a time
+_EMPTY_PACKAGE_BYTES: Final = 4_500  #: size of a signed package without its attachment, in bytes
+_CHUNK_SIZE: Final = 40  #: documents that a process writes at a time
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StoredPackage:
+class StoredBenchPackage:
     """A signed package whose bytes are in the body store."""
 
     package_id: UUID
@@ -42,9 +42,9 @@ class StoredPackage:
 class DocumentFlow:
     """A stored document with the ordered status replies of each office that replies."""
 
-    document: StoredPackage
+    document: StoredBenchPackage
     addresses: int
-    answers: dict[str, list[StoredPackage]]
+    answers: dict[str, list[StoredBenchPackage]]
 
 
 def write_packages(
@@ -61,9 +61,9 @@ def write_packages(
         signers: certificate and key (PEM files) of each system.
         bodies: folder of the body store.
     """
-    chunks = [plans[start : start + _CHUNK] for start in range(0, len(plans), _CHUNK)]
+    chunks = [plans[start : start + _CHUNK_SIZE] for start in range(0, len(plans), _CHUNK_SIZE)]
     context = multiprocessing.get_context("spawn")
-    write = partial(_write, system_of, signers, bodies)
+    write = partial(_write_chunk, system_of, signers, bodies)
     with ProcessPoolExecutor(max_workers=os.cpu_count(), mp_context=context) as pool:
         for flows in pool.map(write, chunks):
             yield from flows
@@ -72,40 +72,43 @@ def write_packages(
 _signers: dict[str, Signer] = {}
 
 
-def _write(
+def _write_chunk(
     system_of: dict[str, str],
     files: dict[str, tuple[Path, Path]],
     folder: Path,
     plans: Sequence[DocumentPlan],
 ) -> list[DocumentFlow]:
-    bodies = DiskBodies(folder)
+    bodies = DiskBodyStore(folder)
     flows = []
 
-    def store(system: str, package: bytes) -> StoredPackage:
+    def store(system: str, package: bytes) -> StoredBenchPackage:
         if system not in _signers:
             _signers[system] = read_signer(*files[system])
-        stored = bodies.put(sign(package, _signers[system]))
-        return StoredPackage(
-            package_id=package_id_of(system, stored.digest),
+        stored = bodies.put(sign_package(package, _signers[system]))
+        return StoredBenchPackage(
+            package_id=derive_package_id(system, stored.digest),
             system_id=system,
             digest=stored.digest.hex(),
             size_bytes=stored.size_bytes,
         )
 
     for plan in plans:
-        envelope = document(plan.number, plan.sender, plan.to)
-        content = os.urandom(max(1, (plan.size_bytes - _BARE) * 3 // 4))
+        envelope = build_document_envelope(plan.number, plan.sender, plan.to)
+        content = os.urandom(max(1, (plan.size_bytes - _EMPTY_PACKAGE_BYTES) * 3 // 4))
         flows.append(
             DocumentFlow(
-                document=store(system_of[plan.sender], encode(envelope, {"1": content})),
+                document=store(system_of[plan.sender], encode_package(envelope, {"1": content})),
                 addresses=len(plan.to),
                 answers={
                     code: [
                         store(
                             system_of[code],
-                            encode(status(StatusCode(answer), envelope, reporter=code), {}),
+                            encode_package(
+                                build_status_envelope(StatusCode(answer), envelope, reporter=code),
+                                {},
+                            ),
                         )
-                        for answer in ANSWERS
+                        for answer in REPLY_STATUS_CODES
                     ]
                     for code in sorted(plan.answering)
                 },

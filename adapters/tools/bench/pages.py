@@ -17,22 +17,22 @@ import httpx
 import sqlalchemy as sa
 
 from adapters.processes import serve_gateway
-from axis.operations.embedded.ports import free_ports
-from axis.services.accounts.console_accounts import Kind, open_openid_account
-from axis.services.accounts.sessions import Terms, begin_session
-from axis.services.reports.statistics.counting import hour_of
+from axis.operations.embedded.ports import find_free_ports
+from axis.services.accounts.console_accounts import ConsoleAccountKind, create_openid_account
+from axis.services.accounts.sessions import SessionTimeouts, begin_session
+from axis.services.reports.statistics.counting import truncate_to_hour
 from axis.settings import AmqpSettings, DatabaseSettings, GatewaySettings, Settings
 from axis.store.engine import transaction
-from axis.store.statistics import count_hour
-from axis.workers.serve.prepare import prepare
-from axis.workers.serve.supervise import Supervisor
+from axis.store.statistics import save_hourly_traffic
+from axis.workers.serve.prepare import prepare_installation
+from axis.workers.serve.supervise import ProcessSupervisor
 
 #: Time limit for the first response of the gateway.
-START_S: Final = 60.0
+START_TIMEOUT_S: Final = 60.0
 #: Days for which the hourly statistics are computed, as the scheduler does in operation.
-_DAYS: Final = 2
-_NAME: Final = "bench"
-_LONG: Final = Terms(idle=timedelta(hours=1), whole=timedelta(hours=1))
+_STATISTICS_DAYS: Final = 2
+_ACCOUNT_NAME: Final = "bench"
+_SESSION_TIMEOUTS: Final = SessionTimeouts(idle=timedelta(hours=1), whole=timedelta(hours=1))
 
 
 def measure_pages(
@@ -65,26 +65,33 @@ def measure_pages(
         home=str(home),
         database=DatabaseSettings(url=engine.url.render_as_string(hide_password=False)),
         amqp=AmqpSettings(url="amqp://nobody:nobody@127.0.0.1:1/"),  # pages need no broker
-        gateway=GatewaySettings(port=free_ports(1)[0], rate="100000000/minute"),
+        gateway=GatewaySettings(port=find_free_ports(1)[0], rate="100000000/minute"),
     )
-    prepare(settings)
-    say("counting the hours of {days} days …", days=_DAYS)
-    hour = hour_of(now)
+    prepare_installation(settings)
+    say("counting the hours of {days} days …", days=_STATISTICS_DAYS)
+    hour = truncate_to_hour(now)
     with transaction(engine) as connection:
-        for back in range(_DAYS * 24):
-            count_hour(connection, hour - timedelta(hours=back), now=now)
-        open_openid_account(connection, _NAME, Kind.OPERATOR, office_id=None, by=_NAME, now=now)
-    secret = begin_session(engine, _NAME, terms=_LONG, now=now)
-    supervisor = Supervisor(settings, {"gateway": serve_gateway})
+        for back in range(_STATISTICS_DAYS * 24):
+            save_hourly_traffic(connection, hour - timedelta(hours=back), now=now)
+        create_openid_account(
+            connection,
+            _ACCOUNT_NAME,
+            ConsoleAccountKind.OPERATOR,
+            office_id=None,
+            by=_ACCOUNT_NAME,
+            now=now,
+        )
+    secret = begin_session(engine, _ACCOUNT_NAME, terms=_SESSION_TIMEOUTS, now=now)
+    supervisor = ProcessSupervisor(settings, {"gateway": serve_gateway})
     supervisor.start()
     try:
         with httpx.Client(
             base_url=f"http://127.0.0.1:{settings.gateway.port}/console",
             cookies={"axis-console": secret},
-            timeout=START_S,
+            timeout=START_TIMEOUT_S,
             trust_env=False,
         ) as client:
-            _await_gateway(client)
+            _wait_for_gateway(client)
             wrong: list[str] = []
             results: dict[str, Any] = {}
             for name, path in paths.items():
@@ -101,8 +108,8 @@ def measure_pages(
         supervisor.stop()
 
 
-def _await_gateway(client: httpx.Client) -> None:
-    until = time.monotonic() + START_S
+def _wait_for_gateway(client: httpx.Client) -> None:
+    until = time.monotonic() + START_TIMEOUT_S
     while True:
         try:
             client.get("/signin")

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from statistics import quantiles
 
 
-def spread_ms(seconds: Sequence[float]) -> dict[str, float]:
+def compute_percentiles_ms(seconds: Sequence[float]) -> dict[str, float]:
     """Return the median and 99th percentile of durations, in milliseconds.
 
     The result is empty for fewer than two values.
@@ -18,7 +18,7 @@ def spread_ms(seconds: Sequence[float]) -> dict[str, float]:
     return {"p50_ms": round(cuts[49] * 1000, 2), "p99_ms": round(cuts[98] * 1000, 2)}
 
 
-def asked_ms(ask: Callable[[int], object], times: int) -> dict[str, float]:
+def time_calls_ms(ask: Callable[[int], object], times: int) -> dict[str, float]:
     """Time repeated calls of a function and return percentiles in milliseconds.
 
     The first call is a warm-up and is not counted.

@@ -8,15 +8,15 @@ from typing import Any, Final
 
 _WIDTH: Final = 760
 _HEIGHT: Final = 220
-_LEFT: Final = 56
-_BOTTOM: Final = 24
+_LEFT_MARGIN: Final = 56
+_BOTTOM_MARGIN: Final = 24
 #: Colours that colour-blind readers can tell apart (Okabe and Ito).
 _COLOURS: Final = (
     "#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000", "#999999",
 )  # fmt: skip
 
 
-def curves(series: Mapping[str, Any]) -> str:
+def render_line_chart(series: Mapping[str, Any]) -> str:
     """Render a series of measurements as an SVG line chart.
 
     Args:
@@ -30,7 +30,7 @@ def curves(series: Mapping[str, Any]) -> str:
     drawn = []
     for number, (name, line) in enumerate(lines.items()):
         points = " ".join(
-            f"{_x(position, across):.1f},{_y(value, maximum):.1f}"
+            f"{_scale_x(position, across):.1f},{_scale_y(value, maximum):.1f}"
             for position, value in zip(at, line, strict=False)
         )
         colour = _COLOURS[number % len(_COLOURS)]
@@ -38,12 +38,12 @@ def curves(series: Mapping[str, Any]) -> str:
             f"<polyline points='{points}' fill='none' stroke='{colour}' stroke-width='1.6'>"
             f"<title>{escape(name)}</title></polyline>"
         )
-    corner = _text(_WIDTH - 4, _HEIGHT - 6, f"{across:g} {unit}", "end")
+    corner = _render_text(_WIDTH - 4, _HEIGHT - 6, f"{across:g} {unit}", "end")
     title = f"{series['name']} ({series['unit']})"
-    return _figure(title, [*_grid(maximum), *drawn, corner], list(lines))
+    return _render_figure(title, [*_render_grid(maximum), *drawn, corner], list(lines))
 
 
-def bars(title: str, unit: str, values: Mapping[str, float]) -> str:
+def render_bar_chart(title: str, unit: str, values: Mapping[str, float]) -> str:
     """Return a bar chart with one labelled bar for each value."""
     maximum = max(values.values(), default=0.0) or 1.0
     row, left = 22, 220
@@ -53,24 +53,26 @@ def bars(title: str, unit: str, values: Mapping[str, float]) -> str:
         long = max(0.0, value) / maximum * (_WIDTH - left - 110)
         size = f"width='{long:.1f}' height='{row - 6}'"
         drawn += [
-            _text(left - 8, y + 15, name, "end"),
+            _render_text(left - 8, y + 15, name, "end"),
             f"<rect x='{left}' y='{y + 3}' {size} fill='{_COLOURS[0]}'/>",
-            _text(left + long + 6, y + 15, f"{value:,.4g} {unit}", "start"),
+            _render_text(left + long + 6, y + 15, f"{value:,.4g} {unit}", "start"),
         ]
-    return _figure(title, drawn, [], height=max(row, len(values) * row))
+    return _render_figure(title, drawn, [], height=max(row, len(values) * row))
 
 
-def _grid(maximum: float) -> list[str]:
+def _render_grid(maximum: float) -> list[str]:
     parts = []
     for quarter in range(5):
         value = maximum * quarter / 4
-        y = _y(value, maximum)
-        parts.append(f"<line x1='{_LEFT}' x2='{_WIDTH}' y1='{y:.1f}' y2='{y:.1f}' stroke='#ddd'/>")
-        parts.append(_text(_LEFT - 6, y + 4, f"{value:.3g}", "end"))
+        y = _scale_y(value, maximum)
+        parts.append(
+            f"<line x1='{_LEFT_MARGIN}' x2='{_WIDTH}' y1='{y:.1f}' y2='{y:.1f}' stroke='#ddd'/>"
+        )
+        parts.append(_render_text(_LEFT_MARGIN - 6, y + 4, f"{value:.3g}", "end"))
     return parts
 
 
-def _figure(
+def _render_figure(
     title: str, drawn: Sequence[str], names: Sequence[str], *, height: int = _HEIGHT
 ) -> str:
     legend = " ".join(
@@ -84,15 +86,15 @@ def _figure(
     )
 
 
-def _text(x: float, y: float, text: str, anchor: str) -> str:
+def _render_text(x: float, y: float, text: str, anchor: str) -> str:
     return (
         f"<text x='{x:.1f}' y='{y:.1f}' text-anchor='{anchor}' font-size='12'>{escape(text)}</text>"
     )
 
 
-def _x(value: float, across: float) -> float:
-    return _LEFT + value / across * (_WIDTH - _LEFT)
+def _scale_x(value: float, across: float) -> float:
+    return _LEFT_MARGIN + value / across * (_WIDTH - _LEFT_MARGIN)
 
 
-def _y(value: float, maximum: float) -> float:
-    return (1 - value / maximum) * (_HEIGHT - _BOTTOM - 8) + 8
+def _scale_y(value: float, maximum: float) -> float:
+    return (1 - value / maximum) * (_HEIGHT - _BOTTOM_MARGIN - 8) + 8

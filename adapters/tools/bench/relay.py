@@ -13,20 +13,32 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
-from adapters.tools.bench.country import Country, country_of, packages, prepare_offices
-from adapters.tools.bench.percentiles import spread_ms
-from adapters.tools.bench.servers import Servers, installation
-from adapters.tools.bench.validity import problems_in
-from adapters.tools.bench.work import Counted, Filled, Worked, count, fill, work
+from adapters.tools.bench.country import (
+    BenchOffices,
+    create_bench_offices,
+    generate_packages,
+    prepare_offices,
+)
+from adapters.tools.bench.percentiles import compute_percentiles_ms
+from adapters.tools.bench.servers import BenchServers, temporary_installation
+from adapters.tools.bench.validity import find_result_problems
+from adapters.tools.bench.work import (
+    IntakeFillResult,
+    RecordCounts,
+    RelayRunStatistics,
+    count_records,
+    fill_intake_queue,
+    run_relay_workers,
+)
 from axis.settings import RelaySettings
 from axis.store.engine import open_engine
-from axis.workers.serve.prepare import prepare
+from axis.workers.serve.prepare import prepare_installation
 
-SYSTEMS: Final = 50
+SYSTEM_COUNT: Final = 50
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RelayBench:
+class RelayBenchOptions:
     """The parameters of the relay benchmark."""
 
     docs: int
@@ -37,7 +49,7 @@ class RelayBench:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class FanoutBench:
+class FanoutBenchOptions:
     """The parameters of the benchmark that sends circulars to every office."""
 
     docs: int
@@ -46,7 +58,7 @@ class FanoutBench:
     workers: int
 
 
-def run(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]:
+def run_relay_bench(bench: RelayBenchOptions, where: BenchServers, home: Path) -> dict[str, Any]:
     """Run the relay benchmark once and return its results.
 
     The counters ``lost`` and ``duplicated`` must be 0.
@@ -54,10 +66,10 @@ def run(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]:
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages of another installation.
     """
-    filled, worked, counted = _measure(
+    filled, worked, counted = _measure_relay(
         where,
         home,
-        country_of(SYSTEMS, SYSTEMS),
+        create_bench_offices(SYSTEM_COUNT, SYSTEM_COUNT),
         docs=bench.docs,
         size_bytes=bench.size_bytes,
         relay=RelaySettings(workers=bench.workers, examiners=bench.examiners),
@@ -72,24 +84,26 @@ def run(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]:
         "examiners": bench.examiners,
         "second_opinion": bench.second_opinion,
         "done": worked.done,
-        "batch": spread_ms(worked.batch_s),
-        **_costs(worked, bench.docs),
+        "batch": compute_percentiles_ms(worked.batch_s),
+        **_summarise_costs(worked, bench.docs),
         "ledger_entries": counted.ledger_entries,
-        **losses(counted, packages=bench.docs, deliveries=bench.docs),
-        "series": [_rate(worked, "packages"), *worked.series],
+        **count_losses(counted, packages=bench.docs, deliveries=bench.docs),
+        "series": [_build_rate_series(worked, "packages"), *worked.series],
     }
-    results["wrong"] = problems_in(results, demands_load=_fills_machine(bench.workers))
+    results["wrong"] = find_result_problems(
+        results, demands_load=_can_load_all_cores(bench.workers)
+    )
     return results
 
 
-def run_scaling(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]:
+def run_scaling_bench(bench: RelayBenchOptions, where: BenchServers, home: Path) -> dict[str, Any]:
     """Run the relay benchmark with each number of workers from 1 to ``bench.workers``.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages of another installation.
     """
     runs = [
-        run(replace(bench, workers=number), where, home / str(number))
+        run_relay_bench(replace(bench, workers=number), where, home / str(number))
         for number in range(1, bench.workers + 1)
     ]
     first = runs[0]["docs_per_s"]
@@ -122,16 +136,16 @@ def run_scaling(bench: RelayBench, where: Servers, home: Path) -> dict[str, Any]
     }
 
 
-def run_fanout(bench: FanoutBench, where: Servers, home: Path) -> dict[str, Any]:
+def run_fanout_bench(bench: FanoutBenchOptions, where: BenchServers, home: Path) -> dict[str, Any]:
     """Run the benchmark that sends circulars to every office, and return its results.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages of another installation.
     """
-    filled, worked, counted = _measure(
+    filled, worked, counted = _measure_relay(
         where,
         home,
-        country_of(bench.offices, bench.systems),
+        create_bench_offices(bench.offices, bench.systems),
         docs=bench.docs,
         size_bytes=5000,
         relay=RelaySettings(workers=bench.workers),
@@ -146,43 +160,45 @@ def run_fanout(bench: FanoutBench, where: Servers, home: Path) -> dict[str, Any]
         "systems": bench.systems,
         "document_bytes": filled.package_bytes,
         "workers": bench.workers,
-        "batch": spread_ms(worked.batch_s),
-        **_costs(worked, rows),
-        **losses(counted, packages=bench.docs, deliveries=rows),
-        "series": [_rate(worked, "circulars"), *worked.series],
+        "batch": compute_percentiles_ms(worked.batch_s),
+        **_summarise_costs(worked, rows),
+        **count_losses(counted, packages=bench.docs, deliveries=rows),
+        "series": [_build_rate_series(worked, "circulars"), *worked.series],
     }
-    results["wrong"] = problems_in(results, demands_load=False)
+    results["wrong"] = find_result_problems(results, demands_load=False)
     return results
 
 
-def _measure(
-    where: Servers,
+def _measure_relay(
+    where: BenchServers,
     home: Path,
-    country: Country,
+    country: BenchOffices,
     *,
     docs: int,
     size_bytes: int,
     relay: RelaySettings,
     second_opinion: bool = True,
     to_all: bool = False,
-) -> tuple[Filled, Worked, Counted]:
+) -> tuple[IntakeFillResult, RelayRunStatistics, RecordCounts]:
     systems = country.systems
-    with installation(
+    with temporary_installation(
         where, home, relay=relay, second_opinion=second_opinion, systems=systems
     ) as settings:
-        prepare(settings)
+        prepare_installation(settings)
         engine = open_engine(settings.database_url)
         try:
             signer = prepare_offices(engine, settings.path("certs"), country)
-            made = packages(country, signer, count=docs, size_bytes=size_bytes, to_all=to_all)
-            filled = asyncio.run(fill(settings, made, systems))
-            worked = work(settings, docs, where)
-            return filled, worked, asyncio.run(count(settings, engine, systems))
+            made = generate_packages(
+                country, signer, count=docs, size_bytes=size_bytes, to_all=to_all
+            )
+            filled = asyncio.run(fill_intake_queue(settings, made, systems))
+            worked = run_relay_workers(settings, docs, where)
+            return filled, worked, asyncio.run(count_records(settings, engine, systems))
         finally:
             engine.dispose()
 
 
-def losses(counted: Counted, *, packages: int, deliveries: int) -> dict[str, int]:
+def count_losses(counted: RecordCounts, *, packages: int, deliveries: int) -> dict[str, int]:
     """Count the packages and deliveries that were refused, lost or duplicated."""
     missing = packages - counted.accepted - counted.refused
     unnotified = deliveries - min(counted.deliveries, counted.notices)
@@ -193,7 +209,7 @@ def losses(counted: Counted, *, packages: int, deliveries: int) -> dict[str, int
     }
 
 
-def _costs(worked: Worked, units: int) -> dict[str, Any]:
+def _summarise_costs(worked: RelayRunStatistics, units: int) -> dict[str, Any]:
     """Return the CPU time per unit by stage and process, peak memory and bytes written."""
     stages = sorted(worked.stage_s.items(), key=lambda item: -item[1])
     return {
@@ -202,11 +218,11 @@ def _costs(worked: Worked, units: int) -> dict[str, Any]:
     }
 
 
-def _fills_machine(workers: int) -> bool:
+def _can_load_all_cores(workers: int) -> bool:
     return workers >= (os.cpu_count() or 1)
 
 
-def _rate(worked: Worked, what: str) -> dict[str, Any]:
+def _build_rate_series(worked: RelayRunStatistics, what: str) -> dict[str, Any]:
     """Return the throughput in each second as a series for a line chart."""
     done = [0] * (int(worked.seconds) + 1)
     for elapsed_s, validated in worked.progress:

@@ -19,14 +19,14 @@ from statistics import median
 from types import TracebackType
 from typing import Any, Final, Self
 
-EVERY_S: Final = 0.5
-POINTS: Final = 600  #: maximum length of a curve
-_TICK: Final = os.sysconf("SC_CLK_TCK")
-_PAGE: Final = os.sysconf("SC_PAGE_SIZE")
+SAMPLE_INTERVAL_S: Final = 0.5
+MAX_SERIES_POINTS: Final = 600  #: maximum length of a curve
+_TICKS_PER_SECOND: Final = os.sysconf("SC_CLK_TCK")
+_PAGE_BYTES: Final = os.sysconf("SC_PAGE_SIZE")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Look:
+class _ResourceSample:
     """One sample of the CPU, memory and disk counters."""
 
     at: float  #: monotonic clock, in seconds
@@ -38,7 +38,7 @@ class _Look:
 
 
 @dataclass(slots=True)
-class Watch:
+class ResourceMonitor:
     """A context manager that samples the resource usage of the given processes.
 
     :meth:`add` adds more processes.
@@ -48,13 +48,13 @@ class Watch:
     alone: frozenset[int] = frozenset(
         {os.getpid()}
     )  #: process ids that are counted without their child processes
-    _looks: list[_Look] = field(default_factory=list)
+    _looks: list[_ResourceSample] = field(default_factory=list)
     _end: threading.Event = field(default_factory=threading.Event)
     _thread: threading.Thread | None = None
 
     def __enter__(self) -> Self:
-        self.look()
-        self._thread = threading.Thread(target=self._watch, name="watches", daemon=True)
+        self.take_sample()
+        self._thread = threading.Thread(target=self._run_sampler, name="watches", daemon=True)
         self._thread.start()
         return self
 
@@ -72,27 +72,29 @@ class Watch:
         """Sample more processes from now on."""
         self.pids = {**self.pids, **pids}
 
-    def look(self) -> None:
+    def take_sample(self) -> None:
         """Take a sample of the resource counters now."""
-        busy, idle = _machine_s()
-        children = _children()
+        busy, idle = _read_machine_cpu_seconds()
+        children = _map_child_processes()
         cpu, mib = {}, {}
         for name, pid in self.pids.items():
-            members = [pid] if pid in self.alone else list(_family(pid, children))
-            cpu[name] = sum(_cpu_s(member, with_ended=pid not in self.alone) for member in members)
-            mib[name] = sum(_private_mib(member) for member in members)
+            members = [pid] if pid in self.alone else list(_walk_process_tree(pid, children))
+            cpu[name] = sum(
+                _read_cpu_seconds(member, with_ended=pid not in self.alone) for member in members
+            )
+            mib[name] = sum(_read_private_mib(member) for member in members)
         self._looks.append(
-            _Look(
+            _ResourceSample(
                 at=time.perf_counter(),
                 busy_s=busy,
                 idle_s=idle,
-                written_kib=_written_kib(),
+                written_kib=_read_written_kib(),
                 cpu_s=cpu,
                 mib=mib,
             )
         )
 
-    def figures(
+    def summarise_usage(
         self, *, units: int, since: float | None = None, until: float | None = None
     ) -> dict[str, Any]:
         """Summarise the resource usage between two points in time.
@@ -105,9 +107,9 @@ class Watch:
             until: a monotonic clock value, or None for now.
         """
         if until is None:
-            self.look()
-        first = self._at(since) if since is not None else self._looks[0]
-        last = self._at(until) if until is not None else self._looks[-1]
+            self.take_sample()
+        first = self._interpolate_sample(since) if since is not None else self._looks[0]
+        last = self._interpolate_sample(until) if until is not None else self._looks[-1]
         busy, idle = last.busy_s - first.busy_s, last.idle_s - first.idle_s
         used = {
             name: max(0.0, seconds - first.cpu_s.get(name, 0.0))
@@ -125,7 +127,7 @@ class Watch:
             "written_mib": round((last.written_kib - first.written_kib) / 1024, 1),
         }
 
-    def grown_mib(self) -> dict[str, float]:
+    def compute_growth_mib(self) -> dict[str, float]:
         """Return the memory growth of each process in MiB, which shows leaks.
 
         It is the median of the last quarter of the run minus that of the second quarter. The first
@@ -136,14 +138,14 @@ class Watch:
             return {}
         early, late = self._looks[quarter : 2 * quarter], self._looks[-quarter:]
 
-        def middle(looks: list[_Look], name: str) -> float:
+        def middle(looks: list[_ResourceSample], name: str) -> float:
             return median(sample.mib.get(name, 0.0) for sample in looks)
 
         return {name: round(middle(late, name) - middle(early, name), 1) for name in self.pids}
 
-    def series(self) -> list[dict[str, Any]]:
+    def build_series(self) -> list[dict[str, Any]]:
         """Return the CPU and memory use of each process over time, for line charts."""
-        samples = self._looks[:: max(1, -(-len(self._looks) // POINTS))]
+        samples = self._looks[:: max(1, -(-len(self._looks) // MAX_SERIES_POINTS))]
         if len(samples) < 2:
             return []
         began = samples[0].at
@@ -157,17 +159,19 @@ class Watch:
         }
         cores["all"] = [round((b.busy_s - a.busy_s) / (b.at - a.at), 3) for a, b in pairs]
         at = [round(sample.at - began, 2) for sample in samples]
-        memory = {name: [round(sample.mib.get(name, 0.0), 1) for sample in samples] for name in self.pids}
+        memory = {
+            name: [round(sample.mib.get(name, 0.0), 1) for sample in samples] for name in self.pids
+        }
         return [
             {"name": "cores in use", "unit": "cores", "at": at[1:], "lines": cores},
             {"name": "memory", "unit": "MiB", "at": at, "lines": memory},
         ]
 
-    def _watch(self) -> None:
-        while not self._end.wait(EVERY_S):
-            self.look()
+    def _run_sampler(self) -> None:
+        while not self._end.wait(SAMPLE_INTERVAL_S):
+            self.take_sample()
 
-    def _at(self, timestamp: float) -> _Look:
+    def _interpolate_sample(self, timestamp: float) -> _ResourceSample:
         """Return the counters at a given time, interpolated between two samples."""
         place = bisect_left([sample.at for sample in self._looks], timestamp)
         if place == 0:
@@ -180,7 +184,7 @@ class Watch:
         def between(start: float, end: float) -> float:
             return start + (end - start) * share
 
-        return _Look(
+        return _ResourceSample(
             at=timestamp,
             busy_s=between(a.busy_s, b.busy_s),
             idle_s=between(a.idle_s, b.idle_s),
@@ -192,12 +196,12 @@ class Watch:
         )
 
 
-def cpu_s(pid: int) -> float:
+def get_cpu_seconds(pid: int) -> float:
     """Return the CPU time of a process in seconds, or 0 if it has ended."""
-    return _cpu_s(pid, with_ended=False)
+    return _read_cpu_seconds(pid, with_ended=False)
 
 
-def server_pids(folders: Mapping[str, Path]) -> dict[str, int]:
+def find_server_pids(folders: Mapping[str, Path]) -> dict[str, int]:
     """Return the ids of the processes whose command lines contain the given folders, by name."""
     pids: dict[str, int] = {}
     for place in Path("/proc").glob("[0-9]*"):
@@ -211,15 +215,15 @@ def server_pids(folders: Mapping[str, Path]) -> dict[str, int]:
     return pids
 
 
-def _cpu_s(pid: int, *, with_ended: bool) -> float:
+def _read_cpu_seconds(pid: int, *, with_ended: bool) -> float:
     try:
         words = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except OSError:
         return 0.0
-    return sum(map(int, words[11 : 15 if with_ended else 13])) / _TICK
+    return sum(map(int, words[11 : 15 if with_ended else 13])) / _TICKS_PER_SECOND
 
 
-def _private_mib(pid: int) -> float:
+def _read_private_mib(pid: int) -> float:
     """Return the resident memory of a process in MiB, excluding file mappings.
 
     The result is 0 if the process has ended.
@@ -228,10 +232,10 @@ def _private_mib(pid: int) -> float:
         words = Path(f"/proc/{pid}/statm").read_text().split()
     except OSError:
         return 0.0
-    return (int(words[1]) - int(words[2])) * _PAGE / 2**20
+    return (int(words[1]) - int(words[2])) * _PAGE_BYTES / 2**20
 
 
-def _children() -> dict[int, list[int]]:
+def _map_child_processes() -> dict[int, list[int]]:
     children: dict[int, list[int]] = defaultdict(list)
     for place in Path("/proc").glob("[0-9]*"):
         try:
@@ -242,21 +246,23 @@ def _children() -> dict[int, list[int]]:
     return children
 
 
-def _family(pid: int, children: Mapping[int, list[int]]) -> Iterator[int]:
+def _walk_process_tree(pid: int, children: Mapping[int, list[int]]) -> Iterator[int]:
     yield pid
     for child in children.get(pid, ()):
-        yield from _family(child, children)
+        yield from _walk_process_tree(child, children)
 
 
-def _machine_s() -> tuple[float, float]:
+def _read_machine_cpu_seconds() -> tuple[float, float]:
     """Return the busy and idle seconds of all cores."""
     user, nice, system, idle, wait, *rest = map(
         int, Path("/proc/stat").read_text().split("\n", 1)[0].split()[1:]
     )
-    return (user + nice + system + sum(rest[:2])) / _TICK, (idle + wait) / _TICK
+    return (user + nice + system + sum(rest[:2])) / _TICKS_PER_SECOND, (
+        idle + wait
+    ) / _TICKS_PER_SECOND
 
 
-def _written_kib() -> int:
+def _read_written_kib() -> int:
     """Return how much the machine has written to disk, in KiB."""
     for line in Path("/proc/vmstat").read_text().splitlines():
         name, _, value = line.partition(" ")

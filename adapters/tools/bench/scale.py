@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 #: Documents and statuses that the nation sends and receives in a month of 31 days (July 2025).
-NATION_PER_MONTH: Final = 2_800_000
+NATIONAL_MONTHLY_PACKAGES: Final = 2_800_000
 MONTH_DAYS: Final = 31
 _MB: Final = 1e6
 _GB: Final = 1e9
@@ -20,7 +20,7 @@ _TB: Final = 1e12
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Figure:
+class CapacityInput:
     """An input of the capacity model, with its unit and source."""
 
     value: float
@@ -29,53 +29,71 @@ class Figure:
 
 
 #: All inputs. Costs were measured with ``axis bench day --scale 0.1`` on two idle cores.
-FIGURES: Final[Mapping[str, Figure]] = {
-    "share of statuses": Figure(value=0.61, unit="", source="the nation's figures, axis bench day"),
-    "receivers of a document": Figure(value=3.6, unit="", source="the nation's figures"),
-    "size of a document": Figure(
+CAPACITY_INPUTS: Final[Mapping[str, CapacityInput]] = {
+    "share of statuses": CapacityInput(
+        value=0.61, unit="", source="the nation's figures, axis bench day"
+    ),
+    "receivers of a document": CapacityInput(value=3.6, unit="", source="the nation's figures"),
+    "size of a document": CapacityInput(
         value=268_000, unit="B", source="the mix of axis bench day: 30 kB to 10 MB"
     ),
-    "size of a status": Figure(value=2_000, unit="B", source="the mix of axis bench day"),
-    "working days of a month": Figure(value=22, unit="", source="assumed: nothing on days off"),
-    "share of the busiest hour": Figure(value=0.2, unit="", source="assumed: of a working day"),
-    "relay": Figure(value=2.1, unit="ms/package", source="axis bench day"),
-    "gateway, submit": Figure(
+    "size of a status": CapacityInput(value=2_000, unit="B", source="the mix of axis bench day"),
+    "working days of a month": CapacityInput(
+        value=22, unit="", source="assumed: nothing on days off"
+    ),
+    "share of the busiest hour": CapacityInput(
+        value=0.2, unit="", source="assumed: of a working day"
+    ),
+    "relay": CapacityInput(value=2.1, unit="ms/package", source="axis bench day"),
+    "gateway, submit": CapacityInput(
         value=3.7, unit="ms/package", source="axis bench doors: 0.79 of a core at 112 round trips/s"
     ),
-    "gateway, give out": Figure(
+    "gateway, give out": CapacityInput(
         value=3.3, unit="ms/delivery", source="the same: list, fetch, confirm"
     ),
-    "notary": Figure(value=0.16, unit="ms/package", source="axis bench day"),
-    "PostgreSQL": Figure(value=1.2, unit="ms/package", source="axis bench day"),
-    "RabbitMQ": Figure(value=0.34, unit="ms/package", source="axis bench day"),
-    "offices of the bench": Figure(
+    "notary": CapacityInput(value=0.16, unit="ms/package", source="axis bench day"),
+    "PostgreSQL": CapacityInput(value=1.2, unit="ms/package", source="axis bench day"),
+    "RabbitMQ": CapacityInput(value=0.34, unit="ms/package", source="axis bench day"),
+    "offices of the bench": CapacityInput(
         value=1.0, unit="ms/package", source="axis bench day: they share its two cores"
     ),
-    "notary, most": Figure(value=10_000, unit="entries/s", source="axis bench ledger"),
-    "queue, most": Figure(value=7_400, unit="notices/s", source="one quorum queue, confirmed"),
-    "entries of a package": Figure(value=1, unit="", source="its verdict"),
-    "entries of a delivery": Figure(value=3, unit="", source="on its way, taken, confirmed"),
-    "tiles": Figure(value=625, unit="B/entry", source="the capacity sheet"),
-    "records of an entry": Figure(value=1_120, unit="B/entry", source="the capacity sheet"),
-    "records of a delivery": Figure(value=480, unit="B/delivery", source="the capacity sheet"),
-    "records of a package": Figure(value=960, unit="B/package", source="the capacity sheet"),
-    "search of a document": Figure(value=443, unit="B/document", source="axis bench search"),
-    "transaction log": Figure(value=2.5, unit="× records", source="assumed: 2 to 3"),
-    "copies of a body": Figure(value=3, unit="", source="assumed: what object storage keeps"),
-    "synced commits, most": Figure(value=300, unit="MB/s", source="assumed: one NVMe disk"),
-    "directory in memory": Figure(value=148, unit="MB/process", source="axis bench directory"),
-    "offices": Figure(value=123_000, unit="", source="the directory of the nation"),
-    "systems": Figure(
+    "notary, most": CapacityInput(value=10_000, unit="entries/s", source="axis bench ledger"),
+    "queue, most": CapacityInput(
+        value=7_400, unit="notices/s", source="one quorum queue, confirmed"
+    ),
+    "entries of a package": CapacityInput(value=1, unit="", source="its verdict"),
+    "entries of a delivery": CapacityInput(value=3, unit="", source="on its way, taken, confirmed"),
+    "tiles": CapacityInput(value=625, unit="B/entry", source="the capacity sheet"),
+    "records of an entry": CapacityInput(value=1_120, unit="B/entry", source="the capacity sheet"),
+    "records of a delivery": CapacityInput(
+        value=480, unit="B/delivery", source="the capacity sheet"
+    ),
+    "records of a package": CapacityInput(value=960, unit="B/package", source="the capacity sheet"),
+    "search of a document": CapacityInput(value=443, unit="B/document", source="axis bench search"),
+    "transaction log": CapacityInput(value=2.5, unit="× records", source="assumed: 2 to 3"),
+    "copies of a body": CapacityInput(
+        value=3, unit="", source="assumed: what object storage keeps"
+    ),
+    "synced commits, most": CapacityInput(value=300, unit="MB/s", source="assumed: one NVMe disk"),
+    "directory in memory": CapacityInput(
+        value=148, unit="MB/process", source="axis bench directory"
+    ),
+    "offices": CapacityInput(value=123_000, unit="", source="the directory of the nation"),
+    "systems": CapacityInput(
         value=150, unit="", source="assumed: one for a province or ministry, and some offices"
     ),
-    "cores of a machine": Figure(value=16, unit="", source="assumed"),
-    "use of a core": Figure(value=0.5, unit="", source="assumed: the other half is for bad days"),
-    "restore": Figure(value=200, unit="MB/s", source="assumed: base backup from object storage"),
+    "cores of a machine": CapacityInput(value=16, unit="", source="assumed"),
+    "use of a core": CapacityInput(
+        value=0.5, unit="", source="assumed: the other half is for bad days"
+    ),
+    "restore": CapacityInput(
+        value=200, unit="MB/s", source="assumed: base backup from object storage"
+    ),
 }
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Load:
+class TrafficVolume:
     """The traffic volume derived from a number of packages per month."""
 
     per_month: float
@@ -88,8 +106,8 @@ class Load:
     @property
     def per_second(self) -> float:
         """Packages per second in the busiest hour of a working day."""
-        working = self.per_month / _of("working days of a month")
-        return working * _of("share of the busiest hour") / 3600
+        working = self.per_month / _get_input("working days of a month")
+        return working * _get_input("share of the busiest hour") / 3600
 
     @property
     def deliveries(self) -> float:
@@ -97,62 +115,67 @@ class Load:
 
         A document has several deliveries, and a status has one.
         """
-        statuses = _of("share of statuses")
-        return (1 - statuses) * _of("receivers of a document") + statuses
+        statuses = _get_input("share of statuses")
+        return (1 - statuses) * _get_input("receivers of a document") + statuses
 
     @property
     def size_bytes(self) -> float:
         """Average size of a package."""
-        statuses = _of("share of statuses")
-        return (1 - statuses) * _of("size of a document") + statuses * _of("size of a status")
+        statuses = _get_input("share of statuses")
+        return (1 - statuses) * _get_input("size of a document") + statuses * _get_input(
+            "size of a status"
+        )
 
     @property
     def entries(self) -> float:
         """Average ledger entries of a package with its deliveries."""
-        return _of("entries of a package") + self.deliveries * _of("entries of a delivery")
+        return _get_input("entries of a package") + self.deliveries * _get_input(
+            "entries of a delivery"
+        )
 
     @property
     def record_bytes(self) -> float:
         """Average bytes in PostgreSQL of a package with its deliveries and ledger entries."""
         return (
-            _of("records of a package")
-            + self.deliveries * _of("records of a delivery")
-            + self.entries * _of("records of an entry")
-            + (1 - _of("share of statuses")) * _of("search of a document")
+            _get_input("records of a package")
+            + self.deliveries * _get_input("records of a delivery")
+            + self.entries * _get_input("records of an entry")
+            + (1 - _get_input("share of statuses")) * _get_input("search of a document")
         )
 
-    def a_year(self, of_package: float) -> float:
+    def compute_yearly_total(self, of_package: float) -> float:
         """Convert an amount per package into the amount per year."""
         return self.per_day * 365 * of_package
 
 
-def processor_ms(load: Load) -> dict[str, float]:
+def estimate_cpu_ms(load: TrafficVolume) -> dict[str, float]:
     """Return the processor time per package for each kind of process, in milliseconds."""
     return {
-        "relay": _of("relay"),
-        "gateway": _of("gateway, submit") + load.deliveries * _of("gateway, give out"),
-        "notary": _of("notary"),
-        "PostgreSQL": _of("PostgreSQL"),
-        "RabbitMQ": _of("RabbitMQ"),
+        "relay": _get_input("relay"),
+        "gateway": _get_input("gateway, submit")
+        + load.deliveries * _get_input("gateway, give out"),
+        "notary": _get_input("notary"),
+        "PostgreSQL": _get_input("PostgreSQL"),
+        "RabbitMQ": _get_input("RabbitMQ"),
     }
 
 
-def need(load: Load) -> dict[str, Any]:
+def estimate_resources(load: TrafficVolume) -> dict[str, Any]:
     """Estimate the resources that a traffic volume requires.
 
     Each key names its unit.
     """
     cores = {
-        name: load.per_second * ms / 1000 / _of("use of a core")
-        for name, ms in processor_ms(load).items()
+        name: load.per_second * ms / 1000 / _get_input("use of a core")
+        for name, ms in estimate_cpu_ms(load).items()
     }
-    machine = _of("cores of a machine")
+    machine = _get_input("cores of a machine")
     # The processes of the axis share machines; PostgreSQL and RabbitMQ have separate ones.
     axis_cores = sum(cores[name] for name in ("relay", "gateway", "notary"))
     bytes_in = load.per_second * load.size_bytes
     # A body crosses the network on submission, to three disks, to the relay, and to each receiver.
-    moved = bytes_in * (1 + _of("copies of a body") + 1 + load.deliveries)
-    log = load.per_second * load.record_bytes * _of("transaction log")
+    moved = bytes_in * (1 + _get_input("copies of a body") + 1 + load.deliveries)
+    log = load.per_second * load.record_bytes * _get_input("transaction log")
     return {
         "packages_per_day": round(load.per_day),
         "packages_per_s_busy": load.per_second,
@@ -166,86 +189,102 @@ def need(load: Load) -> dict[str, Any]:
         "cores_rabbitmq": cores["RabbitMQ"],
         "network_mb_per_s_busy": moved / _MB,
         "log_mb_per_s_busy": log / _MB,
-        "queues": 2 * _of("systems") + 6,
-        "directory_mb_per_process": _of("directory in memory"),
-        "bodies_tb_per_year": load.a_year(load.size_bytes) / _TB,
-        "stored_tb_per_year": load.a_year(load.size_bytes) * _of("copies of a body") / _TB,
-        "entries_per_year": load.a_year(load.entries),
-        "tiles_gb_per_year": load.a_year(load.entries) * _of("tiles") / _GB,
-        "records_gb_per_year": load.a_year(load.record_bytes) / _GB,
-        "restore_h_per_year_kept": load.a_year(load.record_bytes) / _MB / _of("restore") / 3600,
+        "queues": 2 * _get_input("systems") + 6,
+        "directory_mb_per_process": _get_input("directory in memory"),
+        "bodies_tb_per_year": load.compute_yearly_total(load.size_bytes) / _TB,
+        "stored_tb_per_year": load.compute_yearly_total(load.size_bytes)
+        * _get_input("copies of a body")
+        / _TB,
+        "entries_per_year": load.compute_yearly_total(load.entries),
+        "tiles_gb_per_year": load.compute_yearly_total(load.entries) * _get_input("tiles") / _GB,
+        "records_gb_per_year": load.compute_yearly_total(load.record_bytes) / _GB,
+        "restore_h_per_year_kept": load.compute_yearly_total(load.record_bytes)
+        / _MB
+        / _get_input("restore")
+        / 3600,
     }
 
 
-def limits(load: Load) -> dict[str, float]:
+def estimate_utilisation(load: TrafficVolume) -> dict[str, float]:
     """Return the utilisation of each component that cannot be scaled out."""
-    wanted = need(load)
+    wanted = estimate_resources(load)
     return {
-        "notary: it alone gives places": wanted["entries_per_s_busy"] / _of("notary, most"),
+        "notary: it alone gives places": wanted["entries_per_s_busy"] / _get_input("notary, most"),
         "PostgreSQL: one primary's processors": wanted["cores"]["PostgreSQL"]
-        * _of("use of a core")
-        / _of("cores of a machine"),
-        "PostgreSQL: one primary's log": wanted["log_mb_per_s_busy"] / _of("synced commits, most"),
+        * _get_input("use of a core")
+        / _get_input("cores of a machine"),
+        "PostgreSQL: one primary's log": wanted["log_mb_per_s_busy"]
+        / _get_input("synced commits, most"),
         "PostgreSQL: a year of records, restored within a day": wanted["restore_h_per_year_kept"]
         / 24,
-        "RabbitMQ: the intake queue": load.per_second / _of("queue, most"),
+        "RabbitMQ: the intake queue": load.per_second / _get_input("queue, most"),
     }
 
 
-def most_per_month(load: Load) -> tuple[str, float]:
+def find_bottleneck(load: TrafficVolume) -> tuple[str, float]:
     """Return the component that limits growth, and the packages per month at its limit."""
-    name, used = max(limits(load).items(), key=lambda item: item[1])
+    name, used = max(estimate_utilisation(load).items(), key=lambda item: item[1])
     return name, load.per_month / used
 
 
-def checks() -> Iterator[tuple[str, float, float]]:
+def compare_with_measurements() -> Iterator[tuple[str, float, float]]:
     """Yield the name, estimate and measured value of each cross-check of the model."""
     whole = (
-        sum(_of(name) for name in ("relay", "notary", "PostgreSQL", "RabbitMQ"))
-        + _of("offices of the bench")
+        sum(_get_input(name) for name in ("relay", "notary", "PostgreSQL", "RabbitMQ"))
+        + _get_input("offices of the bench")
     ) / 1000
     yield "packages/s of axis bench day on two cores", 2 / whole, 375
-    load = Load(per_month=NATION_PER_MONTH)
+    load = TrafficVolume(per_month=NATIONAL_MONTHLY_PACKAGES)
     yield "packages of a day", load.per_day, 90_323
     yield "deliveries of a package in axis bench day", load.deliveries, 18_184 / 9_032
-    trip = _of("gateway, submit") + _of("gateway, give out")
+    trip = _get_input("gateway, submit") + _get_input("gateway, give out")
     yield "gateway's ms of a round trip at 16 connections", trip, 7.4
 
 
-def markdown() -> str:
+def render_capacity_tables() -> str:
     """Render the tables of ``docs/operate/capacity.md`` and their inputs as Markdown."""
-    nation, hundred = (Load(per_month=NATION_PER_MONTH * times) for times in (1, 100))
+    nation, hundred = (
+        TrafficVolume(per_month=NATIONAL_MONTHLY_PACKAGES * times) for times in (1, 100)
+    )
     lines = ["| what | the nation | 100 nations |", "|---|---|---|"]
-    for_nation, for_hundred = need(nation), need(hundred)
-    for name, title in _ROWS.items():
+    for_nation, for_hundred = estimate_resources(nation), estimate_resources(hundred)
+    for name, title in _ROW_TITLES.items():
         if name == "cores":
             for kind, cores in for_nation["cores"].items():
-                more = _number(for_hundred["cores"][kind])
-                lines.append(f"| cores for {kind} in that hour | {_number(cores)} | {more} |")
+                more = _format_number(for_hundred["cores"][kind])
+                lines.append(
+                    f"| cores for {kind} in that hour | {_format_number(cores)} | {more} |"
+                )
         else:
             lines.append(
-                f"| {title} | {_number(for_nation[name])} | {_number(for_hundred[name])} |"
+                f"| {title} | {_format_number(for_nation[name])} | "
+                f"{_format_number(for_hundred[name])} |"
             )
     lines += [
         "",
         "| what can be had only once | the nation uses | 100 nations use |",
         "|---|---|---|",
     ]
-    used = limits(hundred)
-    for name, share in sorted(limits(nation).items(), key=lambda item: -used[item[0]]):
+    used = estimate_utilisation(hundred)
+    for name, share in sorted(
+        estimate_utilisation(nation).items(), key=lambda item: -used[item[0]]
+    ):
         lines.append(f"| {name} | {share:.2%} | {used[name]:.0%} |")
     lines += ["", "| checked | the model says | measured | ratio |", "|---|---|---|---|"]
-    for name, estimate, measured in checks():
-        lines.append(f"| {name} | {_number(estimate)} | {_number(measured)} | {estimate / measured:.2f} |")
+    for name, estimate, measured in compare_with_measurements():
+        lines.append(
+            f"| {name} | {_format_number(estimate)} | {_format_number(measured)} | "
+            f"{estimate / measured:.2f} |"
+        )
     lines += ["", "| figure | value | from |", "|---|---|---|"]
-    for name, figure in FIGURES.items():
-        value = f"{_number(figure.value)} {figure.unit}".strip()
+    for name, figure in CAPACITY_INPUTS.items():
+        value = f"{_format_number(figure.value)} {figure.unit}".strip()
         lines.append(f"| {name} | {value} | {figure.source} |")
     return "\n".join(lines) + "\n"
 
 
-#: Rows of the first table: key in the result of :func:`need` → title.
-_ROWS: Final[Mapping[str, str]] = {
+#: Rows of the first table: key in the result of :func:`estimate_resources` → title.
+_ROW_TITLES: Final[Mapping[str, str]] = {
     "packages_per_day": "packages on a day of the month",
     "packages_per_s_busy": "packages/s in the busiest hour of a working day",
     "deliveries_per_s_busy": "deliveries/s in that hour",
@@ -267,12 +306,12 @@ _ROWS: Final[Mapping[str, str]] = {
 }
 
 
-def _number(value: float) -> str:
+def _format_number(value: float) -> str:
     """Format a number with three significant digits, or without decimals from 1000 on."""
     if value >= 1000:
         return f"{value:,.0f}"
     return f"{value:.0f}" if value >= 100 or value == int(value) else f"{value:.3g}"
 
 
-def _of(name: str) -> float:
-    return FIGURES[name].value
+def _get_input(name: str) -> float:
+    return CAPACITY_INPUTS[name].value

@@ -14,22 +14,22 @@ from urllib.parse import urlencode
 
 import sqlalchemy as sa
 
-from adapters.tools.bench.millions import BUSY, WORDS, generate
+from adapters.tools.bench.millions import ACTIVE_OFFICE_COUNT, SUBJECT_WORDS, generate_documents
 from adapters.tools.bench.pages import measure_pages
-from adapters.tools.bench.percentiles import asked_ms
-from adapters.tools.bench.resource_usage import Watch, server_pids
-from adapters.tools.bench.servers import own_database
-from axis.services.reports.statistics.counting import hour_of
-from axis.services.search.queries import find
-from axis.services.search.trace.history import gather
-from axis.store.engine import open_engine, reading, transaction
-from axis.store.migrate import upgrade
-from axis.store.search import Standing, Wanted
-from axis.store.statistics import backlog_of_now, count_hour, traffic
+from adapters.tools.bench.percentiles import time_calls_ms
+from adapters.tools.bench.resource_usage import ResourceMonitor, find_server_pids
+from adapters.tools.bench.servers import temporary_database
+from axis.services.reports.statistics.counting import truncate_to_hour
+from axis.services.search.queries import search_documents
+from axis.services.search.trace.history import load_document_history
+from axis.store.engine import open_engine, open_read_connection, transaction
+from axis.store.migrate import upgrade_schema
+from axis.store.search import DocumentStatusFilter, SearchQuery
+from axis.store.statistics import count_current_backlog, list_hourly_traffic, save_hourly_traffic
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SearchBench:
+class SearchBenchOptions:
     """The parameters of the search benchmark."""
 
     docs: int = 100_000  #: generated documents
@@ -37,32 +37,45 @@ class SearchBench:
     offices: int = 123_000  #: in the directory
 
 
-def run(bench: SearchBench, pg: str, home: Path, say: Callable[..., None]) -> dict[str, Any]:
+def run_search_bench(
+    bench: SearchBenchOptions, pg: str, home: Path, say: Callable[..., None]
+) -> dict[str, Any]:
     """Generate documents, run all search queries and return the results.
 
     The keys of the results name their units.
     """
-    with own_database(pg) as url:
+    with temporary_database(pg) as url:
         engine = open_engine(url.replace("postgresql://", "postgresql+psycopg://", 1))
         try:
-            upgrade(engine)
+            upgrade_schema(engine)
             results: dict[str, Any] = {"docs": bench.docs, "offices": bench.offices}
-            with Watch({"bench": os.getpid(), **server_pids({"postgresql": home})}) as watch:
-                results |= generate(engine, docs=bench.docs, offices=bench.offices, say=say)
-                results |= _ask(engine, bench, say)
-                results |= measure_pages(
-                    engine, home, _paths(engine), asked=bench.asked, measure=asked_ms, say=say
+            with ResourceMonitor(
+                {"bench": os.getpid(), **find_server_pids({"postgresql": home})}
+            ) as watch:
+                results |= generate_documents(
+                    engine, docs=bench.docs, offices=bench.offices, say=say
                 )
-                used = watch.figures(units=bench.docs)
-                return {"wrong": [], **results, **used, "series": watch.series()}
+                results |= _measure_searches(engine, bench, say)
+                results |= measure_pages(
+                    engine,
+                    home,
+                    _build_page_paths(engine),
+                    asked=bench.asked,
+                    measure=time_calls_ms,
+                    say=say,
+                )
+                used = watch.summarise_usage(units=bench.docs)
+                return {"wrong": [], **results, **used, "series": watch.build_series()}
         finally:
             engine.dispose()
 
 
-def _ask(engine: sa.Engine, bench: SearchBench, say: Callable[..., None]) -> dict[str, Any]:
+def _measure_searches(
+    engine: sa.Engine, bench: SearchBenchOptions, say: Callable[..., None]
+) -> dict[str, Any]:
     rng = random.Random(2026)  # noqa: S311  only picks test queries
     now = datetime.now(UTC)
-    with reading(engine) as connection:
+    with open_read_connection(engine) as connection:
         packages = connection.execute(
             sa.text("select id, sign from package tablesample bernoulli (:share) limit :count"),
             {"share": min(100.0, 300.0 * bench.asked / bench.docs), "count": bench.asked},
@@ -70,33 +83,37 @@ def _ask(engine: sa.Engine, bench: SearchBench, say: Callable[..., None]) -> dic
     days = (timedelta(days=rng.randrange(1, 200)) for _ in range(10**9))
 
     def words(count: int, begin: int, end: int) -> str:
-        return " ".join(rng.choice(WORDS[begin:end]) for _ in range(count))
+        return " ".join(rng.choice(SUBJECT_WORDS[begin:end]) for _ in range(count))
 
-    def wanted(kind: str, number: int) -> Wanted:
-        office = f"{rng.randrange(min(BUSY, bench.offices)):020x}"
+    def wanted(kind: str, number: int) -> SearchQuery:
+        office = f"{rng.randrange(min(ACTIVE_OFFICE_COUNT, bench.offices)):020x}"
         row = packages[number % len(packages)]
         match kind:
             case "number":
-                return Wanted(text=row.sign)
+                return SearchQuery(text=row.sign)
             case "id":
-                return Wanted(text=str(row.id))
+                return SearchQuery(text=str(row.id))
             case "common words":
-                return Wanted(text=words(2, 0, 8))
+                return SearchQuery(text=words(2, 0, 8))
             case "rarer words":
-                return Wanted(text=words(3, 8, len(WORDS)))
+                return SearchQuery(text=words(3, 8, len(SUBJECT_WORDS)))
             case "rare word":
-                return Wanted(text=f"tu{rng.randrange(bench.docs // 50 + 100)}")
+                return SearchQuery(text=f"tu{rng.randrange(bench.docs // 50 + 100)}")
             case "no such word":
-                return Wanted(text=f"{words(1, 0, 4)} khongcotrongdanhsach")
+                return SearchQuery(text=f"{words(1, 0, 4)} khongcotrongdanhsach")
             case "office":
-                return Wanted(office_ids=(office,))
+                return SearchQuery(office_ids=(office,))
             case "words and office":
-                return Wanted(text=words(2, 4, 40), office_ids=(office,))
+                return SearchQuery(text=words(2, 4, 40), office_ids=(office,))
             case "words and days":
                 until = now - next(days)
-                return Wanted(text=words(2, 4, 40), since=until - timedelta(days=30), until=until)
+                return SearchQuery(
+                    text=words(2, 4, 40), since=until - timedelta(days=30), until=until
+                )
             case _:
-                return Wanted(text=words(2, 0, 20), standing=rng.choice(list(Standing)))
+                return SearchQuery(
+                    text=words(2, 0, 20), standing=rng.choice(list(DocumentStatusFilter))
+                )
 
     kinds = (
         "number", "id", "common words", "rarer words", "rare word", "no such word", "office",
@@ -107,36 +124,37 @@ def _ask(engine: sa.Engine, bench: SearchBench, say: Callable[..., None]) -> dic
         say("asking for: {kind}", kind=kind)
 
         def ask(number: int, kind: str = kind) -> None:
-            find(engine, wanted(kind, number))
+            search_documents(engine, wanted(kind, number))
 
-        results[f"search, {kind}"] = asked_ms(ask, bench.asked)
-    results["trace"] = asked_ms(
-        lambda number: gather(engine, packages[number % len(packages)].sign), bench.asked
+        results[f"search, {kind}"] = time_calls_ms(ask, bench.asked)
+    results["trace"] = time_calls_ms(
+        lambda number: load_document_history(engine, packages[number % len(packages)].sign),
+        bench.asked,
     )
-    results |= _pages(engine, now)
+    results |= _measure_page_queries(engine, now)
     return results
 
 
-def _pages(engine: sa.Engine, now: datetime) -> dict[str, Any]:
+def _measure_page_queries(engine: sa.Engine, now: datetime) -> dict[str, Any]:
     """Measure the queries behind the overview page and the reports."""
-    hour = hour_of(now) - timedelta(hours=2)
+    hour = truncate_to_hour(now) - timedelta(hours=2)
     started = time.perf_counter()
     with transaction(engine) as connection:
-        count_hour(connection, hour, now=now)
+        save_hourly_traffic(connection, hour, now=now)
     counted_ms = (time.perf_counter() - started) * 1000
 
     def overview(_: int) -> None:
         with transaction(engine) as connection:
-            traffic(connection, since=now - timedelta(days=30), until=now)
-            backlog_of_now(connection, limit=8)
+            list_hourly_traffic(connection, since=now - timedelta(days=30), until=now)
+            count_current_backlog(connection, limit=8)
 
-    return {"count an hour, ms": round(counted_ms, 1), "overview": asked_ms(overview, 20)}
+    return {"count an hour, ms": round(counted_ms, 1), "overview": time_calls_ms(overview, 20)}
 
 
-def _paths(engine: sa.Engine) -> dict[str, Callable[[int], str]]:
+def _build_page_paths(engine: sa.Engine) -> dict[str, Callable[[int], str]]:
     """Map each console page to a function that returns the URL of its n-th request."""
     rng = random.Random(2027)  # noqa: S311  only picks test queries
-    with reading(engine) as connection:
+    with open_read_connection(engine) as connection:
         packages = connection.execute(
             sa.text("select id, sign from package where accepted order by digest limit 100")
         ).all()
@@ -147,7 +165,7 @@ def _paths(engine: sa.Engine) -> dict[str, Callable[[int], str]]:
     return {
         "overview": lambda _: "/",
         "search, number": lambda n: search(q=packages[n % len(packages)].sign, all="1"),
-        "search, words": lambda _: search(q=" ".join(rng.choices(WORDS[4:40], k=2))),
+        "search, words": lambda _: search(q=" ".join(rng.choices(SUBJECT_WORDS[4:40], k=2))),
         "search, nothing asked": lambda _: "/search",
         "document": lambda n: f"/document/{packages[n % len(packages)].id}",
         "stuck": lambda _: "/stuck",

@@ -12,28 +12,28 @@ from typing import Final
 from urllib.parse import urlsplit, urlunsplit
 from uuid import uuid4
 
-from adapters.tools.bench.resource_usage import server_pids
+from adapters.tools.bench.resource_usage import find_server_pids
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.topology import (
     INTAKE_EXPRESS_QUEUE,
     INTAKE_QUEUE,
     PARKED_QUEUE,
     UNROUTED_QUEUE,
     declare_topology,
-    system_queue,
+    get_system_queue,
 )
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.settings import AmqpSettings, DatabaseSettings, RelaySettings, Settings, TrustSettings
 
 #: Queues that exist in every installation.
-OWN_QUEUES: Final = (INTAKE_QUEUE, INTAKE_EXPRESS_QUEUE, PARKED_QUEUE, UNROUTED_QUEUE)
+STANDARD_QUEUES: Final = (INTAKE_QUEUE, INTAKE_EXPRESS_QUEUE, PARKED_QUEUE, UNROUTED_QUEUE)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Servers:
+class BenchServers:
     """The RabbitMQ and PostgreSQL servers that a benchmark uses."""
 
     amqp: str
@@ -44,7 +44,7 @@ class Servers:
 
 
 @contextmanager
-def servers(amqp: str | None, pg: str | None, home: Path) -> Iterator[Servers]:
+def open_servers(amqp: str | None, pg: str | None, home: Path) -> Iterator[BenchServers]:
     """Yield the given servers, starting a private server for each URL that is None.
 
     Raises:
@@ -60,12 +60,12 @@ def servers(amqp: str | None, pg: str | None, home: Path) -> Iterator[Servers]:
             postgresql = PrivatePostgreSQL(home / "postgresql", disposable=True)
             pg = stack.enter_context(postgresql).url
             folders["postgresql"] = postgresql.data
-        yield Servers(amqp=amqp, pg=pg, pids=server_pids(folders))
+        yield BenchServers(amqp=amqp, pg=pg, pids=find_server_pids(folders))
 
 
 @contextmanager
-def installation(
-    where: Servers,
+def temporary_installation(
+    where: BenchServers,
     home: Path,
     *,
     relay: RelaySettings,
@@ -78,8 +78,8 @@ def installation(
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
             measurement.
     """
-    asyncio.run(_demand_unused(where.amqp))
-    with own_database(where.pg) as database_url:
+    asyncio.run(_require_unused_queues(where.amqp))
+    with temporary_database(where.pg) as database_url:
         settings = Settings(
             home=str(home),
             database=DatabaseSettings(url=database_url),
@@ -90,30 +90,30 @@ def installation(
         try:
             yield settings
         finally:
-            asyncio.run(_clean(where.amqp, systems))
+            asyncio.run(_delete_queues(where.amqp, systems))
 
 
-async def _demand_unused(url: str) -> None:
+async def _require_unused_queues(url: str) -> None:
     """Refuse servers whose queues are in use, because the measurement deletes them."""
-    async with connected(url, name="axis bench, looks") as connection:
+    async with open_connection(url, name="axis bench, looks") as connection:
         channel = await open_channel(connection, confirms=False)
         await declare_topology(channel)
-        for queue in OWN_QUEUES:
+        for queue in STANDARD_QUEUES:
             held = await channel.queue_declare(queue, passive=True)
             if held.message_count or held.consumer_count:
                 raise AxisError("bench.servers-in-use", queue=queue, count=held.message_count)
 
 
-async def _clean(url: str, systems: Iterable[str]) -> None:
-    async with connected(url, name="axis bench, cleans") as connection:
+async def _delete_queues(url: str, systems: Iterable[str]) -> None:
+    async with open_connection(url, name="axis bench, cleans") as connection:
         channel = await open_channel(connection, confirms=False)
-        queues = [system_queue(system, lane) for system in systems for lane in Lane]
-        for queue in (*OWN_QUEUES, *queues):
+        queues = [get_system_queue(system, lane) for system in systems for lane in PriorityLane]
+        for queue in (*STANDARD_QUEUES, *queues):
             await channel.queue_delete(queue)
 
 
 @contextmanager
-def own_database(url: str) -> Iterator[str]:
+def temporary_database(url: str) -> Iterator[str]:
     """Create a database for this run on the server of ``url``, and drop it afterwards."""
     import psycopg
 

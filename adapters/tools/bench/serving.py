@@ -13,43 +13,43 @@ from typing import Final
 import msgspec
 
 from adapters.processes import serve_gateway
-from adapters.tools.bench.country import SENDER_SYSTEM, Country, prepare_offices
+from adapters.tools.bench.country import SENDER_SYSTEM, BenchOffices, prepare_offices
 from adapters.tools.bench.http import open_client
-from adapters.tools.bench.servers import Servers, installation
+from adapters.tools.bench.servers import BenchServers, temporary_installation
 from adapters.tools.country import issue_tokens
-from axis.directory.values import ReceivesBy
-from axis.operations.embedded.ports import free_ports
+from axis.directory.values import ReceiveMethod
+from axis.operations.embedded.ports import find_free_ports
 from axis.settings import GatewaySettings, RelaySettings, Settings
 from axis.store.engine import open_engine
 from axis.trust.sign import Signer
-from axis.workers.serve.prepare import prepare
+from axis.workers.serve.prepare import prepare_installation
 from axis.workers.serve.processes import serve_notary
-from axis.workers.serve.supervise import Supervisor
+from axis.workers.serve.supervise import ProcessSupervisor
 
 #: Time limit for the first response of the gateway.
-START_S: Final = 30.0
+START_TIMEOUT_S: Final = 30.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Serving:
+class HttpBenchInstallation:
     """A running installation for the HTTP benchmarks."""
 
     settings: Settings
-    country: Country
+    country: BenchOffices
     signer: Signer  #: signs for the sender
     tokens: dict[str, str]  #: by system; the sender's is that of :data:`SENDER_SYSTEM`
-    supervisor: Supervisor
+    supervisor: ProcessSupervisor
 
-    async def until_ready(self) -> None:
+    async def wait_until_ready(self) -> None:
         """Wait until the gateway responds and validates packages.
 
         The probe is a package that is not edXML, for which the gateway returns 422.
         """
-        gateway, until = self.settings.gateway, time.monotonic() + START_S
+        gateway, until = self.settings.gateway, time.monotonic() + START_TIMEOUT_S
         while True:
             try:
                 client = await open_client(gateway.host, gateway.port, self.tokens[SENDER_SYSTEM])
-                reply = await client.ask("POST", "/v1/packages", b"<ready/>")
+                reply = await client.send_request("POST", "/v1/packages", b"<ready/>")
                 client.close()
                 if reply.status == 422:
                     return
@@ -61,9 +61,14 @@ class Serving:
 
 
 @contextmanager
-def serving(
-    where: Servers, home: Path, country: Country, *, examiners: int = 0, scheduler: bool = False
-) -> Iterator[Serving]:
+def run_http_installation(
+    where: BenchServers,
+    home: Path,
+    country: BenchOffices,
+    *,
+    examiners: int = 0,
+    scheduler: bool = False,
+) -> Iterator[HttpBenchInstallation]:
     """Run an installation whose offices poll over HTTP.
 
     The gateway may not respond yet when the block begins.
@@ -82,27 +87,27 @@ def serving(
             measurement.
     """
     relay = RelaySettings(workers=1, examiners=examiners)
-    with installation(
+    with temporary_installation(
         where, home, relay=relay, second_opinion=True, systems=country.systems
     ) as given:
         gateway = GatewaySettings(
-            port=free_ports(1)[0], rate="100000000/minute", quota="100000000/day"
+            port=find_free_ports(1)[0], rate="100000000/minute", quota="100000000/day"
         )
         settings = msgspec.structs.replace(given, gateway=gateway)
-        prepare(settings)
+        prepare_installation(settings)
         engine = open_engine(settings.database_url)
         signer = prepare_offices(
-            engine, settings.path("certs"), country, receives_by=ReceivesBy.POLL
+            engine, settings.path("certs"), country, receives_by=ReceiveMethod.POLL
         )
         tokens = issue_tokens(engine, settings, [SENDER_SYSTEM, *country.systems])
         engine.dispose()
-        processes = {"relay-0": _relay, "notary": serve_notary, "gateway": serve_gateway}
+        processes = {"relay-0": _run_relay_worker, "notary": serve_notary, "gateway": serve_gateway}
         if scheduler:
-            processes["clock"] = _clock
-        supervisor = Supervisor(settings, processes)
+            processes["clock"] = _run_scheduler_process
+        supervisor = ProcessSupervisor(settings, processes)
         supervisor.start()
         try:
-            yield Serving(
+            yield HttpBenchInstallation(
                 settings=settings,
                 country=country,
                 signer=signer,
@@ -113,13 +118,13 @@ def serving(
             supervisor.stop()
 
 
-def _relay(settings: Settings) -> None:
-    from axis.workers.relay.run import work
+def _run_relay_worker(settings: Settings) -> None:
+    from axis.workers.relay.run import run_relay_worker
 
-    work(settings)
+    run_relay_worker(settings)
 
 
-def _clock(settings: Settings) -> None:
-    from axis.workers.scheduler.process import work
+def _run_scheduler_process(settings: Settings) -> None:
+    from axis.workers.scheduler.process import run_scheduler
 
-    work(settings)
+    run_scheduler(settings)

@@ -15,32 +15,32 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from adapters.tools.bench.country import SENDER_SYSTEM, country_of, packages
-from adapters.tools.bench.http import Reply, open_client
-from adapters.tools.bench.percentiles import spread_ms
-from adapters.tools.bench.relay import losses
-from adapters.tools.bench.resource_usage import Watch
-from adapters.tools.bench.servers import Servers
-from adapters.tools.bench.serving import Serving, serving
-from adapters.tools.bench.validity import problems_in
-from adapters.tools.bench.work import Counted, count
+from adapters.tools.bench.country import SENDER_SYSTEM, create_bench_offices, generate_packages
+from adapters.tools.bench.http import BenchHttpResponse, open_client
+from adapters.tools.bench.percentiles import compute_percentiles_ms
+from adapters.tools.bench.relay import count_losses
+from adapters.tools.bench.resource_usage import ResourceMonitor
+from adapters.tools.bench.servers import BenchServers
+from adapters.tools.bench.serving import HttpBenchInstallation, run_http_installation
+from adapters.tools.bench.validity import find_result_problems
+from adapters.tools.bench.work import RecordCounts, count_records
 from axis.errors import AxisError
 from axis.store.engine import open_engine
-from axis.workers.process import loop_factory
+from axis.workers.process import get_event_loop_factory
 
 #: Numbers of receiving offices and of the systems that serve them.
-OFFICES: Final = 128
-SYSTEMS: Final = 16
+OFFICE_COUNT: Final = 128
+SYSTEM_COUNT: Final = 16
 #: Packages that are sent first and not counted.
-WARM_UP: Final = 100
+WARM_UP_PACKAGES: Final = 100
 #: Work after the last response, such as signing the log, is counted for this long.
-SETTLE_S: Final = 2.0
+SETTLE_TIME_S: Final = 2.0
 #: The prefix of every signed receipt.
-_RECEIPT: Final = b"c2sp.org/tlog-proof"
+_RECEIPT_PREFIX: Final = b"c2sp.org/tlog-proof"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Target:
+class BenchTarget:
     """An HTTP server to benchmark."""
 
     host: str
@@ -51,7 +51,7 @@ class Target:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SubmissionsBench:
+class SubmissionBenchOptions:
     """The parameters of the HTTP submission benchmark."""
 
     docs: int  #: packages for each number of connections
@@ -59,11 +59,11 @@ class SubmissionsBench:
     connections: Sequence[int]
     examiners: int = 1  #: inspection processes of the relay; 0: inspect in the relay
     receipts: bool = False  #: request signed receipts, and fetch them again afterwards
-    beside: Target | None = None
+    beside: BenchTarget | None = None
     requests: Path | None = None  #: for the other server; see :func:`read_requests`
 
 
-class Request(NamedTuple):
+class BenchHttpRequest(NamedTuple):
     """An HTTP request to send in a benchmark.
 
     A correct response has a status below 300 and contains all ``names``.
@@ -78,17 +78,17 @@ class Request(NamedTuple):
 
 
 @dataclass(slots=True)
-class Answered:
+class ResponseStatistics:
     """The correct responses, failure count and timings of a batch of requests."""
 
     seconds: float = 0.0
     took_s: list[float] = field(default_factory=list)
-    right: list[Reply] = field(default_factory=list)
+    right: list[BenchHttpResponse] = field(default_factory=list)
     wrong: int = 0
 
 
-def run(
-    bench: SubmissionsBench, where: Servers, home: Path, say: Callable[..., None]
+def run_submission_bench(
+    bench: SubmissionBenchOptions, where: BenchServers, home: Path, say: Callable[..., None]
 ) -> dict[str, Any]:
     """Run the HTTP submission benchmark and return its results.
 
@@ -102,19 +102,23 @@ def run(
         TimeoutError: the gateway did not answer.
     """
     total = bench.docs * len(bench.connections)
-    others: Iterator[Request] = iter(())
+    others: Iterator[BenchHttpRequest] = iter(())
     if bench.beside is not None and bench.requests is not None:
         others = iter(read_requests(bench.requests, bench.beside.path, total))
     with (
-        serving(where, home, country_of(OFFICES, SYSTEMS), examiners=bench.examiners) as axis,
-        asyncio.Runner(loop_factory=loop_factory()) as runner,
+        run_http_installation(
+            where, home, create_bench_offices(OFFICE_COUNT, SYSTEM_COUNT), examiners=bench.examiners
+        ) as axis,
+        asyncio.Runner(loop_factory=get_event_loop_factory()) as runner,
     ):
-        runner.run(axis.until_ready())
-        ours = _target_of(axis, where)
-        total += WARM_UP
-        signed = packages(axis.country, axis.signer, count=total, size_bytes=bench.size_bytes)
-        made = (_submission(package, receipts=bench.receipts) for package in signed)
-        runner.run(_send(ours, list(islice(made, WARM_UP)), connections=4))
+        runner.run(axis.wait_until_ready())
+        ours = _get_gateway_target(axis, where)
+        total += WARM_UP_PACKAGES
+        signed = generate_packages(
+            axis.country, axis.signer, count=total, size_bytes=bench.size_bytes
+        )
+        made = (_build_submission(package, receipts=bench.receipts) for package in signed)
+        runner.run(_send_requests(ours, list(islice(made, WARM_UP_PACKAGES)), connections=4))
         rows = []
         for connections in bench.connections:
             say("signing {count} packages …", count=bench.docs)
@@ -124,19 +128,19 @@ def run(
                 count=bench.docs,
                 connections=connections,
             )
-            row, responses = _measured(runner, ours, fresh, connections)
+            row, responses = _measure_requests(runner, ours, fresh, connections)
             row = {"connections": connections, "package_bytes": len(fresh[0].body), **row}
             if bench.receipts:
-                fetches = [_fetch(reply) for reply in responses.right]
-                row["receipts"], _ = _measured(runner, ours, fetches, connections)
+                fetches = [_build_receipt_request(reply) for reply in responses.right]
+                row["receipts"], _ = _measure_requests(runner, ours, fetches, connections)
             if bench.beside is not None:
                 prepared = list(islice(others, bench.docs))
-                row["beside"], _ = _measured(runner, bench.beside, prepared, connections)
+                row["beside"], _ = _measure_requests(runner, bench.beside, prepared, connections)
             rows.append(row)
-        return _figures(bench, rows, _stored(runner, axis), total)
+        return _build_results(bench, rows, _count_stored_records(runner, axis), total)
 
 
-def read_requests(source: Path, path: str, count: int) -> list[Request]:
+def read_requests(source: Path, path: str, count: int) -> list[BenchHttpRequest]:
     """Return the first ``count`` requests that were prepared for another server.
 
     Each request is a line followed by the body. The line has three tab-separated fields: an id that
@@ -153,29 +157,31 @@ def read_requests(source: Path, path: str, count: int) -> list[Request]:
             body = file.read(size) if size >= 0 else b""
             if len(body) != size:
                 raise AxisError("bench.requests", source=str(source), number=number)
-            requests.append(Request("POST", path, (words[0].encode("latin-1"),), words[1], body))
+            requests.append(
+                BenchHttpRequest("POST", path, (words[0].encode("latin-1"),), words[1], body)
+            )
     return requests
 
 
-def _submission(package: bytes, *, receipts: bool) -> Request:
+def _build_submission(package: bytes, *, receipts: bool) -> BenchHttpRequest:
     digest = hashlib.sha256(package).hexdigest().encode()
-    return Request(
+    return BenchHttpRequest(
         "POST",
         "/v1/packages",
-        (digest, _RECEIPT) if receipts else (digest,),
+        (digest, _RECEIPT_PREFIX) if receipts else (digest,),
         "application/vnd.edxml+xml",
         package,
         "receipts" if receipts else "",
     )
 
 
-def _fetch(reply: Reply) -> Request:
-    return Request("GET", reply.json()["links"]["receipts"], (_RECEIPT,))
+def _build_receipt_request(reply: BenchHttpResponse) -> BenchHttpRequest:
+    return BenchHttpRequest("GET", reply.json()["links"]["receipts"], (_RECEIPT_PREFIX,))
 
 
-def _target_of(axis: Serving, where: Servers) -> Target:
+def _get_gateway_target(axis: HttpBenchInstallation, where: BenchServers) -> BenchTarget:
     gateway = axis.settings.gateway
-    return Target(
+    return BenchTarget(
         host=gateway.host,
         port=gateway.port,
         path="/v1/packages",
@@ -184,33 +190,38 @@ def _target_of(axis: Serving, where: Servers) -> Target:
     )
 
 
-def _measured(
-    runner: asyncio.Runner, target: Target, requests: Sequence[Request], connections: int
-) -> tuple[dict[str, Any], Answered]:
+def _measure_requests(
+    runner: asyncio.Runner,
+    target: BenchTarget,
+    requests: Sequence[BenchHttpRequest],
+    connections: int,
+) -> tuple[dict[str, Any], ResponseStatistics]:
     """Send the requests and return the statistics and the responses."""
-    with Watch(target.pids) as watch:
-        responses = runner.run(_send(target, requests, connections=connections))
-        time.sleep(SETTLE_S)
-        used = watch.figures(units=len(requests))["cpu_ms"]
+    with ResourceMonitor(target.pids) as watch:
+        responses = runner.run(_send_requests(target, requests, connections=connections))
+        time.sleep(SETTLE_TIME_S)
+        used = watch.summarise_usage(units=len(requests))["cpu_ms"]
     del used["others"]
     results = {
         "per_s": round(len(requests) / responses.seconds, 1),
-        **spread_ms(responses.took_s),
+        **compute_percentiles_ms(responses.took_s),
         "cpu_ms": {**used, "all": round(sum(used.values()), 3)},
         "wrong": responses.wrong,
     }
     return results, responses
 
 
-async def _send(target: Target, requests: Iterable[Request], *, connections: int) -> Answered:
+async def _send_requests(
+    target: BenchTarget, requests: Iterable[BenchHttpRequest], *, connections: int
+) -> ResponseStatistics:
     """Send the requests over parallel connections, one at a time on each connection."""
-    responses, waiting, clock = Answered(), iter(requests), time.perf_counter
+    responses, waiting, clock = ResponseStatistics(), iter(requests), time.perf_counter
 
     async def connection() -> None:
         client = await open_client(target.host, target.port, target.token)
         for request in waiting:
             began = clock()
-            reply = await client.ask(
+            reply = await client.send_request(
                 request.method,
                 request.path,
                 request.body,
@@ -230,16 +241,16 @@ async def _send(target: Target, requests: Iterable[Request], *, connections: int
     return responses
 
 
-def _stored(runner: asyncio.Runner, axis: Serving) -> Counted:
+def _count_stored_records(runner: asyncio.Runner, axis: HttpBenchInstallation) -> RecordCounts:
     engine = open_engine(axis.settings.database_url)
     try:
-        return runner.run(count(axis.settings, engine, []))
+        return runner.run(count_records(axis.settings, engine, []))
     finally:
         engine.dispose()
 
 
-def _figures(
-    bench: SubmissionsBench, rows: list[dict[str, Any]], counted: Counted, total: int
+def _build_results(
+    bench: SubmissionBenchOptions, rows: list[dict[str, Any]], counted: RecordCounts, total: int
 ) -> dict[str, Any]:
     # Discount the refused package that was sent as a readiness probe. Offices that poll get no
     # notices.
@@ -248,7 +259,7 @@ def _figures(
         "docs": bench.docs,
         "examiners": bench.examiners,
         "submissions": rows,
-        **losses(counted, packages=total, deliveries=total),
+        **count_losses(counted, packages=total, deliveries=total),
     }
     wrong = [
         f"{part['wrong']} answers over {row['connections']} connections were wrong"
@@ -256,4 +267,4 @@ def _figures(
         for part in (row, row.get("receipts", {}), row.get("beside", {}))
         if part.get("wrong")
     ]
-    return {**results, "wrong": problems_in(results, demands_load=False) + wrong}
+    return {**results, "wrong": find_result_problems(results, demands_load=False) + wrong}

@@ -14,12 +14,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-DAY: Final = 90_323  #: packages
-STATUSES: Final = 0.61  #: share of the packages
+PACKAGES_PER_DAY: Final = 90_323  #: packages
+STATUS_SHARE: Final = 0.61  #: share of the packages
 #: (share of the documents, size of the package in bytes)
-SIZES: Final = ((0.60, 30_000), (0.30, 200_000), (0.09, 1_000_000), (0.01, 10_000_000))
-RECIPIENTS: Final = (1, 1, 1, 2, 2, 3, 4, 5, 7, 10)  #: equally frequent; 3.6 on average
-ANSWERS: Final = ("01", "03")  #: status codes that an answering office sends, in order
+SIZE_DISTRIBUTION: Final = ((0.60, 30_000), (0.30, 200_000), (0.09, 1_000_000), (0.01, 10_000_000))
+RECIPIENT_COUNTS: Final = (1, 1, 1, 2, 2, 3, 4, 5, 7, 10)  #: equally frequent; 3.6 on average
+REPLY_STATUS_CODES: Final = ("01", "03")  #: status codes that an answering office sends, in order
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,7 +33,7 @@ class DocumentPlan:
     answering: frozenset[str]  #: offices of ``to`` that send the statuses 01 and 03
 
 
-def plan(scale: float, codes: Sequence[str], *, seed: int = 1) -> list[DocumentPlan]:
+def plan_traffic(scale: float, codes: Sequence[str], *, seed: int = 1) -> list[DocumentPlan]:
     """Plan the documents of a day, or of a fraction of it, reproducibly for each seed.
 
     The numbers of documents by size and by receivers are fixed, so that two runs have the same
@@ -45,13 +45,17 @@ def plan(scale: float, codes: Sequence[str], *, seed: int = 1) -> list[DocumentP
         seed: seed of the random generator.
     """
     rng = random.Random(seed)  # noqa: S311  not used for security
-    packages = round(DAY * scale)
-    documents = max(1, round(packages * (1 - STATUSES)))
-    sizes = _shared_out(documents)
-    receiver_counts = [RECIPIENTS[number % len(RECIPIENTS)] for number in range(documents)]
+    packages = round(PACKAGES_PER_DAY * scale)
+    documents = max(1, round(packages * (1 - STATUS_SHARE)))
+    sizes = _distribute_sizes(documents)
+    receiver_counts = [
+        RECIPIENT_COUNTS[number % len(RECIPIENT_COUNTS)] for number in range(documents)
+    ]
     rng.shuffle(sizes)
     rng.shuffle(receiver_counts)
-    answers = _spread((packages - documents) // len(ANSWERS), sum(receiver_counts))
+    answers = _select_evenly(
+        (packages - documents) // len(REPLY_STATUS_CODES), sum(receiver_counts)
+    )
     plans = []
     for number, (size, count) in enumerate(zip(sizes, receiver_counts, strict=True)):
         sender, *to = rng.sample(codes, count + 1)
@@ -67,13 +71,13 @@ def plan(scale: float, codes: Sequence[str], *, seed: int = 1) -> list[DocumentP
     return plans
 
 
-def _shared_out(documents: int) -> list[int]:
-    sizes = [size for share, size in SIZES for _ in range(round(share * documents))]
-    usual = SIZES[0][1]
+def _distribute_sizes(documents: int) -> list[int]:
+    sizes = [size for share, size in SIZE_DISTRIBUTION for _ in range(round(share * documents))]
+    usual = SIZE_DISTRIBUTION[0][1]
     return (sizes + [usual] * documents)[:documents]
 
 
-def _spread(chosen: int, places: int) -> Iterator[bool]:
+def _select_evenly(chosen: int, places: int) -> Iterator[bool]:
     """Yield ``places`` booleans, of which ``chosen`` are true and evenly spaced."""
     for place in range(places):
         yield (place + 1) * chosen // places > place * chosen // places

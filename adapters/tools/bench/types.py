@@ -5,37 +5,39 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from axis.envelope.types.check import read_payload
-from axis.envelope.types.compose import frame_around
-from axis.envelope.types.folder import files_of, folder_of
+from axis.envelope.types.compose import wrap_payload
+from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
 from axis.envelope.types.reader import MessageType
-from axis.envelope.types.registry import Entry, State, TypeRegistry
+from axis.envelope.types.registry import TypeRegistry, TypeRegistryEntry, TypeVersionState
 
 
-def registry_of(types: int, versions: int) -> TypeRegistry:
+def build_type_registry(types: int, versions: int) -> TypeRegistry:
     """Return a registry with the dossier type and renamed copies, each in several versions."""
-    entries = {("dossier", "1"): Entry(State.ACTIVE, _dossier())}
+    entries = {("dossier", "1"): TypeRegistryEntry(TypeVersionState.ACTIVE, _load_dossier_files())}
     for number in range(types):
         for version in range(1, versions + 1):
             name = f"t{number}"
-            entries[name, str(version)] = Entry(State.ACTIVE, _renamed(name, str(version)))
+            entries[name, str(version)] = TypeRegistryEntry(
+                TypeVersionState.ACTIVE, _copy_dossier_type(name, str(version))
+            )
     return TypeRegistry(entries)
 
 
-def dossier_package() -> bytes:
+def build_dossier_package() -> bytes:
     """Return an unsigned package with a valid dossier."""
-    files = _dossier()
+    files = _load_dossier_files()
     payload = files["examples/submission.xml"]
     read_payload(MessageType(files), payload)
-    return frame_around(payload, "dossier", "1")
+    return wrap_payload(payload, "dossier", "1")
 
 
-def _renamed(name: str, version: str) -> Mapping[str, bytes]:
+def _copy_dossier_type(name: str, version: str) -> Mapping[str, bytes]:
     old, new = b"urn:axis:type:dossier:1", f"urn:axis:type:{name}:{version}".encode()
-    files = {file: data.replace(old, new) for file, data in _dossier().items()}
+    files = {file: data.replace(old, new) for file, data in _load_dossier_files().items()}
     rules = files["type.toml"].replace(b'type = "dossier"', f'type = "{name}"'.encode())
     files["type.toml"] = rules.replace(b'version = "1"', f'version = "{version}"'.encode())
     return files
 
 
-def _dossier() -> dict[str, bytes]:
-    return files_of(folder_of("dossier", "1"))
+def _load_dossier_files() -> dict[str, bytes]:
+    return read_type_files(get_bundled_type_folder("dossier", "1"))

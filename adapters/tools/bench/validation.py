@@ -22,30 +22,30 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from lxml import etree
 
-from adapters.tools.bench.types import dossier_package, registry_of
-from axis.envelope.limits import Limits
-from axis.envelope.package import parse
-from axis.envelope.prescan import prescan
-from axis.trust.algorithms import DS
-from axis.trust.inspection.inspect import inspect
-from axis.trust.material import load_material
-from axis.trust.path import judge_of
-from axis.trust.pki import init_authority, issue
-from axis.trust.second_verifier import compare
-from axis.trust.sign import Signer, sign, signer_of
+from adapters.tools.bench.types import build_dossier_package, build_type_registry
+from axis.envelope.limits import PackageLimits
+from axis.envelope.package import parse_package
+from axis.envelope.prescan import prescan_package
+from axis.trust.algorithms import XMLDSIG_NAMESPACE
+from axis.trust.inspection.inspect import inspect_package
+from axis.trust.material import load_trust_material
+from axis.trust.path import get_path_validator
+from axis.trust.pki import init_authority, issue_certificate
+from axis.trust.second_verifier import compare_verifiers
+from axis.trust.sign import Signer, create_signer, sign_package
 from axis.trust.signxml_check import check_with_signxml
-from axis.trust.values import Shape
-from axis.trust.verify import verify_forms
+from axis.trust.values import SignatureShape
+from axis.trust.verify import verify_with_canonical_data
 
-SIZES: Final = (4_000, 30_000, 300_000, 5_000_000, 50_000_000)
+DEFAULT_PACKAGE_SIZES: Final = (4_000, 30_000, 300_000, 5_000_000, 50_000_000)
 _NAMESPACE: Final = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
 _PARSER: Final = etree.XMLParser(resolve_entities=False, no_network=True, huge_tree=True)
-_LIMITS: Final = Limits(package_bytes=128 * 1024 * 1024)
+_LIMITS: Final = PackageLimits(package_bytes=128 * 1024 * 1024)
 
 
-def run(
+def run_validation_bench(
     sizes: tuple[int, ...],
-    shape: Shape,
+    shape: SignatureShape,
     *,
     seconds: float,
     signxml: bool,
@@ -61,46 +61,46 @@ def run(
     with tempfile.TemporaryDirectory() as folder:
         now = datetime.now(UTC)
         init_authority(Path(folder) / "ca", now=now)
-        key, certificate = issue(Path(folder) / "ca", name="Bench", now=now)
-        judge = judge_of(load_material(Path(folder) / "ca"))
-        signer = signer_of(key, certificate)
+        key, certificate = issue_certificate(Path(folder) / "ca", name="Bench", now=now)
+        judge = get_path_validator(load_trust_material(Path(folder) / "ca"))
+        signer = create_signer(key, certificate)
         for size in sizes:
-            body = _package(size, signer, shape)
-            package = parse(body, _LIMITS, lean=True)
-            verified, forms = verify_forms(package.tree, skeleton=package.skeleton)
+            body = _build_signed_package(size, signer, shape)
+            package = parse_package(body, _LIMITS, lean=True)
+            verified, forms = verify_with_canonical_data(package.tree, skeleton=package.skeleton)
 
             def examine(body: bytes = body) -> None:
-                inspection = inspect(body, limits=_LIMITS, second_opinion=True).verified()
+                inspection = inspect_package(body, limits=_LIMITS, second_opinion=True).verified()
                 if inspection.certificate_sha256 == certificate.sha256:
                     judge.judge(certificate, now)
 
             work: dict[str, Callable[[], object]] = {
-                "bare": lambda body=body: _bare(body, certificate.key),  # type: ignore[misc]
+                "bare": lambda body=body: _verify_minimally(body, certificate.key),  # type: ignore[misc]
                 "examine": examine,
-                "prescan": lambda body=body: prescan(body, _LIMITS),  # type: ignore[misc]
-                "envelope": lambda body=body: parse(body, _LIMITS, lean=True),  # type: ignore[misc]
-                "verify": lambda p=package: verify_forms(  # type: ignore[misc]
+                "prescan": lambda body=body: prescan_package(body, _LIMITS),  # type: ignore[misc]
+                "envelope": lambda body=body: parse_package(body, _LIMITS, lean=True),  # type: ignore[misc]
+                "verify": lambda p=package: verify_with_canonical_data(  # type: ignore[misc]
                     p.tree, skeleton=p.skeleton
                 ),
-                "second_reading": lambda p=package, v=verified, f=forms: compare(  # type: ignore[misc]
+                "second_reading": lambda p=package, v=verified, f=forms: compare_verifiers(  # type: ignore[misc]
                     p.skeleton, v, f
                 ),
             }
             if types:
-                registry = registry_of(types, versions)
-                dossier = sign(dossier_package(), signer, shape)
-                work["examine_with_types"] = lambda body=body, b=registry: inspect(  # type: ignore[misc]
+                registry = build_type_registry(types, versions)
+                dossier = sign_package(build_dossier_package(), signer, shape)
+                work["examine_with_types"] = lambda body=body, b=registry: inspect_package(  # type: ignore[misc]
                     body, limits=_LIMITS, second_opinion=True, types=b
                 )
-                work["examine_without"] = lambda body=body: inspect(  # type: ignore[misc]
+                work["examine_without"] = lambda body=body: inspect_package(  # type: ignore[misc]
                     body, limits=_LIMITS, second_opinion=True
                 )
-                work["dossier"] = lambda body=dossier, b=registry: inspect(  # type: ignore[misc]
+                work["dossier"] = lambda body=dossier, b=registry: inspect_package(  # type: ignore[misc]
                     body, limits=_LIMITS, second_opinion=True, types=b
                 )
             if signxml:
                 work["signxml"] = lambda body=body, v=verified: check_with_signxml(body, v)  # type: ignore[misc]
-            times = _measure(work, seconds)
+            times = _time_functions(work, seconds)
             row: dict[str, Any] = {"size": size, "bytes": len(body), "shape": shape.value}
             row |= {f"{name}_ms": round(median_s * 1000, 3) for name, median_s in times.items()}
             row["ratio"] = round(times["examine"] / times["bare"], 2)
@@ -108,11 +108,11 @@ def run(
                 row["types"], row["versions"] = types, versions
                 with_types, without = times["examine_with_types"], times["examine_without"]
                 row["types_cost_percent"] = round((with_types / without - 1) * 100, 1)
-            row["peak_over_size"] = _peak(body) if len(body) > 1_000_000 else None
+            row["peak_over_size"] = _measure_peak_memory(body) if len(body) > 1_000_000 else None
             yield row
 
 
-def _measure(work: dict[str, Callable[[], object]], seconds: float) -> dict[str, float]:
+def _time_functions(work: dict[str, Callable[[], object]], seconds: float) -> dict[str, float]:
     """Run the functions alternately for ``seconds`` and return each median in seconds."""
     taken: dict[str, list[float]] = {name: [] for name in work}
     end = time.perf_counter() + seconds
@@ -124,9 +124,9 @@ def _measure(work: dict[str, Callable[[], object]], seconds: float) -> dict[str,
     return {name: median(durations) for name, durations in taken.items()}
 
 
-def _bare(body: bytes, key: object) -> None:
+def _verify_minimally(body: bytes, key: object) -> None:
     root = etree.fromstring(body, _PARSER)
-    signature = next(root.iter(f"{{{DS}}}Signature"))
+    signature = next(root.iter(f"{{{XMLDSIG_NAMESPACE}}}Signature"))
     info = etree.tostring(signature[0], method="c14n", exclusive=True)
     value = base64.b64decode(signature[1].text or "")
     if isinstance(key, rsa.RSAPublicKey):
@@ -137,11 +137,11 @@ def _bare(body: bytes, key: object) -> None:
     hashlib.sha256(etree.tostring(root, method="c14n", exclusive=True)).digest()
 
 
-def _peak(body: bytes) -> float | None:
+def _measure_peak_memory(body: bytes) -> float | None:
     """Return the peak memory of validation in a new process, as a multiple of the package size."""
     context = multiprocessing.get_context("spawn")
     ours, theirs = context.Pipe()
-    process = context.Process(target=_examine_once, args=(theirs,))
+    process = context.Process(target=_inspect_in_subprocess, args=(theirs,))
     process.start()
     ours.send_bytes(body)
     grown: int | None = ours.recv()
@@ -149,20 +149,20 @@ def _peak(body: bytes) -> float | None:
     return None if grown is None else round(grown / len(body), 2)
 
 
-def _examine_once(pipe: Any) -> None:
-    inspect(SMALL, limits=_LIMITS, second_opinion=True)
-    before = resident("VmRSS")
+def _inspect_in_subprocess(pipe: Any) -> None:
+    inspect_package(SMALL_PACKAGE, limits=_LIMITS, second_opinion=True)
+    before = read_memory_counter("VmRSS")
     body = pipe.recv_bytes()
     if before is not None:
         Path("/proc/self/clear_refs").write_text(
             "5"
         )  # resets the peak, which so far is the parent's
-    inspect(body, limits=_LIMITS, second_opinion=True).verified()
-    peak = resident("VmHWM")
+    inspect_package(body, limits=_LIMITS, second_opinion=True).verified()
+    peak = read_memory_counter("VmHWM")
     pipe.send(None if peak is None or before is None else peak - before)
 
 
-def resident(name: str) -> int | None:
+def read_memory_counter(name: str) -> int | None:
     """Return a memory counter of this process from ``/proc/self/status``, in bytes.
 
     The result is None if the operating system has no such file.
@@ -174,12 +174,12 @@ def resident(name: str) -> int | None:
     return int(line.split()[1]) * 1024
 
 
-def _package(size: int, signer: Signer, shape: Shape) -> bytes:
+def _build_signed_package(size: int, signer: Signer, shape: SignatureShape) -> bytes:
     content = base64.b64encode(os.urandom(max(3, (size - 3_000) * 3 // 4))).decode()
-    return sign(_envelope(content).encode(), signer, shape)
+    return sign_package(_build_package_xml(content).encode(), signer, shape)
 
 
-def _envelope(content: str) -> str:
+def _build_package_xml(content: str) -> str:
     fields = (
         "<From><OrganId>G22</OrganId><OrganName>Văn phòng Chính phủ</OrganName></From>"
         "<To><OrganId>H49</OrganId><OrganName>UBND tỉnh Quảng Ninh</OrganName></To>"
@@ -205,4 +205,4 @@ def _envelope(content: str) -> str:
     )
 
 
-SMALL: Final = _envelope("YQ==").encode()
+SMALL_PACKAGE: Final = _build_package_xml("YQ==").encode()

@@ -14,28 +14,33 @@ from typing import Any, Final, NamedTuple
 import sqlalchemy as sa
 
 from adapters.tools.bench.country import SENDER_SYSTEM
-from adapters.tools.bench.resource_usage import Watch
-from adapters.tools.bench.servers import Servers
-from axis.broker.connection import connected, open_channel
+from adapters.tools.bench.resource_usage import ResourceMonitor
+from adapters.tools.bench.servers import BenchServers
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import IntakeNotice, encode_notice
-from axis.broker.publisher import Publisher
-from axis.broker.topology import INTAKE_QUEUE, declare_system_queues, declare_topology, system_queue
-from axis.delivery.ids import package_id_of
-from axis.delivery.lanes import Lane
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import (
+    INTAKE_QUEUE,
+    declare_system_queues,
+    declare_topology,
+    get_system_queue,
+)
+from axis.delivery.ids import derive_package_id
+from axis.delivery.lanes import PriorityLane
 from axis.settings import Settings
-from axis.store.bodies import DiskBodies
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import transaction
 from axis.workers.process import run_until_signal
-from axis.workers.relay.batches import Outcome
-from axis.workers.relay.run import SWITCH_S, open_worker
+from axis.workers.relay.batches import BatchOutcome
+from axis.workers.relay.run import THREAD_SWITCH_INTERVAL_S, create_relay_worker
 
 #: Give up when no worker has reported for this long.
-SILENCE_S: Final = 120.0
-_WINDOW: Final = 400
+STALL_TIMEOUT_S: Final = 120.0
+_PUBLISH_WINDOW: Final = 400
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Filled:
+class IntakeFillResult:
     """A summary of the packages that were published to the intake queue."""
 
     packages: int
@@ -43,7 +48,7 @@ class Filled:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Worked:
+class RelayRunStatistics:
     """The statistics of the relay workers, from the first notice to the last acknowledgement."""
 
     seconds: float
@@ -53,7 +58,7 @@ class Worked:
     progress: list[tuple[float, int]]  #: seconds since the start, packages of the batch
     used: dict[
         str, Any
-    ]  #: resources, see :meth:`adapters.tools.bench.resource_usage.Watch.figures`
+    ]  #: resources, see :meth:`adapters.tools.bench.resource_usage.ResourceMonitor.summarise_usage`
     series: list[dict[str, Any]] = field(default_factory=list)
 
 
@@ -69,7 +74,7 @@ class _BatchReport(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Counted:
+class RecordCounts:
     """The numbers of database rows and of notices in the receivers' queues."""
 
     accepted: int
@@ -78,9 +83,9 @@ class Counted:
     notices: int
     ledger_entries: int
 
-    def since(self, before: Counted) -> Counted:
+    def subtract(self, before: RecordCounts) -> RecordCounts:
         """Return the difference from an earlier count."""
-        return Counted(
+        return RecordCounts(
             **{
                 counter.name: getattr(self, counter.name) - getattr(before, counter.name)
                 for counter in fields(self)
@@ -88,25 +93,27 @@ class Counted:
         )
 
 
-async def fill(settings: Settings, packages: Iterable[bytes], systems: list[str]) -> Filled:
+async def fill_intake_queue(
+    settings: Settings, packages: Iterable[bytes], systems: list[str]
+) -> IntakeFillResult:
     """Store the packages and publish their intake notices.
 
     Raises:
         PublishUnconfirmedError: RabbitMQ did not confirm a notice.
     """
-    bodies = DiskBodies(settings.path(settings.bodies.path))
-    async with connected(settings.amqp.url, name="axis bench, fills") as connection:
+    bodies = DiskBodyStore(settings.path(settings.bodies.path))
+    async with open_connection(settings.amqp.url, name="axis bench, fills") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_topology(channel)
         await declare_system_queues(channel, systems)
-        publisher = Publisher(channel, window=_WINDOW, timeout_s=60)
+        publisher = NoticePublisher(channel, window=_PUBLISH_WINDOW, timeout_s=60)
         count, size = 0, 0
         pending: list[tuple[str, str, bytes]] = []
         for package in packages:
             stored = bodies.put(package)
             count, size = count + 1, len(package)
             notice = IntakeNotice(
-                package_id=package_id_of(SENDER_SYSTEM, stored.digest),
+                package_id=derive_package_id(SENDER_SYSTEM, stored.digest),
                 system_id=SENDER_SYSTEM,
                 digest=stored.digest.hex(),
                 size_bytes=size,
@@ -114,14 +121,14 @@ async def fill(settings: Settings, packages: Iterable[bytes], systems: list[str]
                 received_at=datetime.now(UTC),
             )
             pending.append(("", INTAKE_QUEUE, encode_notice(notice)))
-            if len(pending) == _WINDOW:
-                await _publish(publisher, pending)
+            if len(pending) == _PUBLISH_WINDOW:
+                await _publish_notices(publisher, pending)
                 pending.clear()
-        await _publish(publisher, pending)
-        return Filled(packages=count, package_bytes=size)
+        await _publish_notices(publisher, pending)
+        return IntakeFillResult(packages=count, package_bytes=size)
 
 
-def work(settings: Settings, packages: int, where: Servers) -> Worked:
+def run_relay_workers(settings: Settings, packages: int, where: BenchServers) -> RelayRunStatistics:
     """Run ``relay.workers`` processes until all packages are accepted or refused.
 
     Raises:
@@ -130,7 +137,7 @@ def work(settings: Settings, packages: int, where: Servers) -> Worked:
     context = multiprocessing.get_context("spawn")
     results: Queue[_BatchReport] = context.Queue()
     processes = [
-        context.Process(target=_worker, args=(settings, results, number))
+        context.Process(target=_run_worker, args=(settings, results, number))
         for number in range(settings.relay.workers)
     ]
     for process in processes:
@@ -141,17 +148,17 @@ def work(settings: Settings, packages: int, where: Servers) -> Worked:
         f"relay-{number}": process.pid for number, process in enumerate(processes) if process.pid
     }
     try:
-        with Watch({**pids, **where.pids}) as watch:
+        with ResourceMonitor({**pids, **where.pids}) as watch:
             while done < packages:
-                report = results.get(timeout=SILENCE_S)
+                report = results.get(timeout=STALL_TIMEOUT_S)
                 reports.append(report)
                 done += report.judged
             began, ended = (
                 min(report.began for report in reports),
                 max(report.ended for report in reports),
             )
-            used = watch.figures(units=packages, since=began, until=ended)
-            series = watch.series()
+            used = watch.summarise_usage(units=packages, since=began, until=ended)
+            series = watch.build_series()
     finally:
         for process in processes:
             process.terminate()
@@ -163,7 +170,7 @@ def work(settings: Settings, packages: int, where: Servers) -> Worked:
             stage_s[name] = stage_s.get(name, 0.0) + seconds
     last = {report.worker: report.cpu_s for report in reports}  # the last report of each worker
     stage_s["carry"] = max(0.0, sum(last.values()) - sum(stage_s.values()))
-    return Worked(
+    return RelayRunStatistics(
         seconds=ended - began,
         done=done,
         stage_s=stage_s,
@@ -174,7 +181,7 @@ def work(settings: Settings, packages: int, where: Servers) -> Worked:
     )
 
 
-async def count(settings: Settings, engine: sa.Engine, systems: list[str]) -> Counted:
+async def count_records(settings: Settings, engine: sa.Engine, systems: list[str]) -> RecordCounts:
     """Count the rows in the database and the notices in the receivers' queues."""
     with transaction(engine) as connection:
 
@@ -186,13 +193,13 @@ async def count(settings: Settings, engine: sa.Engine, systems: list[str]) -> Co
         deliveries = rows("delivery")
         entries = rows("ledger_inbox") + rows("ledger_entry")
     notices = 0
-    async with connected(settings.amqp.url, name="axis bench, counts") as opened:
+    async with open_connection(settings.amqp.url, name="axis bench, counts") as opened:
         channel = await open_channel(opened, confirms=False)
         for system in systems:
-            for lane in Lane:
-                answer = await channel.queue_declare(system_queue(system, lane), passive=True)
+            for lane in PriorityLane:
+                answer = await channel.queue_declare(get_system_queue(system, lane), passive=True)
                 notices += answer.message_count or 0
-    return Counted(
+    return RecordCounts(
         accepted=accepted,
         refused=refused,
         deliveries=deliveries,
@@ -201,14 +208,16 @@ async def count(settings: Settings, engine: sa.Engine, systems: list[str]) -> Co
     )
 
 
-async def _publish(publisher: Publisher, notices: list[tuple[str, str, bytes]]) -> None:
+async def _publish_notices(
+    publisher: NoticePublisher, notices: list[tuple[str, str, bytes]]
+) -> None:
     for failure in await publisher.publish_all(notices):
         if failure is not None:
             raise failure
 
 
-def _worker(settings: Settings, results: Queue[_BatchReport], number: int) -> None:
-    def told(outcome: Outcome) -> None:
+def _run_worker(settings: Settings, results: Queue[_BatchReport], number: int) -> None:
+    def told(outcome: BatchOutcome) -> None:
         results.put(
             _BatchReport(
                 worker=number,
@@ -220,8 +229,8 @@ def _worker(settings: Settings, results: Queue[_BatchReport], number: int) -> No
             )
         )
 
-    sys.setswitchinterval(SWITCH_S)  # as in a production worker
-    worker = open_worker(settings, told=told)
+    sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)  # as in a production worker
+    worker = create_relay_worker(settings, told=told)
     idle_cpu_s = time.process_time()
 
     with worker.examiners:

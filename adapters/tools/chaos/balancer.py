@@ -11,21 +11,23 @@ import sys
 from contextlib import suppress
 from typing import Final
 
-_CONNECT_S: Final = 1.0
-_PIECE: Final = 65536
+_CONNECT_TIMEOUT_S: Final = 1.0
+_CHUNK_BYTES: Final = 65536
 
 
-async def balance(port: int, servers: list[tuple[str, int]]) -> None:
+async def run_balancer(port: int, servers: list[tuple[str, int]]) -> None:
     """Listen on loopback and forward connections until cancelled."""
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         for host, there in servers:
             try:
-                async with asyncio.timeout(_CONNECT_S):
+                async with asyncio.timeout(_CONNECT_TIMEOUT_S):
                     far_reader, far_writer = await asyncio.open_connection(host, there)
             except (OSError, TimeoutError):
                 continue
-            await asyncio.gather(_pump(reader, far_writer), _pump(far_reader, writer))
+            await asyncio.gather(
+                _forward_stream(reader, far_writer), _forward_stream(far_reader, writer)
+            )
             break
         writer.transport.abort()
 
@@ -33,9 +35,9 @@ async def balance(port: int, servers: list[tuple[str, int]]) -> None:
     await server.serve_forever()
 
 
-async def _pump(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def _forward_stream(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     with suppress(OSError):
-        while piece := await reader.read(_PIECE):
+        while piece := await reader.read(_CHUNK_BYTES):
             writer.write(piece)
             await writer.drain()
     writer.transport.abort()
@@ -44,7 +46,7 @@ async def _pump(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> N
 def main(words: list[str]) -> None:
     """Run the balancer with command line arguments: the port, then the servers as HOST:PORT."""
     servers = [(host, int(port)) for host, _, port in (word.partition(":") for word in words[1:])]
-    asyncio.run(balance(int(words[0]), servers))
+    asyncio.run(run_balancer(int(words[0]), servers))
 
 
 if __name__ == "__main__":

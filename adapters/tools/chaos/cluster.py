@@ -19,32 +19,38 @@ from typing import Final
 
 import msgspec
 
-from adapters.tools.chaos.endpoint import Endpoint
+from adapters.tools.chaos.endpoint import SimulatedWebhookEndpoint
 from adapters.tools.chaos.errors import ClusterError
-from adapters.tools.chaos.installation import SERVED, Installation, prepare_offices
-from adapters.tools.chaos.network import OUTSIDE, Machine, Network
-from adapters.tools.chaos.nodes import USER, PostgreSQLNode, RabbitMQNode, new_secret, until
-from adapters.tools.chaos.reform import Reform
-from adapters.tools.chaos.units import Units
+from adapters.tools.chaos.installation import SYSTEM_BY_COMMUNE, ChaosInstallation, prepare_offices
+from adapters.tools.chaos.network import EXTERNAL_ADDRESS, SimulatedMachine, SimulatedNetwork
+from adapters.tools.chaos.nodes import (
+    SERVER_USER,
+    PostgreSQLNode,
+    RabbitMQNode,
+    generate_password,
+    wait_for_condition,
+)
+from adapters.tools.chaos.reform import ReorganisationSimulator
+from adapters.tools.chaos.units import MachineSupervisor
 from adapters.tools.servers.swift import PrivateSwift
 from axis.operations.embedded.errors import ServerCommandError
 from axis.sections import BodiesSettings, MetricSettings
 from axis.settings import (
     AmqpSettings,
-    ClockSettings,
-    CourierSettings,
     DatabaseSettings,
     GatewaySettings,
     RelaySettings,
+    SchedulerSettings,
     Settings,
+    WebhookSenderSettings,
 )
 from axis.store.engine import open_engine
-from axis.workers.serve.prepare import prepare
+from axis.workers.serve.prepare import prepare_installation
 
-NAMES: Final = ("m1", "m2", "m3")
+MACHINE_NAMES: Final = ("m1", "m2", "m3")
 #: Machines with processes of the axis; the third one only gives the servers a majority.
-WORKING: Final = ("m1", "m2")
-PROCESSES: Final = ("gateway", "relay", "courier", "notary", "clock")
+WORKER_MACHINES: Final = ("m1", "m2")
+PROCESS_NAMES: Final = ("gateway", "relay", "courier", "notary", "clock")
 GATEWAY_PORT: Final = 8080
 _SWIFT_PORT: Final = 6208
 _BALANCER_PORT: Final = 6300
@@ -52,47 +58,47 @@ _BUCKET: Final = "axis"
 
 
 @dataclass(slots=True, kw_only=True)
-class Cluster(Installation):
+class SimulatedCluster(ChaosInstallation):
     """A cluster of three simulated machines with their servers and processes."""
 
     home: Path
-    network: Network
+    network: SimulatedNetwork
     rabbitmq: dict[str, RabbitMQNode]
     postgresql: dict[str, PostgreSQLNode]
     swift: dict[str, PrivateSwift]
-    units: dict[str, Units]
+    units: dict[str, MachineSupervisor]
     primary: str  #: machine of the PostgreSQL primary
 
-    def machine(self, name: str) -> Machine:
+    def get_machine(self, name: str) -> SimulatedMachine:
         """Return the machine with this name."""
         return self.network.machines[name]
 
     @property
     def standbys(self) -> list[str]:
         """The machines whose PostgreSQL is a standby."""
-        return [name for name in NAMES if name != self.primary]
+        return [name for name in MACHINE_NAMES if name != self.primary]
 
-    def is_whole(self) -> bool:
+    def is_healthy(self) -> bool:
         """Return whether all servers run, are joined to the cluster and replicate."""
         try:
             # The most expensive check is last: each call of rabbitmqctl starts an Erlang VM.
             return (
                 all(node.is_ready() for node in self.rabbitmq.values())
-                and all(node.is_answering() for node in self.swift.values())
-                and self.postgresql[self.primary].streaming() >= set(self.standbys)
-                and self.rabbitmq[self.primary].running_nodes() == len(NAMES)
+                and all(node.is_responding() for node in self.swift.values())
+                and self.postgresql[self.primary].list_streaming_standbys() >= set(self.standbys)
+                and self.rabbitmq[self.primary].count_running_nodes() == len(MACHINE_NAMES)
             )
         except ClusterError:
             return False
 
-    def await_whole(self) -> float:
+    def wait_until_healthy(self) -> float:
         """Wait until the cluster is healthy again, and return the wait in seconds.
 
         Raises:
             ClusterError: the cluster is not healthy after two minutes.
         """
         began = monotonic()
-        until(self.is_whole, "the cluster", self.machine(self.primary))
+        wait_for_condition(self.is_healthy, "the cluster", self.get_machine(self.primary))
         return monotonic() - began
 
     def fail_over(self) -> str:
@@ -103,39 +109,39 @@ class Cluster(Installation):
         """
         # 1. The most advanced standby has every acknowledged COMMIT, as each waited for a standby.
         candidates = [name for name in self.standbys if self.postgresql[name].is_running]
-        promoted = max(candidates, key=lambda name: self.postgresql[name].received())
+        promoted = max(candidates, key=lambda name: self.postgresql[name].get_received_position())
         # 2. It becomes the primary, and requires no synchronous copy until a standby follows it.
         self.postgresql[promoted].promote()
-        self.postgresql[promoted].demand_copies([])
+        self.postgresql[promoted].require_sync_replication([])
         self.primary = promoted
         # 3. The other standby follows it, and each COMMIT is on two machines again.
         for name in candidates:
             if name != promoted:
-                self.postgresql[name].turn_to(self.postgresql[promoted])
-                until(
-                    lambda name=name: name in self.postgresql[promoted].streaming(),  # type: ignore[misc]
+                self.postgresql[name].switch_primary(self.postgresql[promoted])
+                wait_for_condition(
+                    lambda name=name: name in self.postgresql[promoted].list_streaming_standbys(),  # type: ignore[misc]
                     "the other standby",
-                    self.machine(name),
+                    self.get_machine(name),
                 )
-        self.demand_copies()
+        self.require_sync_replication()
         return promoted
 
     def rejoin(self, name: str) -> None:
         """Make a former primary a standby, with a new copy of the data."""
         node = self.postgresql[name]
         node.kill()
-        node.follow(self.postgresql[self.primary])
+        node.clone_primary(self.postgresql[self.primary])
         node.start()
-        until(node.is_ready, "PostgreSQL", node.machine)
+        wait_for_condition(node.is_ready, "PostgreSQL", node.machine)
 
-    def demand_copies(self) -> None:
+    def require_sync_replication(self) -> None:
         """Make each COMMIT wait until one of the two standbys has it."""
         following = [self.postgresql[name] for name in self.standbys]
-        self.postgresql[self.primary].demand_copies(following)
+        self.postgresql[self.primary].require_sync_replication(following)
 
 
 @contextmanager
-def running_cluster(home: Path) -> Iterator[Cluster]:
+def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
     """Create and start the cluster, and remove it at the end of the block.
 
     Raises:
@@ -145,9 +151,9 @@ def running_cluster(home: Path) -> Iterator[Cluster]:
     """
     home.chmod(0o755)  # the account of PostgreSQL must be able to enter it
     with ExitStack() as stack:
-        network = stack.enter_context(Network(NAMES))
+        network = stack.enter_context(SimulatedNetwork(MACHINE_NAMES))
         machines = list(network.machines.values())
-        cookie, password = new_secret(), new_secret()
+        cookie, password = generate_password(), generate_password()
         rabbitmq = {
             machine.name: RabbitMQNode(
                 machine, home / machine.name / "rabbitmq", machines, cookie, password
@@ -163,53 +169,56 @@ def running_cluster(home: Path) -> Iterator[Cluster]:
                 home / machine.name / "swift",
                 address=machine.address,
                 nodes=[peer.address for peer in machines],
-                before=machine.run(),
+                before=machine.wrap_command(),
             )
             for machine in machines
         }
         for nodes in (rabbitmq, postgresql, swift):
             for node in nodes.values():
                 stack.callback(node.kill)
-        primary = NAMES[0]
+        primary = MACHINE_NAMES[0]
         # The first start of each server uses a whole core, so the kinds start one after the other.
         for rabbit in rabbitmq.values():
             rabbit.start()
         postgresql[primary].initialise()
         postgresql[primary].start()
-        until(postgresql[primary].is_ready, "PostgreSQL", machines[0])
-        for name in NAMES[1:]:
-            postgresql[name].follow(postgresql[primary])
+        wait_for_condition(postgresql[primary].is_ready, "PostgreSQL", machines[0])
+        for name in MACHINE_NAMES[1:]:
+            postgresql[name].clone_primary(postgresql[primary])
             postgresql[name].start()
         for object_store in swift.values():
             object_store.start()
         postgresql[primary].execute("create database axis")
-        until(partial(_has_bucket, swift[primary]), "Swift", machines[0])
-        until(lambda: all(node.is_ready() for node in rabbitmq.values()), "RabbitMQ", machines[0])
-        settings = _settings(network, password, home / "outside")
-        _balance(stack, network, home / "outside")
-        endpoint = Endpoint(home / "endpoint", 8443, host=OUTSIDE)
+        wait_for_condition(partial(_try_create_bucket, swift[primary]), "Swift", machines[0])
+        wait_for_condition(
+            lambda: all(node.is_ready() for node in rabbitmq.values()), "RabbitMQ", machines[0]
+        )
+        settings = _build_shared_settings(network, password, home / "outside")
+        _start_outside_balancer(stack, network, home / "outside")
+        endpoint = SimulatedWebhookEndpoint(home / "endpoint", 8443, host=EXTERNAL_ADDRESS)
         settings = msgspec.structs.replace(
             settings,
             courier=msgspec.structs.replace(settings.courier, ca=str(endpoint.certificate)),
         )
         swift[primary].write_credentials(settings.path("s3.credentials"))
-        prepare(settings)
+        prepare_installation(settings)
         engine = open_engine(settings.database_url, pool_size=10)
         stack.callback(engine.dispose)
         signer, tokens = prepare_offices(engine, settings, endpoint)
         units = {}
-        for name in WORKING:
-            units[name] = _units(network, name, settings)
+        for name in WORKER_MACHINES:
+            units[name] = _configure_machine(network, name, settings)
             stack.callback(units[name].close)
-        cluster = Cluster(
+        cluster = SimulatedCluster(
             settings=settings,
             signer=signer,
             engine=engine,
             gateways=tuple(
-                f"http://{network.machines[name].address}:{GATEWAY_PORT}" for name in WORKING
+                f"http://{network.machines[name].address}:{GATEWAY_PORT}"
+                for name in WORKER_MACHINES
             ),
             tokens=tokens,
-            reform=Reform(SERVED),
+            reform=ReorganisationSimulator(SYSTEM_BY_COMMUNE),
             endpoint=endpoint,
             home=home,
             network=network,
@@ -219,14 +228,14 @@ def running_cluster(home: Path) -> Iterator[Cluster]:
             units=units,
             primary=primary,
         )
-        cluster.demand_copies()
-        cluster.await_whole()
+        cluster.require_sync_replication()
+        cluster.wait_until_healthy()
         for unit in units.values():
             unit.start()
         yield cluster
 
 
-def _has_bucket(server: PrivateSwift) -> bool:
+def _try_create_bucket(server: PrivateSwift) -> bool:
     try:
         server.create_bucket(_BUCKET)
     except ServerCommandError:
@@ -234,7 +243,7 @@ def _has_bucket(server: PrivateSwift) -> bool:
     return True
 
 
-def _settings(network: Network, password: str, home: Path) -> Settings:
+def _build_shared_settings(network: SimulatedNetwork, password: str, home: Path) -> Settings:
     """Return the base settings that all machines of the cluster share.
 
     Each machine adds its own folder and addresses.
@@ -249,8 +258,10 @@ def _settings(network: Network, password: str, home: Path) -> Settings:
     )
     return Settings(
         home=str(home),
-        database=DatabaseSettings(url=f"postgresql://{USER}:{password}@/axis?{hosts}&{timeouts}"),
-        amqp=AmqpSettings(url=_amqp(addresses, password), publish_timeout_s=5),
+        database=DatabaseSettings(
+            url=f"postgresql://{SERVER_USER}:{password}@/axis?{hosts}&{timeouts}"
+        ),
+        amqp=AmqpSettings(url=_build_amqp_url(addresses, password), publish_timeout_s=5),
         bodies=BodiesSettings(
             url=f"s3://{_BUCKET}/bodies",
             endpoint=f"http://127.0.0.1:{_BALANCER_PORT}",
@@ -260,10 +271,10 @@ def _settings(network: Network, password: str, home: Path) -> Settings:
         relay=RelaySettings(batch=50),
         gateway=GatewaySettings(port=GATEWAY_PORT, rate="1000000/minute"),
         metrics=MetricSettings(port=0),
-        courier=CourierSettings(
-            allow=(f"{OUTSIDE}/32",), lease_s=5, retry_first_s=1, retry_most_s=5
+        courier=WebhookSenderSettings(
+            allow=(f"{EXTERNAL_ADDRESS}/32",), lease_s=5, retry_first_s=1, retry_most_s=5
         ),
-        clock=ClockSettings(
+        clock=SchedulerSettings(
             interval_s=1,
             untold_after_s=4,
             unanswered_after_s=20,
@@ -274,12 +285,14 @@ def _settings(network: Network, password: str, home: Path) -> Settings:
     )
 
 
-def _amqp(addresses: list[str], password: str) -> str:
+def _build_amqp_url(addresses: list[str], password: str) -> str:
     hosts = ",".join(f"{address}:5672" for address in addresses)
-    return f"amqp://{USER}:{password}@{hosts}/?heartbeat=6"
+    return f"amqp://{SERVER_USER}:{password}@{hosts}/?heartbeat=6"
 
 
-def _units(network: Network, name: str, outside: Settings) -> Units:
+def _configure_machine(
+    network: SimulatedNetwork, name: str, outside: Settings
+) -> MachineSupervisor:
     """Copy the shared keys and certificates to a machine and write its own settings."""
     machine = network.machines[name]
     home = Path(outside.home).parent / name / "axis"
@@ -293,36 +306,42 @@ def _units(network: Network, name: str, outside: Settings) -> Units:
     settings = msgspec.structs.replace(
         outside,
         home=str(home),
-        amqp=msgspec.structs.replace(outside.amqp, url=_amqp(addresses, password)),
+        amqp=msgspec.structs.replace(outside.amqp, url=_build_amqp_url(addresses, password)),
         gateway=msgspec.structs.replace(outside.gateway, host=machine.address),
     )
     written = home / "axis.toml"
     written.touch(mode=0o600)
     written.write_bytes(msgspec.toml.encode(settings))
-    return Units(machine, home, PROCESSES, {"balancer": _balancer(addresses)})
+    return MachineSupervisor(
+        machine, home, PROCESS_NAMES, {"balancer": _build_balancer_command(addresses)}
+    )
 
 
-def _balancer(addresses: list[str]) -> tuple[str, ...]:
+def _build_balancer_command(addresses: list[str]) -> tuple[str, ...]:
     servers = (f"{address}:{_SWIFT_PORT}" for address in addresses)
     return ("-m", "adapters.tools.chaos.balancer", str(_BALANCER_PORT), *servers)
 
 
-def _balance(stack: ExitStack, network: Network, home: Path) -> None:
+def _start_outside_balancer(stack: ExitStack, network: SimulatedNetwork, home: Path) -> None:
     """Start a load balancer outside the cluster, so the offices can read the body store."""
-    outside = Outside()
-    beside = {"balancer": _balancer([machine.address for machine in network.machines.values()])}
-    units = Units(outside, home, (), beside)
+    outside = ExternalHost()
+    beside = {
+        "balancer": _build_balancer_command(
+            [machine.address for machine in network.machines.values()]
+        )
+    }
+    units = MachineSupervisor(outside, home, (), beside)
     stack.callback(units.close)
     units.start()
     sleep(1)
 
 
-class Outside(Machine):
+class ExternalHost(SimulatedMachine):
     """The host of the simulated offices, which is the network namespace of this process."""
 
     def __init__(self) -> None:
-        super().__init__("outside", OUTSIDE, "", "")
+        super().__init__("outside", EXTERNAL_ADDRESS, "", "")
 
-    def run(self, *argv: str) -> list[str]:
+    def wrap_command(self, *argv: str) -> list[str]:
         """Return the command unchanged, because it runs in the namespace of this process."""
         return list(argv)

@@ -12,33 +12,40 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
 
-from adapters.tools.chaos.cluster import NAMES, PROCESSES, WORKING, Cluster
-from adapters.tools.chaos.nodes import until
-from adapters.tools.chaos.units import SOURCE
-from axis.store.lock import held_from, is_held
+from adapters.tools.chaos.cluster import (
+    MACHINE_NAMES,
+    PROCESS_NAMES,
+    WORKER_MACHINES,
+    SimulatedCluster,
+)
+from adapters.tools.chaos.nodes import wait_for_condition
+from adapters.tools.chaos.units import SOURCE_ROOT
+from axis.store.lock import find_lock_holder_address, is_role_lock_held
 
 #: Repairs a fault; returns whether the fault really happened.
-Repair = Callable[[], bool]
+RepairFunction = Callable[[], bool]
 #: Processes of which one is active and the others stand by.
-ALONE: Final = ("notary", "clock")
-_PACKAGES: Final = ("axis", "adapters", "migrations", "xsd")
+SINGLETON_PROCESSES: Final = ("notary", "clock")
+_SOURCE_PACKAGES: Final = ("axis", "adapters", "migrations", "xsd")
 
 
-def kill_process(process: str) -> Callable[[Cluster], Repair]:
+def create_kill_fault(process: str) -> Callable[[SimulatedCluster], RepairFunction]:
     """Return a fault that kills an axis process, so that the other machine takes over.
 
     For the notary and the scheduler, the active instance is killed.
     """
 
-    def happen(cluster: Cluster) -> Repair:
-        name = works_on(cluster, process)
+    def happen(cluster: SimulatedCluster) -> RepairFunction:
+        name = find_active_machine(cluster, process)
         units = cluster.units[name]
         before = units.kill(process, stay=True)
 
         def repair() -> bool:
-            took_over = process not in ALONE or works_on(cluster, process) != name
+            took_over = (
+                process not in SINGLETON_PROCESSES or find_active_machine(cluster, process) != name
+            )
             units.start(process)
-            _await_process(cluster, name, process)
+            _wait_for_process(cluster, name, process)
             return bool(before) and took_over
 
         return repair
@@ -46,18 +53,25 @@ def kill_process(process: str) -> Callable[[Cluster], Repair]:
     return happen
 
 
-def works_on(cluster: Cluster, process: str) -> str:
+def find_active_machine(cluster: SimulatedCluster, process: str) -> str:
     """Return the machine on which a process is active."""
-    if process not in ALONE:
-        return WORKING[0]
-    until(lambda: is_held(cluster.engine, process), process, cluster.machine(WORKING[0]))
-    address = held_from(cluster.engine, process)
-    return next((name for name in WORKING if cluster.machine(name).address == address), WORKING[0])
+    if process not in SINGLETON_PROCESSES:
+        return WORKER_MACHINES[0]
+    wait_for_condition(
+        lambda: is_role_lock_held(cluster.engine, process),
+        process,
+        cluster.get_machine(WORKER_MACHINES[0]),
+    )
+    address = find_lock_holder_address(cluster.engine, process)
+    return next(
+        (name for name in WORKER_MACHINES if cluster.get_machine(name).address == address),
+        WORKER_MACHINES[0],
+    )
 
 
-def kill_rabbitmq(cluster: Cluster) -> Repair:
+def kill_rabbitmq(cluster: SimulatedCluster) -> RepairFunction:
     """Kill the RabbitMQ node that has most connections."""
-    node = cluster.rabbitmq[WORKING[0]]
+    node = cluster.rabbitmq[WORKER_MACHINES[0]]
     node.kill()
     gone = not node.is_running
 
@@ -68,9 +82,9 @@ def kill_rabbitmq(cluster: Cluster) -> Repair:
     return repair
 
 
-def kill_swift(cluster: Cluster) -> Repair:
+def kill_swift(cluster: SimulatedCluster) -> RepairFunction:
     """Kill the object store node of a machine that runs the axis."""
-    server = cluster.swift[WORKING[0]]
+    server = cluster.swift[WORKER_MACHINES[0]]
     server.kill()
     gone = not server.is_running
 
@@ -81,7 +95,7 @@ def kill_swift(cluster: Cluster) -> Repair:
     return repair
 
 
-def kill_standby(cluster: Cluster) -> Repair:
+def kill_standby(cluster: SimulatedCluster) -> RepairFunction:
     """Kill one PostgreSQL standby, leaving the other to receive new writes."""
     node = cluster.postgresql[cluster.standbys[0]]
     node.kill()
@@ -94,7 +108,7 @@ def kill_standby(cluster: Cluster) -> Repair:
     return repair
 
 
-def kill_primary(cluster: Cluster) -> Repair:
+def kill_primary(cluster: SimulatedCluster) -> RepairFunction:
     """Kill the PostgreSQL primary and promote a standby, as the documented procedure says."""
     before = cluster.primary
     cluster.postgresql[before].kill()
@@ -107,45 +121,49 @@ def kill_primary(cluster: Cluster) -> Repair:
     return repair
 
 
-def unplug_minority(cluster: Cluster) -> Repair:
+def disconnect_minority(cluster: SimulatedCluster) -> RepairFunction:
     """Disconnect a machine that runs neither the primary nor processes of the axis."""
-    name = next(name for name in reversed(NAMES) if name != cluster.primary)
-    machine = cluster.machine(name)
-    machine.unplug()
+    name = next(name for name in reversed(MACHINE_NAMES) if name != cluster.primary)
+    machine = cluster.get_machine(name)
+    machine.disconnect()
     # Wait until the majority notices. The isolated node pauses, so it accepts no messages.
-    witness = cluster.rabbitmq[next(other for other in NAMES if other != name)]
-    until(lambda: witness.running_nodes() == len(NAMES) - 1, "the majority", witness.machine)
+    witness = cluster.rabbitmq[next(other for other in MACHINE_NAMES if other != name)]
+    wait_for_condition(
+        lambda: witness.count_running_nodes() == len(MACHINE_NAMES) - 1,
+        "the majority",
+        witness.machine,
+    )
 
     def repair() -> bool:
-        machine.plug()
+        machine.reconnect()
         return True
 
     return repair
 
 
-def unplug_primary(cluster: Cluster) -> Repair:
+def disconnect_primary(cluster: SimulatedCluster) -> RepairFunction:
     """Disconnect the machine of the PostgreSQL primary and promote a standby.
 
     As the documented procedure says, the old primary is ended first. Without a standby it could not
     complete a COMMIT anyway, but clients should not reach it either.
     """
     name = cluster.primary
-    machine = cluster.machine(name)
-    machine.unplug()
+    machine = cluster.get_machine(name)
+    machine.disconnect()
     cluster.postgresql[name].kill()
     cluster.fail_over()
 
     def repair() -> bool:
-        machine.plug()
+        machine.reconnect()
         cluster.rejoin(name)
         return cluster.primary != name
 
     return repair
 
 
-def lose_machine(cluster: Cluster) -> Repair:
+def crash_worker_machine(cluster: SimulatedCluster) -> RepairFunction:
     """Kill everything on a machine that runs the axis, as in a power failure."""
-    name = next(name for name in WORKING if name != cluster.primary)
+    name = next(name for name in WORKER_MACHINES if name != cluster.primary)
     cluster.units[name].kill_all()
     for server in (cluster.rabbitmq[name], cluster.postgresql[name], cluster.swift[name]):
         server.kill()
@@ -161,7 +179,7 @@ def lose_machine(cluster: Cluster) -> Repair:
     return repair
 
 
-def lose_primary_machine(cluster: Cluster) -> Repair:
+def crash_primary_machine(cluster: SimulatedCluster) -> RepairFunction:
     """Kill everything on the machine of the PostgreSQL primary and promote a standby."""
     name = cluster.primary
     units = cluster.units.get(name)
@@ -183,60 +201,62 @@ def lose_primary_machine(cluster: Cluster) -> Repair:
     return repair
 
 
-def restart_all(cluster: Cluster) -> Repair:
+def run_rolling_restart(cluster: SimulatedCluster) -> RepairFunction:
     """Restart every server and process in turn, each with an orderly shutdown."""
     stopped_cleanly = True
-    for name in NAMES:
+    for name in MACHINE_NAMES:
         cluster.rabbitmq[name].stop()
         cluster.rabbitmq[name].start()
-        cluster.await_whole()
+        cluster.wait_until_healthy()
         cluster.swift[name].stop()
         cluster.swift[name].start()
-        cluster.await_whole()
+        cluster.wait_until_healthy()
     for name in (*cluster.standbys, cluster.primary):
         cluster.postgresql[name].stop()
         cluster.postgresql[name].start()
-        cluster.await_whole()
-    for name in WORKING:
-        for process in PROCESSES:
+        cluster.wait_until_healthy()
+    for name in WORKER_MACHINES:
+        for process in PROCESS_NAMES:
             stopped_cleanly = cluster.units[name].restart(process) and stopped_cleanly
-            _await_process(cluster, name, process)
+            _wait_for_process(cluster, name, process)
     return lambda: stopped_cleanly
 
 
-def upgrade_all(cluster: Cluster) -> Repair:
+def run_rolling_upgrade(cluster: SimulatedCluster) -> RepairFunction:
     """Switch to another copy of the code, machine by machine, as in a rolling upgrade."""
     code = cluster.home / "next"
     if not code.exists():
-        for package in _PACKAGES:
+        for package in _SOURCE_PACKAGES:
             unwanted = shutil.ignore_patterns("__pycache__")
-            shutil.copytree(SOURCE / package, code / package, ignore=unwanted)
-        shutil.copy(SOURCE / "cli.py", code)
-    for name in WORKING:
+            shutil.copytree(SOURCE_ROOT / package, code / package, ignore=unwanted)
+        shutil.copy(SOURCE_ROOT / "cli.py", code)
+    for name in WORKER_MACHINES:
         units = cluster.units[name]
         units.source = code
-        for process in PROCESSES:
+        for process in PROCESS_NAMES:
             units.restart(process)
-            _await_process(cluster, name, process)
+            _wait_for_process(cluster, name, process)
 
     def repair() -> bool:
         return all(
-            _source_of(cluster.units[name].process_id(process)) == code
-            for name in WORKING
-            for process in PROCESSES
+            _find_source_folder(cluster.units[name].get_process_id(process)) == code
+            for name in WORKER_MACHINES
+            for process in PROCESS_NAMES
         )
 
     return repair
 
 
-def _await_process(cluster: Cluster, name: str, process: str) -> None:
+def _wait_for_process(cluster: SimulatedCluster, name: str, process: str) -> None:
     units = cluster.units[name]
-    until(lambda: units.process_id(process) is not None, process, units.machine)
-    if process in ALONE:
-        until(lambda: is_held(cluster.engine, process), process, units.machine)
+    wait_for_condition(lambda: units.get_process_id(process) is not None, process, units.machine)
+    if process in SINGLETON_PROCESSES:
+        wait_for_condition(
+            lambda: is_role_lock_held(cluster.engine, process), process, units.machine
+        )
 
 
-def _source_of(process_id: int | None) -> Path | None:
+def _find_source_folder(process_id: int | None) -> Path | None:
     """Return the folder of the code that a process runs."""
     try:
         environment = Path(f"/proc/{process_id}/environ").read_bytes().split(b"\0")
@@ -247,20 +267,20 @@ def _source_of(process_id: int | None) -> Path | None:
 
 
 #: All faults in the order in which they run. Each starts on a healthy cluster.
-FAULTS: Final[Mapping[str, Callable[[Cluster], Repair]]] = {
-    "gateway killed": kill_process("gateway"),
-    "relay killed": kill_process("relay"),
-    "courier killed": kill_process("courier"),
-    "notary killed, standby takes over": kill_process("notary"),
-    "clock killed, standby takes over": kill_process("clock"),
+CLUSTER_FAULTS: Final[Mapping[str, Callable[[SimulatedCluster], RepairFunction]]] = {
+    "gateway killed": create_kill_fault("gateway"),
+    "relay killed": create_kill_fault("relay"),
+    "courier killed": create_kill_fault("courier"),
+    "notary killed, standby takes over": create_kill_fault("notary"),
+    "clock killed, standby takes over": create_kill_fault("clock"),
     "RabbitMQ node killed": kill_rabbitmq,
     "object store node killed": kill_swift,
     "PostgreSQL standby killed": kill_standby,
     "PostgreSQL primary killed, standby promoted": kill_primary,
-    "minority cut off": unplug_minority,
-    "machine of the primary cut off": unplug_primary,
-    "machine lost": lose_machine,
-    "machine of the primary lost": lose_primary_machine,
-    "rolling restart": restart_all,
-    "rolling upgrade": upgrade_all,
+    "minority cut off": disconnect_minority,
+    "machine of the primary cut off": disconnect_primary,
+    "machine lost": crash_worker_machine,
+    "machine of the primary lost": crash_primary_machine,
+    "rolling restart": run_rolling_restart,
+    "rolling upgrade": run_rolling_upgrade,
 }

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.output import say, show_object
-from axis.commands.support.session import Session
+from axis.commands.support.output import print_json_object, print_message
+from axis.commands.support.session import CommandSession
 
 
 @click.command
@@ -38,23 +38,23 @@ def soak(
     import secrets
     import shutil
 
-    from adapters.tools.chaos.soak import soak as run
+    from adapters.tools.chaos.soak import run_soak_test
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     folder = (home or session.settings.path("chaos")).absolute()
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     try:
-        report = run(
+        report = run_soak_test(
             folder,
             minutes=minutes,
             rate=rate,
             seed=secrets.randbelow(1 << 32) if seed is None else seed,
-            say=say,
+            say=print_message,
         )
     finally:
         shutil.rmtree(folder, ignore_errors=True)
-    show_object(report.to_json())
+    print_json_object(report.to_json())
     context.exit({"PASS": 0, "FAIL": 1, "INVALID": 3}[report.verdict])
 
 
@@ -90,15 +90,17 @@ def model(context: click.Context, minutes: float, seed: int | None, length: int)
     """
     import secrets
 
-    from adapters.tools.chaos.model.run import repeat, run
+    from adapters.tools.chaos.model.run import repeat_random_walk, run_model_checker
 
     if seed is None:
-        tried = run(minutes=minutes, seed=secrets.randbelow(1 << 32), length=length, say=say)
+        tried = run_model_checker(
+            minutes=minutes, seed=secrets.randbelow(1 << 32), length=length, say=print_message
+        )
     else:
-        tried = repeat(seed=seed, length=length)
+        tried = repeat_random_walk(seed=seed, length=length)
     for fault in tried.broken:
-        show_object(fault.to_json())
-    say(
+        print_json_object(fault.to_json())
+    print_message(
         "{events} events, {situations} situations, {walks} random walks, {faults} faults",
         events=tried.events,
         situations=tried.situations,
@@ -154,35 +156,35 @@ def cluster(
     import secrets
     import shutil
 
-    from adapters.tools.chaos.cluster_faults import FAULTS
-    from adapters.tools.chaos.drill import drill
+    from adapters.tools.chaos.cluster_faults import CLUSTER_FAULTS
+    from adapters.tools.chaos.drill import run_cluster_drill
 
     if as_list:
-        for name in FAULTS:
+        for name in CLUSTER_FAULTS:
             click.echo(name)
         return
     for name in only:
-        if name not in FAULTS:
+        if name not in CLUSTER_FAULTS:
             raise click.BadParameter(f"'{name}'", param_hint="--only")
-    session: Session = context.obj
+    session: CommandSession = context.obj
     folder = (home or session.settings.path("cluster")).absolute()
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     try:
-        report = drill(
+        report = run_cluster_drill(
             folder,
             rate=rate,
             seed=secrets.randbelow(1 << 32) if seed is None else seed,
-            faults=only or tuple(FAULTS),
+            faults=only or tuple(CLUSTER_FAULTS),
             without_s=without_s,
-            say=say,
+            say=print_message,
         )
     finally:
         if not keep:
             shutil.rmtree(folder, ignore_errors=True)
     facts = report.to_json()
     if as_json:
-        show_object(facts)
+        print_json_object(facts)
     else:
-        show_object({key: value for key, value in facts.items() if key != "mishaps"})
+        print_json_object({key: value for key, value in facts.items() if key != "mishaps"})
     context.exit({"PASS": 0, "FAIL": 1, "INVALID": 3}[report.verdict])

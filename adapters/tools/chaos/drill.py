@@ -12,30 +12,37 @@ import sys
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass, field
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 from typing import Any, Final
 
 import msgspec
 
-from adapters.tools.chaos.cluster import WORKING, Cluster, running_cluster
-from adapters.tools.chaos.cluster_faults import FAULTS
+from adapters.tools.chaos.cluster import WORKER_MACHINES, SimulatedCluster, run_cluster
+from adapters.tools.chaos.cluster_faults import CLUSTER_FAULTS
 from adapters.tools.chaos.errors import ClusterError
-from adapters.tools.chaos.installation import SYSTEMS
-from adapters.tools.chaos.nodes import until
-from adapters.tools.chaos.offices import Offices
-from adapters.tools.chaos.soak import HEALING_S, Report, count_set_aside, count_unfinished, evaluate
-from adapters.tools.chaos.units import SOURCE
-from axis.services.ledger.signing import folder_of
-from axis.store.checkpoints import last_checkpoint
+from adapters.tools.chaos.installation import RECEIVING_SYSTEMS
+from adapters.tools.chaos.nodes import wait_for_condition
+from adapters.tools.chaos.offices import ChaosOfficeSimulator
+from adapters.tools.chaos.soak import (
+    RECOVERY_TIMEOUT_S,
+    SoakReport,
+    count_parked_and_unrouted,
+    count_unfinished,
+    evaluate_run,
+)
+from adapters.tools.chaos.units import SOURCE_ROOT
+from axis.services.ledger.signing import get_tile_folder
+from axis.store.checkpoints import find_last_checkpoint
 from axis.store.engine import transaction
-from axis.store.ledger import latest_log
+from axis.store.ledger import find_latest_log
 
 #: How long the cluster works with the fault before it is repaired.
-WITHOUT_S: Final = 10.0
+FAULT_DURATION_S: Final = 10.0
 #: A document that was sent after a fault must arrive within this time.
-RECOVER_S: Final = 120.0
-_LOOK_S: Final = 0.1
+ARRIVAL_TIMEOUT_S: Final = 120.0
+_POLL_INTERVAL_S: Final = 0.1
 
 
 @dataclass(slots=True, kw_only=True)
@@ -58,11 +65,11 @@ class FaultOutcome:
 
 
 @dataclass(slots=True)
-class DrillReport(Report):
+class DrillReport(SoakReport):
     """The results of a cluster fault drill."""
 
     outcomes: list[FaultOutcome] = field(default_factory=list)
-    wanted: tuple[str, ...] = tuple(FAULTS)
+    wanted: tuple[str, ...] = tuple(CLUSTER_FAULTS)
 
     @property
     def verdict(self) -> str:
@@ -84,10 +91,10 @@ class DrillReport(Report):
         }
 
 
-class Arrivals:
+class ArrivalMonitor:
     """A recorder of the times at which documents arrive, to a tenth of a second."""
 
-    def __init__(self, offices: Offices) -> None:
+    def __init__(self, offices: ChaosOfficeSimulator) -> None:
         self._truth = offices.truth
         self._count = 0
         self._times = [time.monotonic()]
@@ -95,17 +102,17 @@ class Arrivals:
     async def watch(self) -> None:
         """Poll for newly arrived documents until cancelled."""
         while True:
-            self.look()
-            await asyncio.sleep(_LOOK_S)
+            self.poll()
+            await asyncio.sleep(_POLL_INTERVAL_S)
 
-    def look(self) -> None:
+    def poll(self) -> None:
         """Record the current time if a document has arrived since the last call."""
         count = self._truth.kept.total()
         if count != self._count:
             self._count = count
             self._times.append(time.monotonic())
 
-    def longest_pause(self, since: float, until: float) -> float:
+    def find_longest_pause(self, since: float, until: float) -> float:
         """Return the longest time without an arrival between two times, in seconds."""
         within = [since, *(arrival for arrival in self._times if since < arrival < until), until]
         return max(later - before for before, later in pairwise(within))
@@ -115,13 +122,13 @@ class Arrivals:
         return any(digest in digests for _, digest in list(self._truth.kept))
 
 
-def drill(
+def run_cluster_drill(
     home: Path,
     *,
     rate: float,
     seed: int,
-    faults: Sequence[str] = tuple(FAULTS),
-    without_s: float = WITHOUT_S,
+    faults: Sequence[str] = tuple(CLUSTER_FAULTS),
+    without_s: float = FAULT_DURATION_S,
     say: Callable[[str], None] = lambda _line: None,
 ) -> DrillReport:
     """Run the faults one after the other, wait for recovery, and evaluate the run.
@@ -132,41 +139,43 @@ def drill(
     """
     report = DrillReport(seed=seed, minutes=0.0, wanted=tuple(faults))
     began = time.monotonic()
-    with running_cluster(home) as cluster:
+    with run_cluster(home) as cluster:
         report.figures["started_s"] = round(time.monotonic() - began, 1)
         say(f"the cluster is up after {report.figures['started_s']} s")
-        offices = Offices(cluster, rate=rate, chance=random.Random(seed))  # noqa: S311
-        asyncio.run(_run(cluster, offices, report, faults, without_s, say))
+        offices = ChaosOfficeSimulator(cluster, rate=rate, chance=random.Random(seed))  # noqa: S311
+        asyncio.run(_run_faults_under_load(cluster, offices, report, faults, without_s, say))
         report.minutes = (time.monotonic() - began) / 60
-        evaluate(cluster, offices, report)
+        evaluate_run(cluster, offices, report)
         _verify_ledger(cluster, report)
     return report
 
 
-async def _run(
-    cluster: Cluster,
-    offices: Offices,
+async def _run_faults_under_load(
+    cluster: SimulatedCluster,
+    offices: ChaosOfficeSimulator,
     report: DrillReport,
     faults: Sequence[str],
     without_s: float,
     say: Callable[[str], None],
 ) -> None:
     sending, receiving = asyncio.Event(), asyncio.Event()
-    arrivals = Arrivals(offices)
+    arrivals = ArrivalMonitor(offices)
     watching = asyncio.create_task(arrivals.watch())
     senders = [
         asyncio.create_task(offices.send(sending)),
-        asyncio.create_task(offices.collect(sending)),
+        asyncio.create_task(offices.collect_verdicts(sending)),
     ]
-    receivers = [asyncio.create_task(offices.receive(name, receiving)) for name in SYSTEMS]
+    receivers = [
+        asyncio.create_task(offices.receive(name, receiving)) for name in RECEIVING_SYSTEMS
+    ]
     receivers.append(asyncio.create_task(cluster.endpoint.serve(receiving)))
     try:
-        if await _until_through(offices, arrivals, time.monotonic()) is None:
+        if await _wait_for_new_arrival(offices, arrivals, time.monotonic()) is None:
             raise ClusterError(what="the first paper", machine="m1", reason="it never arrived")
         for name in faults:
             outcome = await _run_fault(cluster, offices, arrivals, name, without_s)
             report.outcomes.append(outcome)
-            say(_line(outcome))
+            say(_format_outcome(outcome))
             for task in (*senders, *receivers):
                 if task.done():
                     task.result()  # an exception in a simulated office is a bug of this test
@@ -175,8 +184,8 @@ async def _run(
         await asyncio.gather(*senders)
     # From here on the axis must recover without any intervention.
     began = time.monotonic()
-    while time.monotonic() < began + HEALING_S:
-        left = await offices.look_once()
+    while time.monotonic() < began + RECOVERY_TIMEOUT_S:
+        left = await offices.poll_verdicts()
         waiting = await asyncio.to_thread(count_unfinished, cluster)
         if not left and waiting == 0:
             break
@@ -186,36 +195,45 @@ async def _run(
     await asyncio.gather(*receivers)
     watching.cancel()
     await asyncio.gather(watching, return_exceptions=True)
-    report.figures["parked_notices"], report.figures["unrouted_notices"] = await count_set_aside(
-        cluster
-    )
+    (
+        report.figures["parked_notices"],
+        report.figures["unrouted_notices"],
+    ) = await count_parked_and_unrouted(cluster)
 
 
 async def _run_fault(
-    cluster: Cluster, offices: Offices, arrivals: Arrivals, name: str, without_s: float
+    cluster: SimulatedCluster,
+    offices: ChaosOfficeSimulator,
+    arrivals: ArrivalMonitor,
+    name: str,
+    without_s: float,
 ) -> FaultOutcome:
     since = time.monotonic()
     sent = len(offices.truth.sent)
-    happening = asyncio.create_task(asyncio.to_thread(FAULTS[name], cluster))
-    recovered = await _until_through(offices, arrivals, since, sent=sent)
+    happening = asyncio.create_task(asyncio.to_thread(CLUSTER_FAULTS[name], cluster))
+    recovered = await _wait_for_new_arrival(offices, arrivals, since, sent=sent)
     repair = await happening
     await asyncio.sleep(without_s)
     repaired_at = time.monotonic()
     happened = await asyncio.to_thread(repair)
-    await asyncio.to_thread(cluster.await_whole)
+    await asyncio.to_thread(cluster.wait_until_healthy)
     whole = time.monotonic()
-    through = await _until_through(offices, arrivals, whole)
+    through = await _wait_for_new_arrival(offices, arrivals, whole)
     return FaultOutcome(
         fault=name,
         happened=happened,
         recovered_s=None if recovered is None else round(recovered, 1),
-        stalled_s=round(arrivals.longest_pause(since, whole + (through or 0)), 1),
+        stalled_s=round(arrivals.find_longest_pause(since, whole + (through or 0)), 1),
         whole_s=round(whole - repaired_at, 1),
     )
 
 
-async def _until_through(
-    offices: Offices, arrivals: Arrivals, since: float, *, sent: int | None = None
+async def _wait_for_new_arrival(
+    offices: ChaosOfficeSimulator,
+    arrivals: ArrivalMonitor,
+    since: float,
+    *,
+    sent: int | None = None,
 ) -> float | None:
     """Wait until a document sent from now on has arrived.
 
@@ -223,15 +241,15 @@ async def _until_through(
         seconds since ``since``; None if none arrived in time.
     """
     sent = len(offices.truth.sent) if sent is None else sent
-    while time.monotonic() < since + RECOVER_S:
-        arrivals.look()
+    while time.monotonic() < since + ARRIVAL_TIMEOUT_S:
+        arrivals.poll()
         if arrivals.has_arrived(set(list(offices.truth.sent)[sent:])):
             return time.monotonic() - since
-        await asyncio.sleep(_LOOK_S)
+        await asyncio.sleep(_POLL_INTERVAL_S)
     return None
 
 
-def _line(outcome: FaultOutcome) -> str:
+def _format_outcome(outcome: FaultOutcome) -> str:
     recovered = "never" if outcome.recovered_s is None else f"{outcome.recovered_s:.1f} s"
     happened = "" if outcome.happened else " (it did NOT happen)"
     return (
@@ -241,18 +259,24 @@ def _line(outcome: FaultOutcome) -> str:
     )
 
 
-def _verify_ledger(cluster: Cluster, report: DrillReport) -> None:
+def _verify_ledger(cluster: SimulatedCluster, report: DrillReport) -> None:
     """Verify the ledger entries, tiles and bodies on each machine."""
     report.figures["ledger_verified"] = True
-    for name in WORKING:
+    for name in WORKER_MACHINES:
         # The standby notary publishes checkpoints a little later.
-        until(lambda name=name: _shows_all(cluster, name), "the notary", cluster.machine(name))  # type: ignore[misc]
+        wait_for_condition(
+            partial(_has_last_checkpoint, cluster, name),
+            "the notary",
+            cluster.get_machine(name),
+        )
         done = subprocess.run(
-            cluster.machine(name).run(sys.executable, "-m", "cli", "ledger", "verify", "--bodies"),
+            cluster.get_machine(name).wrap_command(
+                sys.executable, "-m", "cli", "ledger", "verify", "--bodies"
+            ),
             env={
                 "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
                 "AXIS_CONFIG": str(cluster.units[name].home / "axis.toml"),
-                "PYTHONPATH": str(SOURCE),
+                "PYTHONPATH": str(SOURCE_ROOT),
             },
             capture_output=True,
             text=True,
@@ -263,12 +287,12 @@ def _verify_ledger(cluster: Cluster, report: DrillReport) -> None:
             report.wrong.append(f"ledger verify on {name}: {done.stdout}{done.stderr}"[:500])
 
 
-def _shows_all(cluster: Cluster, name: str) -> bool:
+def _has_last_checkpoint(cluster: SimulatedCluster, name: str) -> bool:
     """Return whether a machine has published the last recorded checkpoint."""
     with transaction(cluster.engine) as connection:
-        signed = last_checkpoint(connection, latest_log(connection) or 0)
+        signed = find_last_checkpoint(connection, find_latest_log(connection) or 0)
     if signed is None:
         return False
     machine_settings = msgspec.structs.replace(cluster.settings, home=str(cluster.units[name].home))
-    shown = folder_of(machine_settings, signed.log).read_checkpoint()
+    shown = get_tile_folder(machine_settings, signed.log).read_checkpoint()
     return shown is not None and shown.startswith(signed.note.partition("\n\n")[0])

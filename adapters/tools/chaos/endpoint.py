@@ -26,11 +26,11 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from axis.services.systems.webhooks.notice import Notice
-from axis.structs import ready
+from axis.services.systems.webhooks.notice import WebhookNotification
+from axis.structs import prepare_struct_type
 
 #: Key usage that Python 3.13 and newer require of a certificate authority.
-SIGNS_CERTIFICATES: Final = x509.KeyUsage(
+CA_KEY_USAGE: Final = x509.KeyUsage(
     digital_signature=True,
     content_commitment=False,
     key_encipherment=False,
@@ -43,15 +43,15 @@ SIGNS_CERTIFICATES: Final = x509.KeyUsage(
 )
 
 
-class Endpoint:
+class SimulatedWebhookEndpoint:
     """A webhook endpoint that collects the ids of deliveries that are not fetched yet."""
 
     def __init__(self, folder: Path, port: int, *, host: str = "127.0.0.1") -> None:
         self.url = f"https://{host}:{port}/notices"
         self.pushed: set[UUID] = set()
         self.notices = 0
-        self.certificate, key = _certify(folder, host)
-        app = Starlette(routes=[Route("/notices", self._take, methods=["POST"])])
+        self.certificate, key = _create_certificate(folder, host)
+        app = Starlette(routes=[Route("/notices", self._handle_notification, methods=["POST"])])
         config = uvicorn.Config(
             app,
             host=host,
@@ -63,7 +63,7 @@ class Endpoint:
             lifespan="off",
             ws="none",
         )
-        self._server = _Server(config)
+        self._server = _WebhookTestServer(config)
 
     async def serve(self, stop: asyncio.Event) -> None:
         """Accept webhook notifications until ``stop`` is set."""
@@ -72,14 +72,16 @@ class Endpoint:
         self._server.should_exit = True
         await serving
 
-    async def _take(self, request: Request) -> Response:
-        notice = msgspec.json.decode(await request.body(), type=ready(Notice))
+    async def _handle_notification(self, request: Request) -> Response:
+        notice = msgspec.json.decode(
+            await request.body(), type=prepare_struct_type(WebhookNotification)
+        )
         self.notices += 1
         self.pushed.update(delivery.delivery_id for delivery in notice.deliveries)
         return Response(status_code=204)
 
 
-class _Server(uvicorn.Server):
+class _WebhookTestServer(uvicorn.Server):
     """A uvicorn server that installs no signal handlers."""
 
     @contextmanager
@@ -88,7 +90,7 @@ class _Server(uvicorn.Server):
         yield
 
 
-def _certify(folder: Path, host: str) -> tuple[Path, Path]:
+def _create_certificate(folder: Path, host: str) -> tuple[Path, Path]:
     """Create a self-signed certificate for a host and return the certificate and key paths."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Soak endpoint")])
@@ -105,7 +107,7 @@ def _certify(folder: Path, host: str) -> tuple[Path, Path]:
             x509.SubjectAlternativeName([x509.IPAddress(ip_address(host))]), critical=False
         )
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(SIGNS_CERTIFICATES, critical=True)
+        .add_extension(CA_KEY_USAGE, critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )

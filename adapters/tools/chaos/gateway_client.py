@@ -9,14 +9,14 @@ import httpx
 
 _TIMEOUT_S: Final = 15.0
 #: Status codes after which a client should retry.
-_LATER: Final = (429, 503)
+_RETRY_STATUS_CODES: Final = (429, 503)
 
 
 class GatewayUnavailableError(Exception):
     """An error raised when the gateway does not respond or asks to retry later."""
 
 
-class UnexpectedAnswerError(Exception):
+class UnexpectedResponseError(Exception):
     """An error raised for a response that the API must never send."""
 
 
@@ -40,56 +40,56 @@ class GatewayClient:
 
         Raises:
             GatewayUnavailableError: it is unknown whether the package arrived. Send it again.
-            UnexpectedAnswerError: the response is not valid.
+            UnexpectedResponseError: the response is not valid.
         """
         headers = {"content-type": "application/xml", "prefer": "wait=3"}
-        response = await self._call(
+        response = await self._request(
             "POST", "/packages", (201, 202, 422), content=package, headers=headers
         )
         return {201: True, 202: None, 422: False}[response.status_code]
 
-    async def waiting(self) -> list[UUID]:
+    async def list_pending_deliveries(self) -> list[UUID]:
         """Return the ids of the deliveries in the system's mailbox.
 
         Raises:
-            GatewayUnavailableError, UnexpectedAnswerError: the mailbox could not be read.
+            GatewayUnavailableError, UnexpectedResponseError: the mailbox could not be read.
         """
-        response = await self._call("GET", "/mailbox", (200,), params={"limit": 50, "wait": 0})
+        response = await self._request("GET", "/mailbox", (200,), params={"limit": 50, "wait": 0})
         return [UUID(item["delivery_id"]) for item in response.json()["items"]]
 
     async def fetch(self, delivery_id: UUID) -> bytes | None:
         """Return the bytes of a delivery, or None if the delivery has ended.
 
         Raises:
-            GatewayUnavailableError, UnexpectedAnswerError: the bytes could not be fetched.
+            GatewayUnavailableError, UnexpectedResponseError: the bytes could not be fetched.
         """
-        response = await self._call("GET", f"/deliveries/{delivery_id}/body", (200, 409, 410))
+        response = await self._request("GET", f"/deliveries/{delivery_id}/body", (200, 409, 410))
         if response.status_code == 200:
             return response.content
         if response.json()["code"] != "delivery.over":
-            raise UnexpectedAnswerError(response.text)
+            raise UnexpectedResponseError(response.text)
         return None
 
     async def confirm(self, delivery_id: UUID) -> None:
         """Confirm a delivery idempotently.
 
         Raises:
-            GatewayUnavailableError, UnexpectedAnswerError: it is unknown whether the confirmation
+            GatewayUnavailableError, UnexpectedResponseError: it is unknown whether the confirmation
                 was recorded; confirm again.
         """
-        await self._call("POST", f"/deliveries/{delivery_id}/confirm", (200,))
+        await self._request("POST", f"/deliveries/{delivery_id}/confirm", (200,))
 
-    async def _call(
+    async def _request(
         self, method: str, path: str, expected: tuple[int, ...], **rest: Any
     ) -> httpx.Response:
         try:
             response = await self._client.request(method, path, **rest)
         except httpx.TransportError as error:
             raise GatewayUnavailableError(repr(error)) from error
-        if response.status_code in _LATER:
+        if response.status_code in _RETRY_STATUS_CODES:
             raise GatewayUnavailableError(response.text[:200])
         if response.status_code not in expected:
-            raise UnexpectedAnswerError(
+            raise UnexpectedResponseError(
                 f"{method} {path}: {response.status_code} {response.text[:300]}"
             )
         return response

@@ -19,11 +19,11 @@ from axis.errors import AxisError
 _CLONE_NEWNET: Final = 0x40000000
 _BRIDGE: Final = "axis"
 #: A private range.
-_PREFIX: Final = "10.77.0."
-OUTSIDE: Final = f"{_PREFIX}1"  #: address of the simulated offices
+_ADDRESS_PREFIX: Final = "10.77.0."
+EXTERNAL_ADDRESS: Final = f"{_ADDRESS_PREFIX}1"  #: address of the simulated offices
 
 
-class Machine:
+class SimulatedMachine:
     """A simulated machine with its own network namespace."""
 
     def __init__(self, name: str, address: str, namespace: str, plug: str) -> None:
@@ -32,20 +32,20 @@ class Machine:
         self.namespace = namespace
         self.link = plug  #: name of its link at the bridge
 
-    def run(self, *argv: str) -> list[str]:
+    def wrap_command(self, *argv: str) -> list[str]:
         """Return the command that runs a program on this machine."""
         return ["ip", "netns", "exec", self.namespace, *argv]
 
-    def unplug(self) -> None:
+    def disconnect(self) -> None:
         """Disconnect the machine from the network; its processes keep running."""
-        _ip("link", "set", self.link, "down")
+        _run_ip("link", "set", self.link, "down")
 
-    def plug(self) -> None:
+    def reconnect(self) -> None:
         """Reconnect the machine to the network."""
-        _ip("link", "set", self.link, "up")
+        _run_ip("link", "set", self.link, "up")
 
 
-class Network:
+class SimulatedNetwork:
     """A context manager that creates the simulated machines and their network.
 
     Enter it before any thread is started.
@@ -57,31 +57,33 @@ class Network:
 
     def __init__(self, names: tuple[str, ...]) -> None:
         self.machines = {
-            name: Machine(
-                name, f"{_PREFIX}{11 + number}", f"axis{os.getpid()}{name}", f"plug-{name}"
+            name: SimulatedMachine(
+                name, f"{_ADDRESS_PREFIX}{11 + number}", f"axis{os.getpid()}{name}", f"plug-{name}"
             )
             for number, name in enumerate(names)
         }
 
     def __enter__(self) -> Self:
-        _forget_dead()
-        _leave_the_network_of_the_machine()
+        _remove_stale_namespaces()
+        _unshare_network()
         try:
-            _ip("link", "set", "lo", "up")
-            _ip("link", "add", _BRIDGE, "type", "bridge")
-            _ip("address", "add", f"{OUTSIDE}/24", "dev", _BRIDGE)
-            _ip("link", "set", _BRIDGE, "up")
+            _run_ip("link", "set", "lo", "up")
+            _run_ip("link", "add", _BRIDGE, "type", "bridge")
+            _run_ip("address", "add", f"{EXTERNAL_ADDRESS}/24", "dev", _BRIDGE)
+            _run_ip("link", "set", _BRIDGE, "up")
             for machine in self.machines.values():
                 namespace = machine.namespace
-                _ip("netns", "add", namespace)
-                _ip("link", "add", machine.link, "type", "veth", "peer", "eth0", "netns", namespace)
-                _ip("link", "set", machine.link, "master", _BRIDGE, "up")
+                _run_ip("netns", "add", namespace)
+                _run_ip(
+                    "link", "add", machine.link, "type", "veth", "peer", "eth0", "netns", namespace
+                )
+                _run_ip("link", "set", machine.link, "master", _BRIDGE, "up")
                 for arguments in (
                     ("address", "add", f"{machine.address}/24", "dev", "eth0"),
                     ("link", "set", "eth0", "up"),
                     ("link", "set", "lo", "up"),
                 ):
-                    _ip("-n", namespace, *arguments)
+                    _run_ip("-n", namespace, *arguments)
         except BaseException:
             self.__exit__(None, None, None)
             raise
@@ -94,10 +96,10 @@ class Network:
         _trace: TracebackType | None,
     ) -> None:
         for machine in self.machines.values():
-            _forget(machine.namespace)
+            _delete_namespace(machine.namespace)
 
 
-def _leave_the_network_of_the_machine() -> None:
+def _unshare_network() -> None:
     if sys.platform != "linux" or os.geteuid() != 0:
         raise AxisError(
             "chaos.no-network", reason="only root may make network namespaces, and only on Linux"
@@ -106,20 +108,20 @@ def _leave_the_network_of_the_machine() -> None:
         raise AxisError("chaos.no-network", reason=os.strerror(ctypes.get_errno()))
 
 
-def _forget_dead() -> None:
+def _remove_stale_namespaces() -> None:
     """Remove the namespaces of runs that were killed."""
     for path in Path("/run/netns").glob("axis[0-9]*m[0-9]"):
         owner = path.name.removeprefix("axis").rpartition("m")[0]
         if owner.isdigit() and not Path(f"/proc/{owner}").exists():
-            _forget(path.name)
+            _delete_namespace(path.name)
 
 
-def _forget(namespace: str) -> None:
+def _delete_namespace(namespace: str) -> None:
     arguments = ["ip", "netns", "delete", namespace]
     subprocess.run(arguments, capture_output=True, check=False)
 
 
-def _ip(*arguments: str) -> None:
+def _run_ip(*arguments: str) -> None:
     try:
         subprocess.run(["ip", *arguments], check=True, capture_output=True, text=True)
     except FileNotFoundError as error:

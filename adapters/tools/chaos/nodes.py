@@ -20,16 +20,16 @@ from time import monotonic, sleep
 from typing import Any, Final
 
 from adapters.tools.chaos.errors import ClusterError
-from adapters.tools.chaos.network import Machine
+from adapters.tools.chaos.network import SimulatedMachine
 from adapters.tools.servers.postgresql import find_postgresql
-from axis.operations.embedded.lease import Lease, Program
+from axis.operations.embedded.lease import ProgramSpec, ServerLease
 from axis.operations.embedded.rabbitmq import find_epmd, find_rabbitmq
 
-START_S: Final = 120.0
+START_TIMEOUT_S: Final = 120.0
 _PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-USER: Final = "axis"
+SERVER_USER: Final = "axis"
 
-_RABBITMQ: Final = """\
+_RABBITMQ_CONFIG: Final = """\
 listeners.tcp.default = {address}:5672
 default_user = {user}
 default_pass = {password}
@@ -43,7 +43,7 @@ cluster_formation.peer_discovery_backend = classic_config
 cluster_formation.target_cluster_size_hint = {count}
 net_ticktime = 10
 """
-_POSTGRESQL: Final = """\
+_POSTGRESQL_CONFIG: Final = """\
 listen_addresses = '{address}'
 port = 5432
 unix_socket_directories = ''
@@ -63,41 +63,43 @@ log_timezone = 'UTC'
 """
 
 
-def until(condition: Callable[[], bool], what: str, machine: Machine) -> None:
+def wait_for_condition(condition: Callable[[], bool], what: str, machine: SimulatedMachine) -> None:
     """Wait until the condition is true.
 
     Raises:
         ClusterError: the condition is still false after two minutes.
     """
-    end = monotonic() + START_S
+    end = monotonic() + START_TIMEOUT_S
     while not condition():
         if monotonic() > end:
-            raise ClusterError(what=what, machine=machine.name, reason=f"not in {START_S:.0f} s")
+            raise ClusterError(
+                what=what, machine=machine.name, reason=f"not in {START_TIMEOUT_S:.0f} s"
+            )
         sleep(0.1)
 
 
-class Node:
+class ServerNode:
     """A server on a simulated machine."""
 
     name = ""
     stop_signal = SIGTERM
 
-    def __init__(self, machine: Machine, folder: Path) -> None:
+    def __init__(self, machine: SimulatedMachine, folder: Path) -> None:
         self.machine = machine
         self.folder = folder
-        self._lease: Lease | None = None
+        self._lease: ServerLease | None = None
         folder.mkdir(parents=True, exist_ok=True)
 
     @property
     def is_running(self) -> bool:
         """Return whether the server's processes are running."""
-        return self._lease is not None and self._lease.is_kept()
+        return self._lease is not None and self._lease.is_keeper_running()
 
     def start(self) -> None:
         """Start the server on its existing data, without waiting until it is ready."""
-        self._lease = Lease.start(
+        self._lease = ServerLease.start(
             self.folder,
-            self._programs(),
+            self._list_programs(),
             server=f"{self.name} of {self.machine.name}",
             stop_signal=self.stop_signal,
             disposable=True,
@@ -115,12 +117,12 @@ class Node:
         if lease is not None:
             lease.stop()
 
-    def _programs(self) -> list[Program]:
+    def _list_programs(self) -> list[ProgramSpec]:
         raise NotImplementedError
 
-    def _program(self, *argv: str, env: dict[str, str]) -> Program:
-        return Program(
-            argv=self.machine.run(*argv),
+    def _build_program(self, *argv: str, env: dict[str, str]) -> ProgramSpec:
+        return ProgramSpec(
+            argv=self.machine.wrap_command(*argv),
             env=env,
             folder=str(self.folder),
             output=str(self.folder / "output.log"),
@@ -128,14 +130,14 @@ class Node:
 
     def _run(self, *argv: str, env: dict[str, str]) -> str:
         done = subprocess.run(
-            self.machine.run(*argv),
+            self.machine.wrap_command(*argv),
             env=env,
             cwd=self.folder,
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
             check=False,
-            timeout=START_S,
+            timeout=START_TIMEOUT_S,
         )
         if done.returncode:
             reason = (done.stderr or done.stdout).strip()[-400:]
@@ -143,13 +145,18 @@ class Node:
         return done.stdout
 
 
-class RabbitMQNode(Node):
+class RabbitMQNode(ServerNode):
     """A RabbitMQ cluster node that pauses while it is in a minority partition."""
 
     name = "RabbitMQ"
 
     def __init__(
-        self, machine: Machine, folder: Path, peers: Sequence[Machine], cookie: str, password: str
+        self,
+        machine: SimulatedMachine,
+        folder: Path,
+        peers: Sequence[SimulatedMachine],
+        cookie: str,
+        password: str,
     ) -> None:
         super().__init__(machine, folder)
         self._password = password
@@ -159,13 +166,13 @@ class RabbitMQNode(Node):
         secret.write_text(cookie)
         secret.chmod(0o400)
         nodes = "\n".join(
-            f"cluster_formation.classic_config.nodes.{number} = {_node(peer)}"
+            f"cluster_formation.classic_config.nodes.{number} = {_get_node_name(peer)}"
             for number, peer in enumerate(peers, 1)
         )
         (folder / "rabbitmq.conf").write_text(
-            _RABBITMQ.format(
+            _RABBITMQ_CONFIG.format(
                 address=machine.address,
-                user=USER,
+                user=SERVER_USER,
                 password=password,
                 nodes=nodes,
                 count=len(peers),
@@ -183,22 +190,28 @@ class RabbitMQNode(Node):
         except OSError:
             return False
 
-    def running_nodes(self) -> int:
+    def count_running_nodes(self) -> int:
         """Return the number of running cluster nodes as this node sees it."""
-        return len(json.loads(self.ctl("--formatter", "json", "cluster_status"))["running_nodes"])
+        return len(
+            json.loads(self.run_rabbitmqctl("--formatter", "json", "cluster_status"))[
+                "running_nodes"
+            ]
+        )
 
-    def ctl(self, *words: str) -> str:
+    def run_rabbitmqctl(self, *words: str) -> str:
         """Run ``rabbitmqctl`` and return its output."""
-        return self._run(str(find_rabbitmq() / "rabbitmqctl"), *words, env=self._environment())
+        return self._run(
+            str(find_rabbitmq() / "rabbitmqctl"), *words, env=self._build_environment()
+        )
 
-    def _programs(self) -> list[Program]:
-        env = self._environment()
+    def _list_programs(self) -> list[ProgramSpec]:
+        env = self._build_environment()
         return [
-            self._program(find_epmd(_PATH), env=env),
-            self._program(str(find_rabbitmq() / "rabbitmq-server"), env=env),
+            self._build_program(find_epmd(_PATH), env=env),
+            self._build_program(str(find_rabbitmq() / "rabbitmq-server"), env=env),
         ]
 
-    def _environment(self) -> dict[str, str]:
+    def _build_environment(self) -> dict[str, str]:
         folder = str(self.folder)
         return {
             "PATH": _PATH,
@@ -213,7 +226,7 @@ class RabbitMQNode(Node):
             "RABBITMQ_GENERATED_CONFIG_DIR": f"{folder}/data/generated",
             "RABBITMQ_LOG_BASE": f"{folder}/log",
             "RABBITMQ_MNESIA_BASE": f"{folder}/data",
-            "RABBITMQ_NODENAME": _node(self.machine),
+            "RABBITMQ_NODENAME": _get_node_name(self.machine),
             "RABBITMQ_PID_FILE": f"{folder}/rabbitmq.pid",
             "RABBITMQ_PLUGINS_EXPAND_DIR": f"{folder}/data/plugins",
             # One scheduler without busy waiting: three nodes share the cores of one machine.
@@ -222,21 +235,21 @@ class RabbitMQNode(Node):
         }
 
 
-def _node(machine: Machine) -> str:
+def _get_node_name(machine: SimulatedMachine) -> str:
     return f"axis@{machine.address}"
 
 
-class PostgreSQLNode(Node):
+class PostgreSQLNode(ServerNode):
     """A PostgreSQL server, either the primary or a standby."""
 
     name = "PostgreSQL"
     stop_signal = SIGINT  # fast shutdown
 
-    def __init__(self, machine: Machine, folder: Path, password: str) -> None:
+    def __init__(self, machine: SimulatedMachine, folder: Path, password: str) -> None:
         super().__init__(machine, folder)
         self.password = password
         self.data = folder / "data"
-        self._account = pwd.getpwnam("postgres" if _has("postgres") else "nobody")
+        self._account = pwd.getpwnam("postgres" if _has_os_account("postgres") else "nobody")
         os.chown(folder, self._account.pw_uid, self._account.pw_gid)
 
     def initialise(self) -> None:
@@ -245,9 +258,9 @@ class PostgreSQLNode(Node):
         secret.write_text(self.password)
         os.chown(secret, self._account.pw_uid, self._account.pw_gid)
         secret.chmod(0o600)
-        self._as_postgres(
+        self._run_as_postgres(
             "initdb",
-            *("--pgdata", str(self.data), "--username", USER, "--pwfile", str(secret)),
+            *("--pgdata", str(self.data), "--username", SERVER_USER, "--pwfile", str(secret)),
             *("--auth", "scram-sha-256", "--encoding", "UTF8", "--locale", "C"),
             "--data-checksums",
         )
@@ -256,29 +269,29 @@ class PostgreSQLNode(Node):
             rules.write("host replication all 10.77.0.0/24 scram-sha-256\n")
         self._configure()
 
-    def follow(self, primary: PostgreSQLNode) -> None:
+    def clone_primary(self, primary: PostgreSQLNode) -> None:
         """Copy the data of a primary to become its standby.
 
         This server must be stopped.
         """
         shutil.rmtree(self.data, ignore_errors=True)
-        self._as_postgres(
+        self._run_as_postgres(
             "pg_basebackup",
             *("--pgdata", str(self.data), "--write-recovery-conf", "--checkpoint", "fast"),
-            *("--dbname", self._conninfo(primary)),
+            *("--dbname", self._build_conninfo(primary)),
         )
         self._configure()
 
-    def turn_to(self, primary: PostgreSQLNode) -> None:
+    def switch_primary(self, primary: PostgreSQLNode) -> None:
         """Follow another primary from now on, keeping the existing data."""
-        self.execute(f"alter system set primary_conninfo = '{self._conninfo(primary)}'")
+        self.execute(f"alter system set primary_conninfo = '{self._build_conninfo(primary)}'")
         self.execute("select pg_reload_conf()")
 
     def promote(self) -> None:
         """Promote this standby to primary and wait until the promotion is complete."""
         self.execute("select pg_promote(true, 60)")
 
-    def demand_copies(self, standbys: Sequence[PostgreSQLNode]) -> None:
+    def require_sync_replication(self, standbys: Sequence[PostgreSQLNode]) -> None:
         """Make each COMMIT wait for one of ``standbys``, or for none if the list is empty."""
         names = ", ".join(standby.machine.name for standby in standbys)
         setting = f"ANY 1 ({names})" if standbys else ""
@@ -293,7 +306,7 @@ class PostgreSQLNode(Node):
             return False
         return True
 
-    def streaming(self) -> set[str]:
+    def list_streaming_standbys(self) -> set[str]:
         """Return the names of the standbys in the replication state ``streaming``."""
         return {
             str(name)
@@ -302,7 +315,7 @@ class PostgreSQLNode(Node):
             )
         }
 
-    def received(self) -> int:
+    def get_received_position(self) -> int:
         """Return the WAL position, in bytes, up to which this standby has received the log."""
         ((bytes_,),) = self.execute(
             "select pg_wal_lsn_diff(coalesce(pg_last_wal_receive_lsn(),"
@@ -321,7 +334,7 @@ class PostgreSQLNode(Node):
         try:
             with psycopg.connect(
                 host=self.machine.address,
-                user=USER,
+                user=SERVER_USER,
                 password=self.password,
                 dbname="postgres",
                 autocommit=True,
@@ -334,20 +347,25 @@ class PostgreSQLNode(Node):
                 what="PostgreSQL", machine=self.machine.name, reason=str(error).strip()
             ) from error
 
-    def _conninfo(self, primary: PostgreSQLNode) -> str:
+    def _build_conninfo(self, primary: PostgreSQLNode) -> str:
         return (
-            f"host={primary.machine.address} user={USER} password={self.password}"
+            f"host={primary.machine.address} user={SERVER_USER} password={self.password}"
             f" dbname=postgres application_name={self.machine.name} connect_timeout=3"
         )
 
     def _configure(self) -> None:
         with (self.data / "postgresql.conf").open("a") as configuration:
-            configuration.write(_POSTGRESQL.format(address=self.machine.address))
+            configuration.write(_POSTGRESQL_CONFIG.format(address=self.machine.address))
 
-    def _as_postgres(self, program: str, *arguments: str) -> None:
-        self._run(*self._as_account(), str(find_postgresql() / program), *arguments, env=_ENVIRONMENT)
+    def _run_as_postgres(self, program: str, *arguments: str) -> None:
+        self._run(
+            *self._build_setpriv_prefix(),
+            str(find_postgresql() / program),
+            *arguments,
+            env=_ENVIRONMENT,
+        )
 
-    def _as_account(self) -> list[str]:
+    def _build_setpriv_prefix(self) -> list[str]:
         account = self._account
         return [
             "setpriv",
@@ -356,17 +374,22 @@ class PostgreSQLNode(Node):
             "--clear-groups",
         ]
 
-    def _programs(self) -> list[Program]:
+    def _list_programs(self) -> list[ProgramSpec]:
         # A killed postmaster leaves this file; the keeper has ensured that none still runs.
         (self.data / "postmaster.pid").unlink(missing_ok=True)
-        arguments = [*self._as_account(), str(find_postgresql() / "postgres"), "-D", str(self.data)]
-        return [self._program(*arguments, env=_ENVIRONMENT)]
+        arguments = [
+            *self._build_setpriv_prefix(),
+            str(find_postgresql() / "postgres"),
+            "-D",
+            str(self.data),
+        ]
+        return [self._build_program(*arguments, env=_ENVIRONMENT)]
 
 
 _ENVIRONMENT: Final = {"PATH": _PATH, "LANG": "C", "LC_ALL": "C", "TZ": "UTC"}
 
 
-def _has(account: str) -> bool:
+def _has_os_account(account: str) -> bool:
     try:
         pwd.getpwnam(account)
     except KeyError:
@@ -374,6 +397,6 @@ def _has(account: str) -> bool:
     return True
 
 
-def new_secret() -> str:
+def generate_password() -> str:
     """Return a random password."""
     return secrets.token_hex(12)

@@ -20,38 +20,40 @@ from sqlalchemy.exc import SQLAlchemyError
 from adapters.tools.chaos.gateway_client import (
     GatewayClient,
     GatewayUnavailableError,
-    UnexpectedAnswerError,
+    UnexpectedResponseError,
 )
-from adapters.tools.chaos.installation import SENDER_SYSTEM, SYSTEMS, Installation
-from adapters.tools.chaos.packages import GroundTruth, PackageWriter, SentPackage
-from axis.broker.connection import GONE, connected, open_channel
+from adapters.tools.chaos.installation import RECEIVING_SYSTEMS, SENDER_SYSTEM, ChaosInstallation
+from adapters.tools.chaos.packages import GroundTruth, RandomPackageGenerator, SentPackage
+from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection
 from axis.broker.consumer import BatchConsumer
 from axis.broker.notices import DeliveryNotice, parse_notice
-from axis.broker.publisher import Publisher
-from axis.broker.topology import declare_system_queues, declare_topology, system_queue
-from axis.delivery.ids import package_id_of
-from axis.delivery.lanes import Lane
-from axis.directory.values import ReceivesBy
-from axis.errors import AxisError, Fault
-from axis.services.deliveries.mailbox import confirm, fetch
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import declare_system_queues, declare_topology, get_system_queue
+from axis.delivery.ids import derive_package_id
+from axis.delivery.lanes import PriorityLane
+from axis.directory.values import ReceiveMethod
+from axis.errors import AxisError, FaultCategory
+from axis.services.deliveries.mailbox import confirm_delivery, fetch_delivery
 from axis.services.installation.resources import open_sealer
-from axis.services.packages.intake import submit
-from axis.store.bodies import open_bodies
+from axis.services.packages.intake import submit_package
+from axis.store.bodies import open_configured_body_store
 from axis.store.engine import transaction
-from axis.store.packages import package_by_id
+from axis.store.packages import find_package
 
 
-class Offices:
+class ChaosOfficeSimulator:
     """A simulator of the sending office and all receiving systems in a fault test."""
 
-    def __init__(self, installation: Installation, *, rate: float, chance: random.Random) -> None:
+    def __init__(
+        self, installation: ChaosInstallation, *, rate: float, chance: random.Random
+    ) -> None:
         self.truth = GroundTruth()
         self._installation = installation
         self._rate = rate
         self._chance = chance
-        self._writer = PackageWriter(signer=installation.signer, chance=chance)
+        self._writer = RandomPackageGenerator(signer=installation.signer, chance=chance)
         self._gateways = cycle(installation.gateways)
-        self._bodies = open_bodies(installation.settings)
+        self._bodies = open_configured_body_store(installation.settings)
         self._sealer = open_sealer(installation.settings)
 
     async def send(self, stop: asyncio.Event) -> None:
@@ -70,29 +72,29 @@ class Offices:
         """Try once to submit each package, half over HTTP and half over AMQP."""
         await asyncio.gather(
             self._submit_by_http([package for package in packages if package.digest[0] % 2]),
-            self._submit_by_bus([package for package in packages if not package.digest[0] % 2]),
+            self._submit_by_amqp([package for package in packages if not package.digest[0] % 2]),
         )
 
     async def _submit_by_http(self, packages: list[SentPackage]) -> None:
-        client = self._gateway_client(SENDER_SYSTEM)
+        client = self._create_gateway_client(SENDER_SYSTEM)
         try:
             for package in packages:
                 package.tries += 1
                 answer = await client.submit(package.body)
                 if answer is not None:
-                    self._note_answer(package, accepted=answer)
+                    self._record_verdict(package, accepted=answer)
                     self.truth.by_http += 1
         except GatewayUnavailableError:
             self.truth.outages += 1
-        except UnexpectedAnswerError as error:
+        except UnexpectedResponseError as error:
             self.truth.wrong.append(str(error))
         finally:
             await client.close()
 
-    def _gateway_client(self, system_id: str) -> GatewayClient:
+    def _create_gateway_client(self, system_id: str) -> GatewayClient:
         return GatewayClient(next(self._gateways), self._installation.tokens[system_id])
 
-    def _note_answer(self, package: SentPackage, *, accepted: bool) -> None:
+    def _record_verdict(self, package: SentPackage, *, accepted: bool) -> None:
         """Record a verdict, and report it if it is wrong or contradicts an earlier one."""
         if accepted != bool(package.to) or package.accepted not in {None, accepted}:
             self.truth.wrong.append(
@@ -100,19 +102,22 @@ class Offices:
             )
         package.accepted = accepted
 
-    async def _submit_by_bus(self, packages: list[SentPackage]) -> None:
+    async def _submit_by_amqp(self, packages: list[SentPackage]) -> None:
         if not packages:
             return
         amqp = self._installation.settings.amqp
         try:
-            async with asyncio.timeout(20), connected(amqp.url, name="soak door") as connection:
+            async with (
+                asyncio.timeout(20),
+                open_connection(amqp.url, name="soak door") as connection,
+            ):
                 channel = await open_channel(connection, confirms=True)
                 await declare_topology(channel)
-                publisher = Publisher(channel, window=50, timeout_s=5)
+                publisher = NoticePublisher(channel, window=50, timeout_s=5)
                 for package in packages:
                     package.tries += 1
-                    await submit(
-                        _pieces(package.body),
+                    await submit_package(
+                        _stream_body(package.body),
                         system_id=SENDER_SYSTEM,
                         door="soak",
                         now=datetime.now(UTC),
@@ -120,53 +125,57 @@ class Offices:
                         publisher=publisher,
                         max_bytes=1 << 26,
                     )
-        except (AxisError, *GONE, TimeoutError, OSError) as error:
-            self._forgive(error)
+        except (AxisError, *CONNECTION_ERRORS, TimeoutError, OSError) as error:
+            self._record_outage(error)
 
-    async def collect(self, stop: asyncio.Event) -> None:
+    async def collect_verdicts(self, stop: asyncio.Event) -> None:
         """Poll for verdicts and resend the packages without one, until ``stop`` is set."""
         while not stop.is_set():
             await asyncio.sleep(4)
-            await self.look_once()
+            await self.poll_verdicts()
 
-    async def look_once(self) -> int:
+    async def poll_verdicts(self) -> int:
         """Poll once for verdicts, resend packages without one, and return their number."""
         missing = [package for package in self.truth.sent.values() if package.accepted is None]
         try:
-            await asyncio.to_thread(self._read_answers, missing)
+            await asyncio.to_thread(self._read_verdicts, missing)
         except (AxisError, SQLAlchemyError) as error:
-            self._forgive(error)
+            self._record_outage(error)
         left = [package for package in missing if package.accepted is None]
         if left:
             await self.submit(left[:200])
         return len(left)
 
-    def _read_answers(self, packages: list[SentPackage]) -> None:
+    def _read_verdicts(self, packages: list[SentPackage]) -> None:
         with transaction(self._installation.engine) as connection:
             for package in packages:
-                recorded = package_by_id(connection, package_id_of(SENDER_SYSTEM, package.digest))
+                recorded = find_package(
+                    connection, derive_package_id(SENDER_SYSTEM, package.digest)
+                )
                 if recorded is not None:
-                    self._note_answer(package, accepted=recorded.accepted)
+                    self._record_verdict(package, accepted=recorded.accepted)
 
     async def receive(self, system_id: str, stop: asyncio.Event) -> None:
         """Receive the deliveries of a system until ``stop`` is set."""
-        if SYSTEMS[system_id][1] is not ReceivesBy.AMQP:
+        if RECEIVING_SYSTEMS[system_id][1] is not ReceiveMethod.AMQP:
             await self._fetch_all(system_id, stop)
             return
         while not stop.is_set():
             try:
                 await self._consume(system_id, stop)
-            except (AxisError, SQLAlchemyError, *GONE, OSError, TimeoutError) as error:
-                self._forgive(error)
+            except (AxisError, SQLAlchemyError, *CONNECTION_ERRORS, OSError, TimeoutError) as error:
+                self._record_outage(error)
                 await asyncio.sleep(0.5)
 
     async def _fetch_all(self, system_id: str, stop: asyncio.Event) -> None:
         """Fetch a system's deliveries over HTTP, as listed by its mailbox or its webhook."""
-        is_pushed = SYSTEMS[system_id][1] is ReceivesBy.WEBHOOK
-        pushed, client = self._installation.endpoint.pushed, self._gateway_client(system_id)
+        is_pushed = RECEIVING_SYSTEMS[system_id][1] is ReceiveMethod.WEBHOOK
+        pushed, client = self._installation.endpoint.pushed, self._create_gateway_client(system_id)
         while not stop.is_set():
             try:
-                for delivery_id in list(pushed) if is_pushed else await client.waiting():
+                for delivery_id in (
+                    list(pushed) if is_pushed else await client.list_pending_deliveries()
+                ):
                     body = await client.fetch(delivery_id)
                     if body is not None:
                         self._register(system_id, delivery_id, body)
@@ -175,45 +184,49 @@ class Offices:
             except GatewayUnavailableError:
                 self.truth.outages += 1
                 await client.close()
-                client = self._gateway_client(system_id)  # the next gateway, if there are several
-            except UnexpectedAnswerError as error:
+                client = self._create_gateway_client(
+                    system_id
+                )  # the next gateway, if there are several
+            except UnexpectedResponseError as error:
                 self.truth.wrong.append(str(error))
             await asyncio.sleep(0.3)
         await client.close()
 
     async def _consume(self, system_id: str, stop: asyncio.Event) -> None:
         """Consume notices, acknowledging each after its delivery is fetched and confirmed."""
-        async with connected(self._installation.settings.amqp.url, name=system_id) as connection:
+        async with open_connection(
+            self._installation.settings.amqp.url, name=system_id
+        ) as connection:
             channel = await open_channel(connection, confirms=False)
             await declare_topology(channel)
             await declare_system_queues(channel, [system_id])
             lanes = []
-            for lane in Lane:
+            for lane in PriorityLane:
                 channel_of_lane = await open_channel(connection, confirms=False)
                 lanes.append(
-                    BatchConsumer(channel_of_lane, system_queue(system_id, lane), prefetch=20)
+                    BatchConsumer(channel_of_lane, get_system_queue(system_id, lane), prefetch=20)
                 )
                 await lanes[-1].start()
             while not stop.is_set():
                 for consumer in lanes:
-                    taken = await consumer.take(timeout_s=0.2)
+                    taken = await consumer.get_message(timeout_s=0.2)
                     if taken is None:
                         continue
                     notice = parse_notice(taken.body, queue=system_id)
                     assert isinstance(notice, DeliveryNotice)  # noqa: S101
-                    await asyncio.to_thread(self._keep, system_id, notice.delivery_id)
+                    await asyncio.to_thread(self._fetch_and_confirm, system_id, notice.delivery_id)
                     await consumer.acknowledge_one(taken)
 
-    def _keep(self, system_id: str, delivery_id: UUID) -> None:
+    def _fetch_and_confirm(self, system_id: str, delivery_id: UUID) -> None:
         facts = {"delivery_id": delivery_id, "system_id": system_id, "now": datetime.now(UTC)}
         try:
-            _, body = fetch(self._installation.engine, self._bodies, self._sealer, **facts)  # type: ignore[arg-type]
+            _, body = fetch_delivery(self._installation.engine, self._bodies, self._sealer, **facts)  # type: ignore[arg-type]
         except AxisError as error:
             if error.code == "delivery.over":
                 return  # recalled in the meantime: ignore the notice
             raise
         self._register(system_id, delivery_id, body)
-        confirm(self._installation.engine, self._sealer, **facts)  # type: ignore[arg-type]
+        confirm_delivery(self._installation.engine, self._sealer, **facts)  # type: ignore[arg-type]
 
     def _register(self, system_id: str, delivery_id: UUID, body: bytes) -> None:
         """Record a received delivery once, and count any duplicates."""
@@ -223,12 +236,12 @@ class Offices:
         self.truth.seen.add(delivery_id)
         self.truth.kept[system_id, hashlib.sha256(body).digest()] += 1
 
-    def _forgive(self, error: BaseException) -> None:
+    def _record_outage(self, error: BaseException) -> None:
         """Count an error as an outage, and report it if it is an unexpected axis error."""
         self.truth.outages += 1
-        if isinstance(error, AxisError) and error.fault is not Fault.OUTAGE:
+        if isinstance(error, AxisError) and error.fault is not FaultCategory.OUTAGE:
             self.truth.wrong.append(str(error))
 
 
-async def _pieces(body: bytes) -> AsyncIterator[bytes]:
+async def _stream_body(body: bytes) -> AsyncIterator[bytes]:
     yield body

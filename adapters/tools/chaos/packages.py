@@ -9,15 +9,15 @@ from dataclasses import dataclass, field
 from typing import Final
 from uuid import UUID
 
-from adapters.tools.chaos.installation import SENDER, SYSTEMS
+from adapters.tools.chaos.installation import RECEIVING_SYSTEMS, SENDER_CODE
 from adapters.tools.chaos.reform import COMMUNES
-from adapters.tools.documents import document
-from axis.envelope.package import parse
-from axis.envelope.values import Business, BusinessType, DocumentEnvelope, DocumentId
-from axis.envelope.writer import encode
-from axis.trust.sign import Signer, sign
+from adapters.tools.documents import build_document_envelope
+from axis.envelope.package import parse_package
+from axis.envelope.values import BusinessInfo, BusinessType, DocumentEnvelope, DocumentId
+from axis.envelope.writer import encode_package
+from axis.trust.sign import Signer, sign_package
 
-CODE_OF: Final = {code: system for system, (code, _) in SYSTEMS.items()}
+SYSTEM_BY_CODE: Final = {code: system for system, (code, _) in RECEIVING_SYSTEMS.items()}
 
 
 @dataclass(slots=True)
@@ -50,7 +50,7 @@ class GroundTruth:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PackageWriter:
+class RandomPackageGenerator:
     """A generator of random test packages, including truncated packages and recalls.
 
     The packages are addressed to ministries or to a commune.
@@ -65,7 +65,7 @@ class PackageWriter:
         if number and chance.random() < 0.02:
             whole = chance.choice(list(truth.sent.values())).body
             return SentPackage(body=whole[: len(whole) - 1 - number % 50], to=())
-        to = tuple(chance.sample(sorted(CODE_OF), chance.choice((1, 1, 2, 3, 6))))
+        to = tuple(chance.sample(sorted(SYSTEM_BY_CODE), chance.choice((1, 1, 2, 3, 6))))
         if chance.random() < 0.25:
             to = (
                 chance.choice(COMMUNES),
@@ -74,23 +74,25 @@ class PackageWriter:
         if number and chance.random() < 0.03:
             packages = [p for p in truth.sent.values() if p.to and p.recalls is None]
             recalled = packages[-1] if packages else None
-        business = Business()
+        business = BusinessInfo()
         if recalled is not None:
             to = recalled.to
-            business = Business(
+            business = BusinessInfo(
                 doc_type=BusinessType.RECALL,
-                document_id=_document_id(recalled.body),
+                document_id=_parse_document_id(recalled.body),
             )
         priority = chance.choice((0, 0, 0, 1))
-        envelope = document(number, SENDER, to, priority=priority, business=business)
+        envelope = build_document_envelope(
+            number, SENDER_CODE, to, priority=priority, business=business
+        )
         content = chance.randbytes(chance.choice((1_000, 10_000, 60_000)))
-        body = sign(encode(envelope, {"1": content}), self.signer)
+        body = sign_package(encode_package(envelope, {"1": content}), self.signer)
         return SentPackage(
             body=body, to=to, recalls=recalled.digest if recalled is not None else None
         )
 
 
-def _document_id(body: bytes) -> DocumentId:
-    envelope = parse(body).envelope
+def _parse_document_id(body: bytes) -> DocumentId:
+    envelope = parse_package(body).envelope
     assert isinstance(envelope, DocumentEnvelope)  # noqa: S101
     return envelope.document_id

@@ -16,10 +16,10 @@ from typing import Any, Final, Self
 
 #: The CommandComplete message of PostgreSQL's protocol for a COMMIT.
 COMMIT_COMPLETE: Final = b"C\x00\x00\x00\x0bCOMMIT\x00"
-_PIECE: Final = 65536
+_CHUNK_BYTES: Final = 65536
 
 
-class Mode(StrEnum):
+class ProxyMode(StrEnum):
     """The forwarding mode of the fault-injecting proxy."""
 
     PASS = "pass"  # noqa: S105
@@ -28,7 +28,7 @@ class Mode(StrEnum):
 
 
 @dataclass(slots=True)
-class Seen:
+class ProxyCounters:
     """The counters of a proxy, which prove that a fault really happened."""
 
     connections: int = 0
@@ -37,16 +37,16 @@ class Seen:
     lost_commits: int = 0  #: dropped responses to COMMIT
 
 
-class Proxy:
+class FaultInjectingProxy:
     """A local TCP proxy that can inject network faults.
 
     It forwards ``127.0.0.1:port`` to the local port that ``target`` returns for each connection.
     """
 
     def __init__(self, target: Callable[[], int]) -> None:
-        self.seen = Seen()
+        self.seen = ProxyCounters()
         self.port = 0
-        self.mode = Mode.PASS
+        self.mode = ProxyMode.PASS
         self._target = target
         self._lose_commit = False
         self._writers: set[asyncio.StreamWriter] = set()
@@ -56,7 +56,7 @@ class Proxy:
 
     def __enter__(self) -> Self:
         self._thread.start()
-        self._call(self._listen())
+        self._run_in_loop(self._listen())
         return self
 
     def __exit__(
@@ -65,17 +65,17 @@ class Proxy:
         _error: BaseException | None,
         _trace: TracebackType | None,
     ) -> None:
-        self._call(self._close())
+        self._run_in_loop(self._close())
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
 
-    def cut(self) -> int:
+    def reset_connections(self) -> int:
         """Reset all connections and return their number."""
-        count: int = self._call(self._cut())
+        count: int = self._run_in_loop(self._reset_connections())
         return count
 
-    def lose_next_commit(self) -> None:
+    def drop_next_commit_response(self) -> None:
         """Let the next COMMIT take effect, but reset the connection before the response."""
         self._lose_commit = True
 
@@ -86,13 +86,13 @@ class Proxy:
     async def _close(self) -> None:
         if self._server is not None:
             self._server.close()
-        await self._cut()
+        await self._reset_connections()
         tasks = [task for task in asyncio.all_tasks() if task is not asyncio.current_task()]
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
-    async def _cut(self) -> int:
+    async def _reset_connections(self) -> int:
         count = len(self._writers) // 2
         self.seen.cut += count
         for writer in list(self._writers):
@@ -109,8 +109,8 @@ class Proxy:
         self._writers |= {writer, far_writer}
         try:
             await asyncio.gather(
-                self._pump(reader, far_writer, from_server=False),
-                self._pump(far_reader, writer, from_server=True),
+                self._forward_stream(reader, far_writer, from_server=False),
+                self._forward_stream(far_reader, writer, from_server=True),
             )
         except asyncio.CancelledError:
             return  # the proxy is closing
@@ -119,12 +119,14 @@ class Proxy:
             for connection in (writer, far_writer):
                 connection.transport.abort()
 
-    async def _pump(
+    async def _forward_stream(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, *, from_server: bool
     ) -> None:
         with suppress(OSError, asyncio.IncompleteReadError):
-            while chunk := await reader.read(_PIECE):
-                if self.mode is Mode.BLACKHOLE or (self.mode is Mode.DEAF and from_server):
+            while chunk := await reader.read(_CHUNK_BYTES):
+                if self.mode is ProxyMode.BLACKHOLE or (
+                    self.mode is ProxyMode.DEAF and from_server
+                ):
                     self.seen.swallowed_bytes += len(chunk)
                     continue
                 if from_server and self._lose_commit and COMMIT_COMPLETE in chunk:
@@ -135,5 +137,5 @@ class Proxy:
                 await writer.drain()
         writer.transport.abort()
 
-    def _call(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+    def _run_in_loop(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         return asyncio.run_coroutine_threadsafe(coroutine, self._loop).result(30)

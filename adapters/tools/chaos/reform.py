@@ -15,16 +15,16 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.directory.reorganisations import Act, Successor
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
-from axis.directory.values import SuccessionKind, micros
-from axis.store.directory_changes import change_directory
+from axis.directory.values import SuccessionKind, to_micros
+from axis.store.directory_changes import update_directory
 
 COMMUNES: Final = tuple(f"000.{n // 100:02d}.{n % 100:02d}.H57" for n in range(1, 101))
 
 
 @dataclass(slots=True)
-class Reform:
+class ReorganisationSimulator:
     """A simulator of commune reorganisations that tracks open communes and successors."""
 
     systems: Mapping[str, str]  #: commune → the system that served it at the start
@@ -34,7 +34,7 @@ class Reform:
     def __post_init__(self) -> None:
         self.open = list(self.systems)
 
-    def happen(self, engine: sa.Engine, chance: random.Random) -> None:
+    def reorganise_commune(self, engine: sa.Engine, chance: random.Random) -> None:
         """Merge a commune into another, or split it between two, effective now.
 
         Raises:
@@ -50,15 +50,15 @@ class Reform:
         now = datetime.now(UTC)
         is_split = kind is SuccessionKind.SPLIT
         successors = (successor, other) if is_split else (successor,)
-        reorganisation = Act(
+        reorganisation = OfficeReorganisation(
             kind=kind,
             old=(ended,),
-            at=micros(now),
+            at=to_micros(now),
             legal_basis="soak",
-            new=tuple(Successor(code=code) for code in successors),
+            new=tuple(SuccessorOffice(code=code) for code in successors),
             default=successor if is_split else "",
         )
-        change_directory(
+        update_directory(
             engine,
             lambda directory: plan_reorganisation(directory, [reorganisation], source="soak"),
             kind="succession",
@@ -66,7 +66,7 @@ class Reform:
             at=now,
         )
 
-    def may_serve(self, code: str) -> set[str]:
+    def list_possible_systems(self, code: str) -> set[str]:
         """Return the systems that may have received a document for this commune."""
         systems = {self.systems[code]}
         while code in self.after:

@@ -16,45 +16,45 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
-from adapters.tools.chaos.faults import FAULTS
+from adapters.tools.chaos.faults import SOAK_FAULTS
 from adapters.tools.chaos.installation import (
-    SYSTEMS,
-    Installation,
+    RECEIVING_SYSTEMS,
+    ChaosInstallation,
     SoakInstallation,
-    running_installation,
+    run_soak_installation,
 )
-from adapters.tools.chaos.offices import Offices
-from adapters.tools.chaos.packages import CODE_OF
-from adapters.tools.chaos.proxy import Mode
-from axis.broker.connection import connected, open_channel
+from adapters.tools.chaos.offices import ChaosOfficeSimulator
+from adapters.tools.chaos.packages import SYSTEM_BY_CODE
+from adapters.tools.chaos.proxy import ProxyMode
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.topology import (
     PARKED_QUEUE,
     UNROUTED_QUEUE,
     declare_system_queues,
     declare_topology,
-    intake_queue,
-    system_queue,
+    get_intake_queue,
+    get_system_queue,
 )
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError
-from axis.ledger.merkle import leaf_hash
-from axis.services.audit.consistency import check
+from axis.ledger.merkle import hash_leaf
+from axis.services.audit.consistency import check_consistency
 from axis.services.installation.resources import open_sealer
-from axis.store.bodies import open_bodies
+from axis.store.bodies import open_configured_body_store
 from axis.store.engine import transaction
-from axis.store.ledger import entries_between, head_size, latest_log
+from axis.store.ledger import find_latest_log, find_log_size, list_entries_in_range
 
 #: Time limit for the axis to finish all work after the last fault.
-HEALING_S: Final = 180.0
+RECOVERY_TIMEOUT_S: Final = 180.0
 #: Time limit for all queues to have a leader after the last fault.
-LEADER_S: Final = 30.0
+LEADER_TIMEOUT_S: Final = 30.0
 #: How often a kind of fault is tried until it really happens.
-_TRIES: Final = 4
-_UNFINISHED: Final = ("held", "routed", "fetched", "parked")
+_MAX_FAULT_ATTEMPTS: Final = 4
+_UNFINISHED_STATES: Final = ("held", "routed", "fetched", "parked")
 
 
 @dataclass(slots=True)
-class Report:
+class SoakReport:
     """The results of a soak test."""
 
     seed: int
@@ -69,7 +69,7 @@ class Report:
         """The overall result, PASS or FAIL, or INVALID if a kind of fault never happened."""
         if self.wrong:
             return "FAIL"
-        return "INVALID" if set(FAULTS) - set(self.faults) else "PASS"
+        return "INVALID" if set(SOAK_FAULTS) - set(self.faults) else "PASS"
 
     def to_json(self) -> dict[str, Any]:
         """Return the report as a JSON object."""
@@ -84,7 +84,7 @@ class Report:
         }
 
 
-def soak(
+def run_soak_test(
     home: Path,
     *,
     minutes: float,
@@ -92,47 +92,51 @@ def soak(
     rate: float,
     pause_s: tuple[float, float] = (2.0, 8.0),
     say: Callable[[str], None] = lambda _line: None,
-) -> Report:
+) -> SoakReport:
     """Run the soak test for ``minutes``, wait for recovery, and evaluate the results.
 
     Raises:
         NoRabbitMQError, NoPostgreSQLError: the server is not installed.
     """
     rng = random.Random(seed)  # noqa: S311  not used for security
-    report = Report(seed=seed, minutes=minutes)
-    with running_installation(home) as installation:
-        offices = Offices(installation, rate=rate, chance=random.Random(seed + 1))  # noqa: S311
-        asyncio.run(_run(installation, offices, report, minutes, rng, pause_s, say))
-        evaluate(installation, offices, report)
+    report = SoakReport(seed=seed, minutes=minutes)
+    with run_soak_installation(home) as installation:
+        offices = ChaosOfficeSimulator(installation, rate=rate, chance=random.Random(seed + 1))  # noqa: S311
+        asyncio.run(
+            _run_faults_under_load(installation, offices, report, minutes, rng, pause_s, say)
+        )
+        evaluate_run(installation, offices, report)
     return report
 
 
-async def _run(
+async def _run_faults_under_load(
     installation: SoakInstallation,
-    offices: Offices,
-    report: Report,
+    offices: ChaosOfficeSimulator,
+    report: SoakReport,
     minutes: float,
     chance: random.Random,
     pause_s: tuple[float, float],
     say: Callable[[str], None],
 ) -> None:
     sending, receiving = asyncio.Event(), asyncio.Event()
-    supervising = asyncio.create_task(_mend(installation, receiving))
+    supervising = asyncio.create_task(_restart_dead_processes(installation, receiving))
     senders = [
         asyncio.create_task(offices.send(sending)),
-        asyncio.create_task(offices.collect(sending)),
+        asyncio.create_task(offices.collect_verdicts(sending)),
     ]
-    receivers = [asyncio.create_task(offices.receive(name, receiving)) for name in SYSTEMS]
+    receivers = [
+        asyncio.create_task(offices.receive(name, receiving)) for name in RECEIVING_SYSTEMS
+    ]
     receivers.append(asyncio.create_task(installation.endpoint.serve(receiving)))
     until = time.monotonic() + minutes * 60
     # Every kind of fault once in random order, then random ones.
-    schedule = chance.sample(sorted(FAULTS), len(FAULTS))
+    schedule = chance.sample(sorted(SOAK_FAULTS), len(SOAK_FAULTS))
     while time.monotonic() < until or schedule:
         await asyncio.sleep(chance.uniform(*pause_s))
-        name = schedule.pop() if schedule else chance.choice(sorted(FAULTS))
-        happened = await asyncio.to_thread(FAULTS[name], installation, chance)
+        name = schedule.pop() if schedule else chance.choice(sorted(SOAK_FAULTS))
+        happened = await asyncio.to_thread(SOAK_FAULTS[name], installation, chance)
         (report.faults if happened else report.failed_faults)[name] += 1
-        if not report.faults[name] and report.failed_faults[name] < _TRIES:
+        if not report.faults[name] and report.failed_faults[name] < _MAX_FAULT_ATTEMPTS:
             schedule.insert(0, name)  # hidden by the effects of the previous fault; retry it
         say(f"{name}: {'yes' if happened else 'NO'}; {len(offices.truth.sent)} sent")
         for task in (*senders, *receivers, supervising):
@@ -140,53 +144,59 @@ async def _run(
                 task.result()  # an exception in a simulated office is a bug of this test
     sending.set()
     await asyncio.gather(*senders)
-    await _recover(installation, offices, report, say)
+    await _wait_for_recovery(installation, offices, report, say)
     receiving.set()
     await asyncio.gather(*receivers)
     supervising.cancel()
     await asyncio.gather(supervising, return_exceptions=True)
-    report.figures["parked_notices"], report.figures["unrouted_notices"] = await count_set_aside(
-        installation
-    )
+    (
+        report.figures["parked_notices"],
+        report.figures["unrouted_notices"],
+    ) = await count_parked_and_unrouted(installation)
 
 
-async def _recover(
-    installation: SoakInstallation, offices: Offices, report: Report, say: Callable[[str], None]
+async def _wait_for_recovery(
+    installation: SoakInstallation,
+    offices: ChaosOfficeSimulator,
+    report: SoakReport,
+    say: Callable[[str], None],
 ) -> None:
     """Wait until the axis has finished all pending work by itself.
 
     The only intervention is to restart RabbitMQ if a kill left a queue without a leader, as an
     operator would. This is checked first, and the time limit starts afterwards.
     """
-    installation.amqp.mode = installation.database.mode = Mode.PASS
+    installation.amqp.mode = installation.database.mode = ProxyMode.PASS
     began = time.monotonic()
-    restarted = not await all_queues_answer(installation)
+    restarted = not await are_all_queues_available(installation)
     if restarted:
         say("a queue has no leader: RabbitMQ is started again")
         await asyncio.to_thread(installation.rabbitmq.kill)
         await asyncio.to_thread(installation.rabbitmq.start)
-    until = time.monotonic() + HEALING_S
+    until = time.monotonic() + RECOVERY_TIMEOUT_S
     while time.monotonic() < until:
-        left = await offices.look_once()
+        left = await offices.poll_verdicts()
         waiting = await asyncio.to_thread(count_unfinished, installation)
         if not left and waiting == 0:
             break
         say(f"healing: {left} without an answer, {waiting} not done")
         await asyncio.sleep(2)
     else:
-        report.wrong.append(f"the work was not finished {HEALING_S:.0f} s after the last fault")
+        report.wrong.append(
+            f"the work was not finished {RECOVERY_TIMEOUT_S:.0f} s after the last fault"
+        )
     report.figures["healing_s"] = round(time.monotonic() - began, 1)
     report.figures["rabbitmq_restarted"] = int(restarted)
 
 
-async def _mend(installation: SoakInstallation, stop: asyncio.Event) -> None:
+async def _restart_dead_processes(installation: SoakInstallation, stop: asyncio.Event) -> None:
     """Restart processes that died, as ``axis serve`` does."""
     while not stop.is_set():
-        installation.supervisor.mend()
+        installation.supervisor.restart_exited()
         await asyncio.sleep(0.2)
 
 
-def count_unfinished(installation: Installation) -> int | None:
+def count_unfinished(installation: ChaosInstallation) -> int | None:
     """Return the number of open deliveries and unsequenced ledger entries.
 
     The result is None if the database does not respond.
@@ -207,19 +217,21 @@ def count_unfinished(installation: Installation) -> int | None:
         return None
 
 
-async def all_queues_answer(installation: SoakInstallation) -> bool:
+async def are_all_queues_available(installation: SoakInstallation) -> bool:
     """Return whether all queues respond, which a quorum queue without a leader does not."""
-    queues = [intake_queue(lane) for lane in Lane]
-    queues += [system_queue(system, lane) for system in SYSTEMS for lane in Lane]
+    queues = [get_intake_queue(lane) for lane in PriorityLane]
+    queues += [
+        get_system_queue(system, lane) for system in RECEIVING_SYSTEMS for lane in PriorityLane
+    ]
     try:
         async with (
-            asyncio.timeout(LEADER_S),
-            connected(installation.settings.amqp.url, name="soak, looks") as connection,
+            asyncio.timeout(LEADER_TIMEOUT_S),
+            open_connection(installation.settings.amqp.url, name="soak, looks") as connection,
         ):
             channel = await open_channel(connection, confirms=False)
             # RabbitMQ's data may have just been deleted.
             await declare_topology(channel)
-            await declare_system_queues(channel, sorted(SYSTEMS))
+            await declare_system_queues(channel, sorted(RECEIVING_SYSTEMS))
             for queue in queues:
                 await channel.basic_get(queue, no_ack=False)
     except (AxisError, TimeoutError):
@@ -227,16 +239,18 @@ async def all_queues_answer(installation: SoakInstallation) -> bool:
     return True
 
 
-async def count_set_aside(installation: Installation) -> tuple[int, int]:
+async def count_parked_and_unrouted(installation: ChaosInstallation) -> tuple[int, int]:
     """Return the numbers of parked and of unrouted notices."""
-    async with connected(installation.settings.amqp.url, name="soak, counts") as connection:
+    async with open_connection(installation.settings.amqp.url, name="soak, counts") as connection:
         channel = await open_channel(connection, confirms=False)
         parked = await channel.queue_declare(PARKED_QUEUE, passive=True)
         unrouted = await channel.queue_declare(UNROUTED_QUEUE, passive=True)
         return parked.message_count or 0, unrouted.message_count or 0
 
 
-def evaluate(installation: Installation, offices: Offices, report: Report) -> None:
+def evaluate_run(
+    installation: ChaosInstallation, offices: ChaosOfficeSimulator, report: SoakReport
+) -> None:
     """Compare accepted with received packages, check the ledger and complete the report."""
     truth = offices.truth
     with transaction(installation.engine) as connection:
@@ -246,12 +260,12 @@ def evaluate(installation: Installation, offices: Offices, report: Report) -> No
                 " join package p on p.id = d.package_id"
             )
         ).all()
-        entries, whole = _ledger(connection)
+        entries, whole = _check_ledger(connection)
     states = {(row.system_id, bytes(row.digest)): row.state for row in rows}
     acknowledged = [package for package in truth.sent.values() if package.accepted]
     # For each address, where the package may have arrived: several if the office was merged.
     expected = [
-        {(system, package.digest) for system in _may_serve(installation, code)}
+        {(system, package.digest) for system in _list_possible_systems(installation, code)}
         for package in acknowledged
         for code in package.to
     ]
@@ -264,7 +278,7 @@ def evaluate(installation: Installation, offices: Offices, report: Report) -> No
     }
     twice = {min(keys) for keys in expected if sum(truth.kept[key] for key in keys) > 1}
     from_nothing = {key for key in truth.kept if key not in possible}
-    waiting = {key for key in possible if states.get(key) in _UNFINISHED}
+    waiting = {key for key in possible if states.get(key) in _UNFINISHED_STATES}
     given_out = {key for key in recalled if truth.kept[key]}
     report.figures |= {
         "papers": len(truth.sent),
@@ -304,25 +318,29 @@ def evaluate(installation: Installation, offices: Offices, report: Report) -> No
     if not whole:
         report.wrong.append("the ledger is not whole")
     # The consistency check of the product must agree: it reads database, bodies and ledger.
-    bodies = open_bodies(installation.settings)
+    bodies = open_configured_body_store(installation.settings)
     sealer = open_sealer(installation.settings)
-    findings = list(check(installation.engine, bodies, sealer, deep=True))
+    findings = list(check_consistency(installation.engine, bodies, sealer, deep=True))
     report.figures["contradictions"] = len(findings)
     report.wrong += [f"{finding.invariant} {finding.what}: {finding.name}" for finding in findings]
 
 
-def _may_serve(installation: Installation, code: str) -> set[str]:
-    return {CODE_OF[code]} if code in CODE_OF else installation.reform.may_serve(code)
+def _list_possible_systems(installation: ChaosInstallation, code: str) -> set[str]:
+    return (
+        {SYSTEM_BY_CODE[code]}
+        if code in SYSTEM_BY_CODE
+        else installation.reform.list_possible_systems(code)
+    )
 
 
-def _ledger(connection: sa.Connection) -> tuple[int, bool]:
+def _check_ledger(connection: sa.Connection) -> tuple[int, bool]:
     """Return the number of ledger entries, and whether all indexes and leaf hashes are right."""
-    log = latest_log(connection)
-    size = head_size(connection, log) or 0 if log is not None else 0
+    log = find_latest_log(connection)
+    size = find_log_size(connection, log) or 0 if log is not None else 0
     if log is None:
         return 0, False
     places, right = [], True
-    for entry in entries_between(connection, log, 0, size):
+    for entry in list_entries_in_range(connection, log, 0, size):
         places.append(entry.leaf_index)
-        right = right and leaf_hash(entry.leaf) == entry.leaf_hash
+        right = right and hash_leaf(entry.leaf) == entry.leaf_hash
     return size, right and places == list(range(size))

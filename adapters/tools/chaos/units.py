@@ -13,19 +13,19 @@ from pathlib import Path
 from typing import Final
 
 import axis
-from adapters.tools.chaos.network import Machine
+from adapters.tools.chaos.network import SimulatedMachine
 
-_LOOK_S: Final = 0.1
+_POLL_INTERVAL_S: Final = 0.1
 #: As ``RestartSec=`` in the units of ``deploy/systemd``.
-RESTART_S: Final = 1.0
-_STOP_S: Final = 30.0
-_END_WITH_US: Final = ("setpriv", "--pdeathsig", "KILL")
+RESTART_DELAY_S: Final = 1.0
+_STOP_TIMEOUT_S: Final = 30.0
+_KILL_WITH_PARENT: Final = ("setpriv", "--pdeathsig", "KILL")
 #: Folder of the code of this version.
-SOURCE: Final = Path(axis.__file__).parent.parent
+SOURCE_ROOT: Final = Path(axis.__file__).parent.parent
 
 
 @dataclass(slots=True)
-class _Unit:
+class _SupervisedProcess:
     argv: tuple[str, ...]
     wanted: bool = False
     process: subprocess.Popen[bytes] | None = None
@@ -33,7 +33,7 @@ class _Unit:
     starts: int = 0
 
 
-class Units:
+class MachineSupervisor:
     """A supervisor for the processes of one simulated machine.
 
     Call :meth:`close` at the end.
@@ -47,7 +47,7 @@ class Units:
 
     def __init__(
         self,
-        machine: Machine,
+        machine: SimulatedMachine,
         home: Path,
         names: tuple[str, ...],
         beside: dict[str, tuple[str, ...]],
@@ -55,13 +55,13 @@ class Units:
         self.machine = machine
         self.home = home
         self.names = names
-        self.source = SOURCE
-        self._units = {name: _Unit(("-m", "cli", name)) for name in names}
-        self._units |= {name: _Unit(argv) for name, argv in beside.items()}
+        self.source = SOURCE_ROOT
+        self._units = {name: _SupervisedProcess(("-m", "cli", name)) for name in names}
+        self._units |= {name: _SupervisedProcess(argv) for name, argv in beside.items()}
         self._over = threading.Event()
         # --pdeathsig kills a process when the thread that started it ends, so one thread that lives
         # as long as the run starts them all.
-        self._thread = threading.Thread(target=self._look, name=f"units of {machine.name}")
+        self._thread = threading.Thread(target=self._supervise, name=f"units of {machine.name}")
         self._thread.daemon = True
         self._thread.start()
 
@@ -108,7 +108,7 @@ class Units:
         if process is not None:
             process.send_signal(signal.SIGTERM)
             try:
-                process.wait(_STOP_S)
+                process.wait(_STOP_TIMEOUT_S)
             except subprocess.TimeoutExpired:
                 stopped_cleanly = False
                 process.kill()
@@ -116,26 +116,26 @@ class Units:
         self.start(name)
         return stopped_cleanly
 
-    def process_id(self, name: str) -> int | None:
+    def get_process_id(self, name: str) -> int | None:
         """Return the id of a running process, or None."""
         process = self._units[name].process
         return process.pid if process is not None and process.poll() is None else None
 
-    def _look(self) -> None:
-        while not self._over.wait(_LOOK_S):
+    def _supervise(self) -> None:
+        while not self._over.wait(_POLL_INTERVAL_S):
             now = time.monotonic()
             for name, unit in self._units.items():
                 is_over = unit.process is None or unit.process.poll() is not None
                 if not (is_over and unit.wanted):
                     continue
                 if unit.process is not None and unit.due == 0.0 and unit.starts:
-                    unit.due = now + RESTART_S
+                    unit.due = now + RESTART_DELAY_S
                 if now >= unit.due:
                     unit.process = self._spawn(name, unit)
                     unit.starts += 1
                     unit.due = 0.0
 
-    def _spawn(self, name: str, unit: _Unit) -> subprocess.Popen[bytes]:
+    def _spawn(self, name: str, unit: _SupervisedProcess) -> subprocess.Popen[bytes]:
         environment = {
             **{key: value for key, value in os.environ.items() if not key.startswith("AXIS_")},
             "AXIS_CONFIG": str(self.home / "axis.toml"),
@@ -143,7 +143,7 @@ class Units:
         }
         with (self.home / f"{name}.log").open("ab") as log:
             return subprocess.Popen(
-                self.machine.run(*_END_WITH_US, sys.executable, *unit.argv),
+                self.machine.wrap_command(*_KILL_WITH_PARENT, sys.executable, *unit.argv),
                 env=environment,
                 cwd=self.home,
                 stdin=subprocess.DEVNULL,

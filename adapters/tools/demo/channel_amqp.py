@@ -11,17 +11,17 @@ from uuid import UUID, uuid4
 import aio_pika
 from aio_pika.abc import AbstractIncomingMessage
 
-from adapters.amqp.management import Management
-from adapters.amqp.names import EVENTS, IN_EXCHANGE, deliveries_queue
-from adapters.amqp.provision import Account, apply_steps, new_password, plan_account
+from adapters.amqp.management import RabbitManagementClient
+from adapters.amqp.names import EVENTS_QUEUE, IN_EXCHANGE, get_deliveries_queue
+from adapters.amqp.provision import BrokerAccountSpec, apply_steps, generate_password, plan_account
 from adapters.amqp.topology import declare_queues
 from adapters.tools.demo.channels import DemoChannel
 from adapters.tools.demo.installation import DemoAxis
-from axis.broker.topology import account_of
-from axis.delivery.lanes import Lane
+from axis.broker.topology import get_amqp_account_name
+from axis.delivery.lanes import PriorityLane
 
 
-class AmqpChannel(DemoChannel):
+class AmqpDemoChannel(DemoChannel):
     """A demo channel that uses AMQP as described in docs/integrate/amqp.md."""
 
     by_amqp = True
@@ -29,12 +29,14 @@ class AmqpChannel(DemoChannel):
     def __init__(self, axis: DemoAxis) -> None:
         super().__init__(axis)
         self._passwords: dict[str, str] = {}
-        self._lines: dict[str, AmqpClient] = {}
-        with Management(axis.settings.hub.management) as management:
+        self._lines: dict[str, DemoAmqpClient] = {}
+        with RabbitManagementClient(axis.settings.hub.management) as management:
             for system in axis.systems:
-                password = self._passwords[system.system_id] = new_password()
-                account = Account(
-                    name=account_of(system.system_id), axis_user=management.user, password=password
+                password = self._passwords[system.system_id] = generate_password()
+                account = BrokerAccountSpec(
+                    name=get_amqp_account_name(system.system_id),
+                    axis_user=management.user,
+                    password=password,
                 )
                 apply_steps(management, plan_account(management, account))
                 asyncio.run(declare_queues(axis.settings.amqp.url, account.name))
@@ -43,18 +45,18 @@ class AmqpChannel(DemoChannel):
         """Connect all systems."""
         parts = urlsplit(self.axis.settings.amqp.url)
         for system_id, password in self._passwords.items():
-            user = account_of(system_id)
+            user = get_amqp_account_name(system_id)
             name = quote(user, safe="")
             connection = await aio_pika.connect(
                 f"amqp://{name}:{quote(password, safe='')}@{parts.hostname}:{parts.port}/{name}"
             )
             await self.stack.enter_async_context(connection)
-            self._lines[system_id] = AmqpClient(user, await connection.channel())
+            self._lines[system_id] = DemoAmqpClient(user, await connection.channel())
             await self._lines[system_id].open()
 
     async def send(self, system_id: str, package: bytes) -> bool:
         """Submit a package and wait for the resulting event."""
-        event = await self._lines[system_id].say("submit", package, "application/xml")
+        event = await self._lines[system_id].publish_and_wait("submit", package, "application/xml")
         return bool(event.type == "accepted")
 
     async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
@@ -65,14 +67,14 @@ class AmqpChannel(DemoChannel):
             delivery = json.loads(notice.body)
             name, body = delivery["delivery_id"], b""
             while len(body) < delivery["size_bytes"]:
-                body += (await line.ask("fetch", delivery_id=name, offset=len(body))).body
-            await line.ask("confirm", delivery_id=name)
+                body += (await line.send_request("fetch", delivery_id=name, offset=len(body))).body
+            await line.send_request("confirm", delivery_id=name)
             await notice.ack()
             received.append((UUID(name), body))
         return received
 
 
-class AmqpClient:
+class DemoAmqpClient:
     """The AMQP client of one system, which matches responses by correlation id."""
 
     def __init__(self, user: str, channel: Any) -> None:
@@ -84,19 +86,21 @@ class AmqpClient:
     async def open(self) -> None:
         """Start consuming the system's events, responses and delivery notices."""
         self._inward = await self._channel.get_exchange(IN_EXCHANGE, ensure=False)
-        for name in (EVENTS, "amq.rabbitmq.reply-to"):
+        for name in (EVENTS_QUEUE, "amq.rabbitmq.reply-to"):
             queue = await self._channel.get_queue(name, ensure=False)
-            await queue.consume(self._answered, no_ack=True)
-        for lane in Lane:
-            queue = await self._channel.get_queue(deliveries_queue(lane), ensure=False)
+            await queue.consume(self._handle_response, no_ack=True)
+        for lane in PriorityLane:
+            queue = await self._channel.get_queue(get_deliveries_queue(lane), ensure=False)
             await queue.consume(self.deliveries.put)
 
-    async def ask(self, request: str, **fields: object) -> AbstractIncomingMessage:
+    async def send_request(self, request: str, **fields: object) -> AbstractIncomingMessage:
         """Send a request and return its response."""
         body = json.dumps(fields).encode()
-        return await self.say(f"request.{request}", body, "application/json")
+        return await self.publish_and_wait(f"request.{request}", body, "application/json")
 
-    async def say(self, key: str, body: bytes, content_type: str) -> AbstractIncomingMessage:
+    async def publish_and_wait(
+        self, key: str, body: bytes, content_type: str
+    ) -> AbstractIncomingMessage:
         """Publish a message and wait for its response."""
         name = str(uuid4())
         self._waiting[name] = asyncio.get_running_loop().create_future()
@@ -114,7 +118,7 @@ class AmqpClient:
         finally:
             del self._waiting[name]
 
-    async def _answered(self, message: AbstractIncomingMessage) -> None:
+    async def _handle_response(self, message: AbstractIncomingMessage) -> None:
         waiting = self._waiting.get(message.correlation_id or "")
         if waiting is not None and not waiting.done():
             waiting.set_result(message)

@@ -15,28 +15,30 @@ from uuid import UUID
 
 import msgspec
 
-from adapters.agent.run import Agent
+from adapters.agent.run import OfficeAgent
 from adapters.agent.settings import AgentSettings
-from adapters.agent.spool import Delivery, Job
+from adapters.agent.spool import SendJob, SpooledDelivery
 from adapters.tools.country import ConnectedSystem
 from adapters.tools.demo.channels import DemoChannel
 from adapters.tools.demo.installation import DemoAxis
-from axis.errors import Fault, Refusal
-from axis.services.ledger.signing import signer_of
+from axis.errors import FaultCategory, Refusal
+from axis.services.ledger.signing import load_log_signer
 
 #: Final states of a delivery in the spool.
-_ENDED: Final = frozenset({"done", "suspect", "refused", "gone"})
-_PAUSE_S: Final = 0.05
-_PATIENCE_S: Final = 45.0
+_FINAL_STATES: Final = frozenset({"done", "suspect", "refused", "gone"})
+_POLL_INTERVAL_S: Final = 0.05
+_TIMEOUT_S: Final = 45.0
 
 
-class FolderChannel(DemoChannel):
+class FolderDemoChannel(DemoChannel):
     """A demo channel that exchanges packages through the office agents' folders."""
 
     async def connect(self) -> None:
         """Wait for the gateway, then create an agent for the first office of each system."""
-        await self.axis.ready()
-        self._agents = {system.system_id: _agent(self.axis, system) for system in self.axis.systems}
+        await self.axis.wait_until_ready()
+        self._agents = {
+            system.system_id: _create_agent(self.axis, system) for system in self.axis.systems
+        }
         self._given: set[str] = set()
         self._dropped = 0
 
@@ -54,49 +56,49 @@ class FolderChannel(DemoChannel):
         """Run the agent until it has received ``count`` deliveries, and return them."""
         return await asyncio.to_thread(self._receive, self._agents[system_id], count)
 
-    def _send(self, agent: Agent, name: str, package: bytes) -> bool | Refusal:
+    def _send(self, agent: OfficeAgent, name: str, package: bytes) -> bool | Refusal:
         places = agent.places
         (places.outbox / f"{name}.edxml").write_bytes(package)
-        with agent.sending() as sender:
-            until = time.monotonic() + _PATIENCE_S
+        with agent.open_sender() as sender:
+            until = time.monotonic() + _TIMEOUT_S
             while time.monotonic() < until:
-                sender.round()
+                sender.run_once()
                 if any(path.name.endswith(name) for path in places.sent.iterdir()):
                     return True
                 if any(path.name.endswith(name) for path in places.rejected.iterdir()):
-                    return _refused(agent, name)
-                time.sleep(_PAUSE_S)
+                    return _get_agent_refusal(agent, name)
+                time.sleep(_POLL_INTERVAL_S)
         raise TimeoutError(f"{name}.edxml is neither sent nor rejected")
 
-    def _receive(self, agent: Agent, count: int) -> list[tuple[UUID, bytes]]:
+    def _receive(self, agent: OfficeAgent, count: int) -> list[tuple[UUID, bytes]]:
         taken: list[tuple[UUID, bytes]] = []
-        with agent.receiving() as receiver, agent.spool() as spool:
-            until = time.monotonic() + _PATIENCE_S
+        with agent.open_receiver() as receiver, agent.open_spool() as spool:
+            until = time.monotonic() + _TIMEOUT_S
             while len(taken) < count:
                 if time.monotonic() > until:
                     raise TimeoutError(f"{len(taken)} of {count} came")
-                receiver.round(wait_s=1.0)
-                for delivery in spool.all(Delivery):
-                    if delivery.id in self._given or delivery.state not in _ENDED:
+                receiver.run_once(wait_s=1.0)
+                for delivery in spool.list_all(SpooledDelivery):
+                    if delivery.id in self._given or delivery.state not in _FINAL_STATES:
                         continue
                     self._given.add(delivery.id)
                     if delivery.state != "done":
                         raise RuntimeError(f"{delivery.id}: {delivery.told}")
-                    body = _package_of(agent, str(delivery.facts["sha256"]))
+                    body = _read_saved_package(agent, str(delivery.facts["sha256"]))
                     taken.append((UUID(delivery.id), body))
         return taken
 
 
-def _refused(agent: Agent, name: str) -> bool | Refusal:
+def _get_agent_refusal(agent: OfficeAgent, name: str) -> bool | Refusal:
     """Return the agent's own refusal, or False if the axis refused the package."""
-    with agent.spool() as spool:
-        job = next(job for job in spool.all(Job) if job.name == name)
+    with agent.open_spool() as spool:
+        job = next(job for job in spool.list_all(SendJob) if job.name == name)
     if job.told is None or job.sha256 is not None:
         return False
-    return Refusal(code=job.told.code, fault=Fault.INPUT)
+    return Refusal(code=job.told.code, fault=FaultCategory.INPUT)
 
 
-def _agent(axis: DemoAxis, system: ConnectedSystem) -> Agent:
+def _create_agent(axis: DemoAxis, system: ConnectedSystem) -> OfficeAgent:
     """Create an office agent with the same files that an enrollment writes."""
     settings = axis.settings
     home, authority = settings.path(f"agents/{system.system_id}"), settings.path("certs")
@@ -108,7 +110,7 @@ def _agent(axis: DemoAxis, system: ConnectedSystem) -> Agent:
     (home / "keys/token").write_text(axis.tokens[system.system_id], encoding="ascii")
     for name in ("anchors", "intermediates", "crls"):
         shutil.copytree(authority / name, home / "trust" / name)
-    verifier = signer_of(settings, datetime.now(UTC).year).verifier
+    verifier = load_log_signer(settings, datetime.now(UTC).year).verifier
     (home / "trust/axis.vkey").write_text(f"{verifier}\n", encoding="utf-8")
     agent_settings = AgentSettings(
         url=axis.url,
@@ -125,10 +127,10 @@ def _agent(axis: DemoAxis, system: ConnectedSystem) -> Agent:
         if value is not None
     }
     (home / "agent.toml").write_bytes(msgspec.toml.encode(values))
-    return Agent(home)
+    return OfficeAgent(home)
 
 
-def _package_of(agent: Agent, sha256: str) -> bytes:
+def _read_saved_package(agent: OfficeAgent, sha256: str) -> bytes:
     """Return the exact package from the folder in which the agent saved it."""
     for folder in (agent.places.inbox, agent.places.sent):
         for path in folder.rglob("*.edxml"):

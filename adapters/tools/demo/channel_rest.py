@@ -10,23 +10,23 @@ import httpx
 
 from adapters.tools.demo.channels import DemoChannel
 
-MEDIA: Final = "application/vnd.edxml+xml"
+MEDIA_TYPE: Final = "application/vnd.edxml+xml"
 TIMEOUT_S: Final = 60.0
 
 
-class RestChannel(DemoChannel):
+class RestDemoChannel(DemoChannel):
     """A demo channel that uses the HTTP API for all systems."""
 
     async def connect(self) -> None:
         """Wait until the gateway responds, then connect to it."""
-        await self.axis.ready()
+        await self.axis.wait_until_ready()
         self._client = await self.stack.enter_async_context(
             httpx.AsyncClient(base_url=self.axis.url, timeout=TIMEOUT_S, trust_env=False)
         )
 
     async def send(self, system_id: str, package: bytes) -> bool:
         """Submit a package and wait for its verdict, retrying on status 503."""
-        headers = self._headers(system_id, MEDIA)
+        headers = self._build_headers(system_id, MEDIA_TYPE)
         while True:
             response = await self._client.post("/v1/packages", content=package, headers=headers)
             if response.status_code != 503:
@@ -42,7 +42,7 @@ class RestChannel(DemoChannel):
     async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
         """Wait for deliveries, fetch and confirm them."""
         taken: list[tuple[UUID, bytes]] = []
-        headers = self._headers(system_id)
+        headers = self._build_headers(system_id)
         while len(taken) < count:
             listed = await self._client.get("/v1/mailbox?wait=10", headers=headers)
             listed.raise_for_status()
@@ -55,6 +55,6 @@ class RestChannel(DemoChannel):
                 taken.append((UUID(item["delivery_id"]), body.content))
         return taken
 
-    def _headers(self, system_id: str, media: str | None = None) -> dict[str, str]:
+    def _build_headers(self, system_id: str, media: str | None = None) -> dict[str, str]:
         headers = {"authorization": f"Bearer {self.axis.tokens[system_id]}"}
         return headers | ({"content-type": media} if media else {})

@@ -14,21 +14,21 @@ import httpx
 
 from adapters.tools.demo.channels import DemoChannel
 from adapters.tools.demo.installation import DemoAxis
-from adapters.vxp.hashfile import short_hex
-from adapters.vxp.signature import PREFIX, sign_text
-from axis.services.systems.credentials import add_secret
+from adapters.vxp.hashfile import format_short_hex
+from adapters.vxp.signature import HEADER_PREFIX, compute_header_hmac
+from axis.services.systems.credentials import add_shared_secret
 
 TIMEOUT_S: Final = 120
 
 
-class VxpChannel(DemoChannel):
+class VxpDemoChannel(DemoChannel):
     """A demo channel that imitates the VXP Java client, with a secret for each system."""
 
     def __init__(self, axis: DemoAxis) -> None:
         super().__init__(axis)
         self._secrets = {system_id: secrets.token_hex(32).encode() for system_id in axis.tokens}
         for system_id, secret in self._secrets.items():
-            add_secret(
+            add_shared_secret(
                 axis.engine,
                 axis.settings,
                 system_id,
@@ -42,18 +42,21 @@ class VxpChannel(DemoChannel):
 
     async def connect(self) -> None:
         """Wait until the gateway responds, then connect to it."""
-        await self.axis.ready()
+        await self.axis.wait_until_ready()
         self._client = await self.stack.enter_async_context(
             httpx.AsyncClient(base_url=f"{self.axis.url}/vxp", timeout=TIMEOUT_S, trust_env=False)
         )
 
     async def send(self, system_id: str, package: bytes) -> bool:
         """Send a package with a short hash and a trailing newline, like the Java client."""
-        response = await self._ask(
+        response = await self._send_request(
             system_id,
             "sendEdoc",
             package + b"\r\n",
-            {"messagetype": "edoc", "hash-file": short_hex(hashlib.sha256(package).digest())},
+            {
+                "messagetype": "edoc",
+                "hash-file": format_short_hex(hashlib.sha256(package).digest()),
+            },
         )
         return bool(response["status"] == "OK")
 
@@ -62,27 +65,29 @@ class VxpChannel(DemoChannel):
         received: list[tuple[UUID, bytes]] = []
         while len(received) < count:
             for kind in ("edoc", "status"):
-                response = await self._ask(
+                response = await self._send_request(
                     system_id, "getReceivedEdocList", b"{}", {"messagetype": kind}
                 )
                 for row in response["data"]:
                     doc_id = {"docId": row["docId"]}
-                    fetched = await self._ask(system_id, "getEdoc", b"{}", doc_id)
+                    fetched = await self._send_request(system_id, "getEdoc", b"{}", doc_id)
                     done = doc_id | {"status": "done"}
-                    await self._ask(system_id, "updateStatus", b"{}", done)
+                    await self._send_request(system_id, "updateStatus", b"{}", done)
                     received.append((UUID(row["docId"]), base64.b64decode(fetched["data"])))
         return received
 
-    async def _ask(
+    async def _send_request(
         self, system_id: str, operation: str, body: bytes, parameters: dict[str, str]
     ) -> Any:
-        named = {PREFIX + name: value for name, value in parameters.items()}
-        named[f"{PREFIX}systemid"] = system_id
+        named = {HEADER_PREFIX + name: value for name, value in parameters.items()}
+        named[f"{HEADER_PREFIX}systemid"] = system_id
         text = json.dumps(named, separators=(",", ":"))
         headers = named | {
-            "XroadVnpt-sign-header-key": ";".join(name.removeprefix(PREFIX) for name in named),
+            "XroadVnpt-sign-header-key": ";".join(
+                name.removeprefix(HEADER_PREFIX) for name in named
+            ),
             "XroadVnpt-sign-header": text,
-            "XroadVnpt-hash-header": sign_text(self._secrets[system_id], text.encode()),
+            "XroadVnpt-hash-header": compute_header_hmac(self._secrets[system_id], text.encode()),
         }
         response = await self._client.post(f"/{operation}", headers=headers, content=body)
         return response.raise_for_status().json()

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 
 #: The example programs that ``--types`` runs; they are missing in an installed package.
-EXAMPLES = Path(__file__).parents[3] / "examples"
+EXAMPLES_FOLDER = Path(__file__).parents[3] / "examples"
 #: Folder of the test data next to a checkout.
-SHARED = Path("..", "shared", "data", "edxml")
+SHARED_SAMPLES_FOLDER = Path("..", "shared", "data", "edxml")
 
 
 @click.command
@@ -61,28 +61,30 @@ def demo(
     import shutil
     import time
 
-    from adapters.tools.demo.axes.run import run_two_axes
+    from adapters.tools.demo.axes.run import run_two_axes_demo
     from adapters.tools.demo.run import run_demo
-    from adapters.tools.demo.types.run import run_types
+    from adapters.tools.demo.types.run import run_message_types_demo
 
     if (two_axes or types) and door:
         raise click.UsageError(
             "--two-axes and --types go through the HTTP door only; leave --door away"
         )
-    if types and not EXAMPLES.is_dir():
-        raise click.UsageError(f"--types runs the programs of {EXAMPLES}, which is not there")
+    if types and not EXAMPLES_FOLDER.is_dir():
+        raise click.UsageError(
+            f"--types runs the programs of {EXAMPLES_FOLDER}, which is not there"
+        )
     if two_axes and types:
         raise click.UsageError("give either --two-axes or --types")
-    session: Session = context.obj
+    session: CommandSession = context.obj
     home = session.settings.path("demo")
-    if packages is None and SHARED.is_dir():
-        packages = SHARED
+    if packages is None and SHARED_SAMPLES_FOLDER.is_dir():
+        packages = SHARED_SAMPLES_FOLDER
     began = time.monotonic()
     try:
         if types:
-            wrong = run_types(home, lang=session.lang, echo=click.echo)
+            wrong = run_message_types_demo(home, lang=session.lang, echo=click.echo)
         elif two_axes:
-            wrong = run_two_axes(home, packages, lang=session.lang, echo=click.echo)
+            wrong = run_two_axes_demo(home, packages, lang=session.lang, echo=click.echo)
         else:
             wrong = run_demo(home, packages, lang=session.lang, echo=click.echo, door=door)
     finally:
@@ -100,12 +102,12 @@ def demo(
         if vietnamese
         else f"\nall was as it should be ({seconds:.0f} s)"
     )
-    click.echo(_next_steps(vietnamese=vietnamese))
+    click.echo(_format_next_steps(vietnamese=vietnamese))
 
 
-def _next_steps(*, vietnamese: bool) -> str:
+def _format_next_steps(*, vietnamese: bool) -> str:
     """Return suggested commands to try after the demo, suited to how it was started."""
-    is_checkout = EXAMPLES.is_dir()
+    is_checkout = EXAMPLES_FOLDER.is_dir()
     serve = "./run serve" if is_checkout else "axis serve --private-broker"
     demo = "./run demo" if is_checkout else "axis demo"
     steps = {

@@ -16,19 +16,19 @@ import msgspec
 from adapters import processes as adapter_processes
 from adapters.tools.country import (
     ConnectedSystem,
-    build_country,
     issue_certificates,
     issue_tokens,
+    populate_directory,
     read_signer,
 )
-from adapters.tools.demo.country import OFFICES, SYSTEMS
+from adapters.tools.demo.country import OFFICES_CSV, SYSTEMS
 from axis.services.installation.resources import open_database
 from axis.settings import Settings
-from axis.workers.serve.prepare import prepare
-from axis.workers.serve.processes import processes_of
-from axis.workers.serve.supervise import Supervisor
+from axis.workers.serve.prepare import prepare_installation
+from axis.workers.serve.processes import get_process_targets
+from axis.workers.serve.supervise import ProcessSupervisor
 
-START_S: Final = 120.0
+START_TIMEOUT_S: Final = 120.0
 
 
 class DemoAxis:
@@ -39,7 +39,7 @@ class DemoAxis:
         settings: Settings,
         systems: Sequence[ConnectedSystem] = SYSTEMS,
         *,
-        offices: str = OFFICES,
+        offices: str = OFFICES_CSV,
         name: str = "Demo",
     ) -> None:
         """Create all files, and a database with these systems and the offices of a CSV file.
@@ -50,10 +50,10 @@ class DemoAxis:
         self.settings = settings
         self.systems = systems
         self.url = f"http://{settings.gateway.host}:{settings.gateway.port}"
-        prepare(settings)
+        prepare_installation(settings)
         settings.path("axis.toml").write_bytes(msgspec.toml.encode(settings))
         self.engine = open_database(settings.database_url)
-        build_country(self.engine, offices, systems, now=now)
+        populate_directory(self.engine, offices, systems, now=now)
         signing = {code: [code] for system in systems for code in system.offices}
         self.files = issue_certificates(
             self.engine, settings.path("certs"), signing, name=name, now=now
@@ -67,14 +67,16 @@ class DemoAxis:
 
         With ``names``, the processes do not log.
         """
-        targets = processes_of(self.settings, adapter_processes)
+        targets = get_process_targets(self.settings, adapter_processes)
         if names:
             targets = {
                 name: target
                 for name, target in targets.items()
                 if name in names or name.startswith("relay-")
             }
-        supervisor = Supervisor(self.settings, targets, before=be_quiet if names else None)
+        supervisor = ProcessSupervisor(
+            self.settings, targets, before=disable_logging if names else None
+        )
         self._running.callback(supervisor.stop)
         supervisor.start()
         # As in `axis serve`, a process that exits is logged and restarted.
@@ -84,14 +86,14 @@ class DemoAxis:
         self._running.callback(watching.join)
         self._running.callback(stop.set)
 
-    async def ready(self) -> None:
+    async def wait_until_ready(self) -> None:
         """Wait until the HTTP API responds.
 
         Raises:
             TimeoutError: the API did not respond in time.
         """
         async with (
-            asyncio.timeout(START_S),
+            asyncio.timeout(START_TIMEOUT_S),
             httpx.AsyncClient(base_url=self.url, trust_env=False) as client,
         ):
             while True:
@@ -108,6 +110,6 @@ class DemoAxis:
         self.engine.dispose()
 
 
-def be_quiet(_settings: Settings, _process: str) -> None:
+def disable_logging(_settings: Settings, _process: str) -> None:
     """Log nothing from this process."""
     logging.disable(logging.ERROR)

@@ -11,31 +11,31 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
-from adapters.tools.demo.channel_amqp import AmqpChannel
-from adapters.tools.demo.channel_folder import FolderChannel
-from adapters.tools.demo.channel_rest import RestChannel
-from adapters.tools.demo.channel_vxp import VxpChannel
+from adapters.tools.demo.channel_amqp import AmqpDemoChannel
+from adapters.tools.demo.channel_folder import FolderDemoChannel
+from adapters.tools.demo.channel_rest import RestDemoChannel
+from adapters.tools.demo.channel_vxp import VxpDemoChannel
 from adapters.tools.demo.channels import DemoChannel
 from adapters.tools.demo.country import SYSTEMS
 from adapters.tools.demo.evidence import show_history, verify_ledger
 from adapters.tools.demo.installation import DemoAxis
-from adapters.tools.demo.sample_packages import SamplePackages
+from adapters.tools.demo.sample_packages import SamplePackageBuilder
 from adapters.tools.demo.sending import DemoOffices
 from adapters.tools.demo.signed_documents import show_signed_documents
-from adapters.tools.demo.steps import Teller, tell
-from axis.directory.values import ReceivesBy
+from adapters.tools.demo.steps import DemoReporter, run_demo_steps
+from axis.directory.values import ReceiveMethod
 from axis.errors import Lang
-from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.sections import MetricSettings
 from axis.settings import AmqpSettings, GatewaySettings, HubSettings, Settings
 
 #: The protocols by name. Without one, the demo calls the axis's services directly.
-DOORS: Final[Mapping[str, type[DemoChannel]]] = {
-    "amqp": AmqpChannel,
-    "folder": FolderChannel,
-    "rest": RestChannel,
-    "vxp": VxpChannel,
+CHANNELS: Final[Mapping[str, type[DemoChannel]]] = {
+    "amqp": AmqpDemoChannel,
+    "folder": FolderDemoChannel,
+    "rest": RestDemoChannel,
+    "vxp": VxpDemoChannel,
 }
 
 
@@ -50,7 +50,7 @@ def run_demo(
 ) -> list[str]:
     """Run the demo in a new folder ``home`` and return the failed checks.
 
-    With a ``door`` of :data:`DOORS`, every document is sent by that protocol.
+    With a ``door`` of :data:`CHANNELS`, every document is sent by that protocol.
     Without a ``broker_url``, which names an empty virtual host, the demo starts its own RabbitMQ.
 
     Raises:
@@ -58,9 +58,9 @@ def run_demo(
     """
     shutil.rmtree(home, ignore_errors=True)
     home.mkdir(parents=True)
-    reporter = Teller(lang, echo)
-    reporter.head("Starting RabbitMQ", "Khởi động RabbitMQ")
-    kind = DOORS[door] if door else None
+    reporter = DemoReporter(lang, echo)
+    reporter.print_heading("Starting RabbitMQ", "Khởi động RabbitMQ")
+    kind = CHANNELS[door] if door else None
     by_amqp = kind is not None and kind.by_amqp
     with ExitStack() as stack:
         management = ""
@@ -72,43 +72,48 @@ def run_demo(
         settings = Settings(
             home=str(home),
             amqp=AmqpSettings(url=broker_url),
-            gateway=GatewaySettings(port=free_ports(1)[0]),
+            gateway=GatewaySettings(port=find_free_ports(1)[0]),
             metrics=MetricSettings(port=0),
             hub=HubSettings(management=management, refresh_s=0.5),
         )
-        reporter.head(
+        reporter.print_heading(
             "A small country: the Government Office, a province, three communes",
             "Một đất nước nhỏ: Văn phòng Chính phủ, một tỉnh, ba xã",
         )
         systems = SYSTEMS
         if by_amqp:
-            systems = tuple(replace(system, receives_by=ReceivesBy.AMQP) for system in SYSTEMS)
+            systems = tuple(replace(system, receives_by=ReceiveMethod.AMQP) for system in SYSTEMS)
         axis = DemoAxis(settings, systems)
         stack.callback(axis.stop)
         opened = kind(axis) if kind else None
         if door:
-            reporter.note(f"cổng {door}" if lang == "vi" else f"the door is {door}")
+            reporter.print_note(f"cổng {door}" if lang == "vi" else f"the door is {door}")
         # Without a channel, the offices need neither the HTTP nor the AMQP API.
         axis.start(*() if door else ("notary", "clock"))
-        sample_packages = SamplePackages(samples, now=datetime.now(UTC))
+        sample_packages = SamplePackageBuilder(samples, now=datetime.now(UTC))
         source = sample_packages.samples or "–"
-        reporter.note(f"gói tin mẫu: {source}" if lang == "vi" else f"sample packages: {source}")
-        names = asyncio.run(_day(axis, sample_packages, reporter, opened))
-        reporter.head(
+        reporter.print_note(
+            f"gói tin mẫu: {source}" if lang == "vi" else f"sample packages: {source}"
+        )
+        names = asyncio.run(_run_steps(axis, sample_packages, reporter, opened))
+        reporter.print_heading(
             "7. The ledger, every row and hash up to the signed root",
             "7. Sổ cái, từng dòng và mã băm tới gốc đã ký",
         )
         verify_ledger(axis, reporter)
         for name in names:
-            reporter.head(f"axis trace {name}", f"axis trace {name}")
+            reporter.print_heading(f"axis trace {name}", f"axis trace {name}")
             show_history(axis, name, reporter)
     return reporter.wrong
 
 
-async def _day(
-    axis: DemoAxis, sample_packages: SamplePackages, reporter: Teller, door: DemoChannel | None
+async def _run_steps(
+    axis: DemoAxis,
+    sample_packages: SamplePackageBuilder,
+    reporter: DemoReporter,
+    door: DemoChannel | None,
 ) -> list[str]:
     async with door or nullcontext(), DemoOffices(axis, door) as offices:
-        names = await tell(offices, sample_packages, reporter)
+        names = await run_demo_steps(offices, sample_packages, reporter)
         await show_signed_documents(axis, offices, reporter)
         return names

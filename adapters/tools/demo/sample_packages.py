@@ -13,19 +13,23 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from adapters.tools.demo.country import name_of
-from adapters.tools.documents import DAY, document, status
-from axis.envelope.dates import write_date, write_time
-from axis.envelope.reader import attachment_bytes, read
+from adapters.tools.demo.country import get_office_name
+from adapters.tools.documents import (
+    PROMULGATION_DATE,
+    build_document_envelope,
+    build_status_envelope,
+)
+from axis.envelope.dates import format_edxml_date, format_edxml_time
+from axis.envelope.reader import iter_attachment_bytes, read_envelope
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
-    Code,
     DocumentEnvelope,
+    DocumentNumber,
     DocumentType,
+    EnvelopeOrganization,
     OrganId,
-    Organization,
     OtherInfo,
     PromulgationInfo,
     ResponseFor,
@@ -34,13 +38,13 @@ from axis.envelope.values import (
     TraceHeader,
     compose_document_id,
 )
-from axis.envelope.writer import encode
+from axis.envelope.writer import encode_package
 
-DIRECTIVE_CODE: Final = Code(number="7816", notation="VPCP-TTĐT")
-REPORT_CODE: Final = Code(number="12", notation="BC-UBND")
+DIRECTIVE_CODE: Final = DocumentNumber(number="7816", notation="VPCP-TTĐT")
+REPORT_CODE: Final = DocumentNumber(number="12", notation="BC-UBND")
 SUBJECT: Final = "V/v kết nối, liên thông phần mềm quản lý văn bản"
 
-_TEXT: Final = (
+_ATTACHMENT_TEXT: Final = (
     "Văn phòng Chính phủ yêu cầu Ủy ban nhân dân tỉnh chỉ đạo kết nối phần mềm quản lý văn bản "
     "của tỉnh và các xã với trục liên thông văn bản quốc gia.\n"
 )
@@ -54,30 +58,34 @@ class SamplePackage:
     package: bytes
 
 
-class SamplePackages:
+class SamplePackageBuilder:
     """A builder of demo packages that are modelled on the real samples."""
 
     def __init__(self, samples: Path | None, *, now: datetime) -> None:
         self.samples = samples if samples and samples.is_dir() else None
         self._now = now
 
-    def directive(
-        self, sender: str, recipients: tuple[str, ...], *, code: Code = DIRECTIVE_CODE
+    def build_directive(
+        self, sender: str, recipients: tuple[str, ...], *, code: DocumentNumber = DIRECTIVE_CODE
     ) -> SamplePackage:
         """Return a new document, urgent (Priority 1), with one attachment."""
-        template, files = self._document("edoc_new.edxml", sender, recipients, DAY, code)
+        template, files = self._build_document(
+            "edoc_new.edxml", sender, recipients, PROMULGATION_DATE, code
+        )
         envelope = replace(
             template,
-            promulgation_info=PromulgationInfo(place="Hà Nội", promulgation_date=write_date(DAY)),
+            promulgation_info=PromulgationInfo(
+                place="Hà Nội", promulgation_date=format_edxml_date(PROMULGATION_DATE)
+            ),
             other_info=replace(template.other_info, priority=1),
-            business=Business(doc_type=BusinessType.NEW),
+            business=BusinessInfo(doc_type=BusinessType.NEW),
         )
-        return SamplePackage(envelope=envelope, package=encode(envelope, files))
+        return SamplePackage(envelope=envelope, package=encode_package(envelope, files))
 
-    def recall(self, sender: str, recipients: tuple[str, ...]) -> SamplePackage:
+    def build_recall(self, sender: str, recipients: tuple[str, ...]) -> SamplePackage:
         """Return a recall of the directive (BussinessDocType 1)."""
-        template, files = self._document(
-            "edoc_revocation.edxml", sender, recipients, DAY, DIRECTIVE_CODE
+        template, files = self._build_document(
+            "edoc_revocation.edxml", sender, recipients, PROMULGATION_DATE, DIRECTIVE_CODE
         )
         envelope = replace(
             template,
@@ -85,26 +93,28 @@ class SamplePackages:
                 ResponseFor(
                     organ_id=OrganId(sender),
                     code=DIRECTIVE_CODE.sign,
-                    promulgation_date=write_date(DAY),
+                    promulgation_date=format_edxml_date(PROMULGATION_DATE),
                     document_id=template.document_id,
                 ),
             ),
-            business=Business(
+            business=BusinessInfo(
                 doc_type=BusinessType.RECALL,
                 reason="Thu hồi văn bản điện tử",
                 document_id=template.document_id,
             ),
         )
-        return SamplePackage(envelope=envelope, package=encode(envelope, files))
+        return SamplePackage(envelope=envelope, package=encode_package(envelope, files))
 
-    def report(self, sender: str, recipient: str, *, code: Code = REPORT_CODE) -> SamplePackage:
+    def build_report(
+        self, sender: str, recipient: str, *, code: DocumentNumber = REPORT_CODE
+    ) -> SamplePackage:
         """Return a commune's report in reply to the directive."""
         today = self._now.date()
-        template, files = self._document("edoc_new.edxml", sender, (recipient,), today, code)
+        template, files = self._build_document("edoc_new.edxml", sender, (recipient,), today, code)
         envelope = replace(
             template,
             promulgation_info=PromulgationInfo(
-                place="Nghệ An", promulgation_date=write_date(today)
+                place="Nghệ An", promulgation_date=format_edxml_date(today)
             ),
             document_type=DocumentType(type=14, type_name="Báo cáo"),
             subject="Báo cáo kết quả kết nối phần mềm quản lý văn bản",
@@ -112,43 +122,43 @@ class SamplePackages:
             due_date=None,
             other_info=OtherInfo(),
             steering_type=2,
-            business=Business(),
+            business=BusinessInfo(),
         )
-        return SamplePackage(envelope=envelope, package=encode(envelope, files))
+        return SamplePackage(envelope=envelope, package=encode_package(envelope, files))
 
-    def status(
+    def build_status(
         self, code: StatusCode, *, reporter: str, about: DocumentEnvelope, text: str
     ) -> SamplePackage:
         """Return a status package about a document, addressed to its sender."""
-        envelope = status(code, about, reporter=reporter, text=text, at=self._now)
-        return SamplePackage(envelope=envelope, package=encode(envelope, {}))
+        envelope = build_status_envelope(code, about, reporter=reporter, text=text, at=self._now)
+        return SamplePackage(envelope=envelope, package=encode_package(envelope, {}))
 
-    def _document(
-        self, sample: str, sender: str, recipients: tuple[str, ...], day: date, code: Code
+    def _build_document(
+        self, sample: str, sender: str, recipients: tuple[str, ...], day: date, code: DocumentNumber
     ) -> tuple[DocumentEnvelope, dict[str, bytes]]:
         """Return a sample with other offices, number and date, and its attachments."""
         if self.samples is None:
-            envelope = document(7816, sender, recipients, subject=SUBJECT)
-            files = {"1": (_TEXT * 40).encode()}
+            envelope = build_document_envelope(7816, sender, recipients, subject=SUBJECT)
+            files = {"1": (_ATTACHMENT_TEXT * 40).encode()}
         else:
             tree = parse_tree((self.samples / sample).read_bytes())
-            read_envelope = read(tree)
-            assert isinstance(read_envelope, DocumentEnvelope)  # noqa: S101  so are these samples
-            envelope = read_envelope
+            parsed = read_envelope(tree)
+            assert isinstance(parsed, DocumentEnvelope)  # noqa: S101  so are these samples
+            envelope = parsed
             files = {
-                attachment.content_id: b"".join(attachment_bytes(tree, attachment.content_id))
+                attachment.content_id: b"".join(iter_attachment_bytes(tree, attachment.content_id))
                 for attachment in envelope.attachments
             }
-        hop = TraceHeader(organ_id=OrganId(sender), timestamp=write_time(self._now))
+        hop = TraceHeader(organ_id=OrganId(sender), timestamp=format_edxml_time(self._now))
         return replace(
             envelope,
-            sender=_office(sender),
-            recipients=tuple(map(_office, recipients)),
+            sender=_build_organization(sender),
+            recipients=tuple(map(_build_organization, recipients)),
             code=code,
             document_id=compose_document_id(sender, day, code),
             trace=(hop,),
         ), files
 
 
-def _office(code: str) -> Organization:
-    return Organization(organ_id=OrganId(code), organ_name=name_of(code))
+def _build_organization(code: str) -> EnvelopeOrganization:
+    return EnvelopeOrganization(organ_id=OrganId(code), organ_name=get_office_name(code))

@@ -7,28 +7,34 @@ import hashlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
-from adapters.tools.demo.country import CENTRE, COMMUNES, PROVINCE, SYSTEMS, system_of
-from adapters.tools.demo.sample_packages import SamplePackage, SamplePackages
+from adapters.tools.demo.country import (
+    COMMUNES,
+    GOVERNMENT_OFFICE,
+    PROVINCE,
+    SYSTEMS,
+    get_office_system,
+)
+from adapters.tools.demo.sample_packages import SamplePackage, SamplePackageBuilder
 from adapters.tools.demo.sending import DemoOffices
 from axis.delivery.values import Package
 from axis.envelope.values import DocumentEnvelope, StatusCode
 from axis.errors import Lang
-from axis.services.deliveries.mailbox import waiting
+from axis.services.deliveries.mailbox import list_pending_deliveries
 
 
 @dataclass(slots=True)
-class Teller:
+class DemoReporter:
     """A reporter that prints the demo's steps in one language and collects failed checks."""
 
     lang: Lang
     echo: Callable[[str], None]
     wrong: list[str] = field(default_factory=list)
 
-    def head(self, en: str, vi: str) -> None:
+    def print_heading(self, en: str, vi: str) -> None:
         """Print the title of a step."""
         self.echo(f"\n— {vi if self.lang == 'vi' else en}")
 
-    def note(self, text: str) -> None:
+    def print_note(self, text: str) -> None:
         """Print an indented line of detail."""
         self.echo(f"  {text}")
 
@@ -40,43 +46,48 @@ class Teller:
             self.wrong.append(text)
 
 
-async def tell(offices: DemoOffices, papers: SamplePackages, teller: Teller) -> list[str]:
+async def run_demo_steps(
+    offices: DemoOffices, papers: SamplePackageBuilder, teller: DemoReporter
+) -> list[str]:
     """Run all demo steps and return the document numbers for tracing."""
     everyone = (PROVINCE, *COMMUNES)
-    directive = papers.directive(CENTRE, everyone)
+    directive = papers.build_directive(GOVERNMENT_OFFICE, everyone)
     assert isinstance(directive.envelope, DocumentEnvelope)  # noqa: S101
-    await _directive(offices, directive, everyone, teller)
-    await _statuses(offices, papers, directive.envelope, teller)
-    report = await _report(offices, papers, teller)
-    await _recall(offices, papers, directive.envelope, everyone, teller)
-    await _malformed(offices, directive, teller)
+    await _send_directive(offices, directive, everyone, teller)
+    await _send_statuses(offices, papers, directive.envelope, teller)
+    report = await _send_report(offices, papers, teller)
+    await _send_recall(offices, papers, directive.envelope, everyone, teller)
+    await _send_malformed_packages(offices, directive, teller)
     return [directive.envelope.code.sign, report]
 
 
-async def _directive(
-    offices: DemoOffices, sample: SamplePackage, to: Sequence[str], teller: Teller
+async def _send_directive(
+    offices: DemoOffices, sample: SamplePackage, to: Sequence[str], teller: DemoReporter
 ) -> None:
-    teller.head(
+    teller.print_heading(
         "1. The Government Office sends an urgent directive to the province and all communes",
         "1. Văn phòng Chính phủ gửi văn bản chỉ đạo khẩn tới tỉnh và tất cả các xã",
     )
-    signed = offices.sign(CENTRE, sample.package)
-    verdict = await offices.send(CENTRE, signed)
-    _accepted(teller, verdict)
-    received = await _receive(offices, to)
-    _same_bytes(teller, received, signed, to)
-    again = await offices.send(CENTRE, signed)
+    signed = offices.sign(GOVERNMENT_OFFICE, sample.package)
+    verdict = await offices.send(GOVERNMENT_OFFICE, signed)
+    _check_accepted(teller, verdict)
+    received = await _receive_packages(offices, to)
+    _check_same_bytes(teller, received, signed, to)
+    again = await offices.send(GOVERNMENT_OFFICE, signed)
     teller.check(
-        again == verdict and not await _left(offices),
+        again == verdict and not await _has_pending_deliveries(offices),
         "sent a second time: the same answer, no second delivery",
         "gửi lại lần nữa: cùng một câu trả lời, không giao thêm lần hai",
     )
 
 
-async def _statuses(
-    offices: DemoOffices, samples: SamplePackages, about: DocumentEnvelope, teller: Teller
+async def _send_statuses(
+    offices: DemoOffices,
+    samples: SamplePackageBuilder,
+    about: DocumentEnvelope,
+    teller: DemoReporter,
 ) -> None:
-    teller.head(
+    teller.print_heading(
         "2. The province reports that it arrived (01) and was registered (03)",
         "2. Tỉnh báo đã đến (01) và đã vào sổ (03)",
     )
@@ -84,51 +95,70 @@ async def _statuses(
         (StatusCode.ARRIVED, "Đã đến - phần mềm đã nhận, văn thư chưa xử lý"),
         (StatusCode.REGISTERED, "Đã tiếp nhận, vào sổ văn bản đến"),
     ):
-        sample = samples.status(code, reporter=PROVINCE, about=about, text=text)
+        sample = samples.build_status(code, reporter=PROVINCE, about=about, text=text)
         signed = offices.sign(PROVINCE, sample.package)
-        _accepted(teller, await offices.send(PROVINCE, signed))
-        _same_bytes(teller, await _receive(offices, (CENTRE,)), signed, (CENTRE,))
+        _check_accepted(teller, await offices.send(PROVINCE, signed))
+        _check_same_bytes(
+            teller,
+            await _receive_packages(offices, (GOVERNMENT_OFFICE,)),
+            signed,
+            (GOVERNMENT_OFFICE,),
+        )
 
 
-async def _report(offices: DemoOffices, samples: SamplePackages, teller: Teller) -> str:
-    teller.head("3. A commune reports up to the centre", "3. Một xã gửi báo cáo lên trung ương")
+async def _send_report(
+    offices: DemoOffices, samples: SamplePackageBuilder, teller: DemoReporter
+) -> str:
+    teller.print_heading(
+        "3. A commune reports up to the centre", "3. Một xã gửi báo cáo lên trung ương"
+    )
     commune = COMMUNES[2]
-    sample = samples.report(commune, CENTRE)
+    sample = samples.build_report(commune, GOVERNMENT_OFFICE)
     assert isinstance(sample.envelope, DocumentEnvelope)  # noqa: S101
     signed = offices.sign(commune, sample.package)
-    _accepted(teller, await offices.send(commune, signed))
-    _same_bytes(teller, await _receive(offices, (CENTRE,)), signed, (CENTRE,))
+    _check_accepted(teller, await offices.send(commune, signed))
+    _check_same_bytes(
+        teller, await _receive_packages(offices, (GOVERNMENT_OFFICE,)), signed, (GOVERNMENT_OFFICE,)
+    )
     return sample.envelope.code.sign
 
 
-async def _recall(
+async def _send_recall(
     offices: DemoOffices,
-    samples: SamplePackages,
+    samples: SamplePackageBuilder,
     about: DocumentEnvelope,
     to: Sequence[str],
-    teller: Teller,
+    teller: DemoReporter,
 ) -> None:
-    teller.head(
+    teller.print_heading(
         "4. The Government Office recalls the directive; the province agrees (15)",
         "4. Văn phòng Chính phủ thu hồi văn bản; tỉnh đồng ý (15)",
     )
-    signed = offices.sign(CENTRE, samples.recall(CENTRE, tuple(to)).package)
-    _accepted(teller, await offices.send(CENTRE, signed))
-    _same_bytes(teller, await _receive(offices, to), signed, to)
-    sample = samples.status(
+    signed = offices.sign(
+        GOVERNMENT_OFFICE, samples.build_recall(GOVERNMENT_OFFICE, tuple(to)).package
+    )
+    _check_accepted(teller, await offices.send(GOVERNMENT_OFFICE, signed))
+    _check_same_bytes(teller, await _receive_packages(offices, to), signed, to)
+    sample = samples.build_status(
         StatusCode.CHANGE_AGREED,
         reporter=PROVINCE,
         about=about,
         text="Đồng ý yêu cầu lấy lại văn bản",
     )
     signed = offices.sign(PROVINCE, sample.package)
-    _accepted(teller, await offices.send(PROVINCE, signed))
-    _same_bytes(teller, await _receive(offices, (CENTRE,)), signed, (CENTRE,))
+    _check_accepted(teller, await offices.send(PROVINCE, signed))
+    _check_same_bytes(
+        teller, await _receive_packages(offices, (GOVERNMENT_OFFICE,)), signed, (GOVERNMENT_OFFICE,)
+    )
 
 
-async def _malformed(offices: DemoOffices, directive: SamplePackage, teller: Teller) -> None:
-    teller.head("5. Three packages that must not pass", "5. Ba gói tin không được phép đi qua")
-    signed = offices.sign(CENTRE, directive.package)
+async def _send_malformed_packages(
+    offices: DemoOffices, directive: SamplePackage, teller: DemoReporter
+) -> None:
+    teller.print_heading(
+        "5. Three packages that must not pass", "5. Ba gói tin không được phép đi qua"
+    )
+    signed = offices.sign(GOVERNMENT_OFFICE, directive.package)
     cut = signed[: len(signed) // 2]
     nobody = directive.package.replace(
         f"OrganId>{COMMUNES[0]}<".encode(), b"OrganId>000.99.99.X99<"
@@ -137,7 +167,7 @@ async def _malformed(offices: DemoOffices, directive: SamplePackage, teller: Tel
     for package, code, en, vi in (
         (cut, "envelope.truncated", "cut off in the middle", "bị cắt giữa chừng"),
         (
-            offices.sign(CENTRE, nobody),
+            offices.sign(GOVERNMENT_OFFICE, nobody),
             "recipient.unknown",
             "addressed to an office that nobody knows",
             "gửi tới đơn vị không tồn tại",
@@ -149,34 +179,34 @@ async def _malformed(offices: DemoOffices, directive: SamplePackage, teller: Tel
             "bị sửa sau khi ký",
         ),
     ):
-        verdict = await offices.send(CENTRE, package)
+        verdict = await offices.send(GOVERNMENT_OFFICE, package)
         refusal = verdict.refusal
         teller.check(refusal is not None and refusal.code == code, en, vi)
         if refusal is not None:
             place = refusal.place.xpath if refusal.place else None
-            teller.note(f"  {refusal.code}: {refusal.text(teller.lang)}")
+            teller.print_note(f"  {refusal.code}: {refusal.text(teller.lang)}")
             if place:
-                teller.note(f"  {place}")
-            teller.note(f"  → {refusal.hint(teller.lang)}")
+                teller.print_note(f"  {place}")
+            teller.print_note(f"  → {refusal.hint(teller.lang)}")
     teller.check(
-        not await _left(offices),
+        not await _has_pending_deliveries(offices),
         "nothing of them was delivered",
         "không gói nào trong số đó được giao",
     )
 
 
-def _accepted(teller: Teller, verdict: Package) -> None:
+def _check_accepted(teller: DemoReporter, verdict: Package) -> None:
     teller.check(
         verdict.accepted,
         f"accepted: {verdict.id}",
         f"đã tiếp nhận: {verdict.id}",
     )
     if verdict.refusal is not None:
-        teller.note(f"{verdict.refusal.code}: {verdict.refusal.text(teller.lang)}")
+        teller.print_note(f"{verdict.refusal.code}: {verdict.refusal.text(teller.lang)}")
 
 
-def _same_bytes(
-    teller: Teller, received: Sequence[tuple[str, bytes]], signed: bytes, to: Sequence[str]
+def _check_same_bytes(
+    teller: DemoReporter, received: Sequence[tuple[str, bytes]], signed: bytes, to: Sequence[str]
 ) -> None:
     digest = hashlib.sha256(signed).hexdigest()[:12]
     teller.check(
@@ -186,17 +216,17 @@ def _same_bytes(
     )
 
 
-async def _receive(offices: DemoOffices, to: Sequence[str]) -> list[tuple[str, bytes]]:
+async def _receive_packages(offices: DemoOffices, to: Sequence[str]) -> list[tuple[str, bytes]]:
     received = []
     for system in SYSTEMS:
-        count = sum(1 for code in to if system_of(code) is system)
+        count = sum(1 for code in to if get_office_system(code) is system)
         if count:
             received += await offices.receive(system.system_id, system.receives_by, count)
     return received
 
 
-async def _left(offices: DemoOffices) -> bool:
+async def _has_pending_deliveries(offices: DemoOffices) -> bool:
     for system in SYSTEMS:
-        if await asyncio.to_thread(waiting, offices.engine, system.system_id):
+        if await asyncio.to_thread(list_pending_deliveries, offices.engine, system.system_id):
             return True
     return False

@@ -9,22 +9,22 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from axis.commands.support.output import json_option, say, show_line, show_object
-from axis.commands.support.session import Session
+from axis.commands.support.output import json_option, print_json_object, print_line, print_message
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from adapters.tools.ready.load import Load
+    from adapters.tools.ready.load import LoadTestResult
     from adapters.tools.ready.practice import PracticeAxis
-    from adapters.tools.ready.recorder import Call
-    from adapters.tools.ready.requirements import Requirement
-    from adapters.tools.ready.run import Result
-    from adapters.tools.ready.scenario import Situation
-    from adapters.tools.ready.sizes import Sizes
+    from adapters.tools.ready.recorder import RecordedRequest
+    from adapters.tools.ready.requirements import VendorRequirement
+    from adapters.tools.ready.run import VendorScenarioResult
+    from adapters.tools.ready.scenario import VendorScenario
+    from adapters.tools.ready.sizes import ScenarioSizes
 
 #: Maximum number of documents in a load test, which then take 200 MB.
-_MOST_DOCUMENTS: Final = 2000
+_MAX_DOCUMENTS: Final = 2000
 
 
 @click.command
@@ -61,7 +61,7 @@ _MOST_DOCUMENTS: Final = 2000
 @click.option(
     "--load",
     "documents",
-    type=click.IntRange(1, _MOST_DOCUMENTS),
+    type=click.IntRange(1, _MAX_DOCUMENTS),
     help="Then send so many documents at once, and measure how fast your system takes them.",
 )
 @click.option("--amqp", help="RabbitMQ to use; default: one of its own.")
@@ -108,47 +108,51 @@ def ready(
       axis ready --api webhook --endpoint https://127.0.0.1:8443/axis
       axis ready --check report.txt --key report.vkey
     """
-    from adapters.tools.ready.connecting import connect_system
-    from adapters.tools.ready.practice import Api
-    from adapters.tools.ready.report import summary_of, write_report
-    from adapters.tools.ready.sizes import LARGE, USUAL
+    from adapters.tools.ready.connecting import configure_vendor_system
+    from adapters.tools.ready.practice import VendorApi
+    from adapters.tools.ready.report import format_summary, write_signed_report
+    from adapters.tools.ready.sizes import DEFAULT_SIZES, LARGE_SIZES
 
     if (check is None) != (key is None):
         raise click.UsageError("--check and --key go together")
     if (endpoint is None) != (api != "webhook"):
         raise click.UsageError("--api webhook and --endpoint go together")
-    session: Session = context.obj
+    session: CommandSession = context.obj
     if check is not None and key is not None:
-        _check(check, key)
+        _verify_report(check, key)
         return
-    scenarios = _chosen(only, api)
-    with _practice_axis(session, amqp, api=api, host=host, port=port) as axis:
-        connect_system(axis, Api(api), endpoint=endpoint or "")
+    scenarios = _select_scenarios(only, api)
+    with _open_practice_axis(session, amqp, api=api, host=host, port=port) as axis:
+        configure_vendor_system(axis, VendorApi(api), endpoint=endpoint or "")
         axis.start()
-        _tell_how_to_connect(axis, api)
-        sizes = LARGE if large else USUAL
-        results = _play(session, axis, scenarios, wait_s, sizes, as_json=as_json)
-        load = _measure(session, axis, documents, wait_s, as_json=as_json) if documents else None
+        _print_connection_details(axis, api)
+        sizes = LARGE_SIZES if large else DEFAULT_SIZES
+        results = _run_and_print_scenarios(session, axis, scenarios, wait_s, sizes, as_json=as_json)
+        load = (
+            _run_and_print_load_test(session, axis, documents, wait_s, as_json=as_json)
+            if documents
+            else None
+        )
         path = report or axis.connect.with_name("report.txt")
-        signed_by = write_report(axis, results, path, session.lang, load=load)
-    say("signed report: {path}; its key: {key}", path=path, key=signed_by)
-    show_line(summary_of(results, session.lang), err=as_json)
+        signed_by = write_signed_report(axis, results, path, session.lang, load=load)
+    print_message("signed report: {path}; its key: {key}", path=path, key=signed_by)
+    print_line(format_summary(results, session.lang), err=as_json)
     context.exit(0 if all(part.has_passed for part in (*results, load) if part) else 1)
 
 
-def _check(path: Path, key: str) -> None:
-    from adapters.tools.ready.report import read_report
-    from axis.commands.support.ledger_files import read_key
+def _verify_report(path: Path, key: str) -> None:
+    from adapters.tools.ready.report import read_signed_report
+    from axis.commands.support.ledger_files import load_verifier_key
 
-    for line in read_report(path, read_key(key)).splitlines():
-        show_line(line)
-    say("the signature is good")
+    for line in read_signed_report(path, load_verifier_key(key)).splitlines():
+        print_line(line)
+    print_message("the signature is good")
 
 
-def _chosen(only: tuple[str, ...], api: str) -> Sequence[Situation]:
-    from adapters.tools.ready.scenarios import SITUATIONS
+def _select_scenarios(only: tuple[str, ...], api: str) -> Sequence[VendorScenario]:
+    from adapters.tools.ready.scenarios import VENDOR_SCENARIOS
 
-    possible = [scenario for scenario in SITUATIONS if api in scenario.apis]
+    possible = [scenario for scenario in VENDOR_SCENARIOS if api in scenario.apis]
     names = [scenario.name for scenario in possible]
     unknown = set(only) - set(names)
     if unknown:
@@ -157,19 +161,19 @@ def _chosen(only: tuple[str, ...], api: str) -> Sequence[Situation]:
 
 
 @contextmanager
-def _practice_axis(
-    session: Session, amqp: str | None, *, api: str, host: str, port: int
+def _open_practice_axis(
+    session: CommandSession, amqp: str | None, *, api: str, host: str, port: int
 ) -> Iterator[PracticeAxis]:
     """Run the practice axis for a block, with a private RabbitMQ unless one is given."""
     from adapters.processes import check_gateway_address
-    from adapters.tools.ready.practice import PracticeAxis, courier_settings
+    from adapters.tools.ready.practice import PracticeAxis, build_webhook_settings
     from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
     from axis.settings import GatewaySettings, HubSettings, Settings
 
     check_gateway_address(Settings(gateway=GatewaySettings(host=host, port=port)))
     home = session.settings.path("ready").absolute()
     home.mkdir(parents=True, exist_ok=True)
-    say("starting the practice axis …")
+    print_message("starting the practice axis …")
     hub = session.settings.hub
     with ExitStack() as stack:
         if amqp is None:
@@ -183,82 +187,92 @@ def _practice_axis(
             host=host,
             port=port,
             hub=hub,
-            courier=courier_settings(session.settings),
+            courier=build_webhook_settings(session.settings),
         )
         stack.callback(axis.stop)
         yield axis
 
 
-def _play(
-    session: Session,
+def _run_and_print_scenarios(
+    session: CommandSession,
     axis: PracticeAxis,
-    scenarios: Sequence[Situation],
+    scenarios: Sequence[VendorScenario],
     wait_s: float,
-    sizes: Sizes,
+    sizes: ScenarioSizes,
     *,
     as_json: bool,
-) -> list[Result]:
+) -> list[VendorScenarioResult]:
     """Run the scenarios and print each result as soon as it is available."""
     import asyncio
 
-    from adapters.tools.ready.report import lines_of, row_of
-    from adapters.tools.ready.run import play
+    from adapters.tools.ready.report import format_result_lines, result_to_dict
+    from adapters.tools.ready.run import run_scenarios
 
-    def show(result: Result) -> None:
+    def show(result: VendorScenarioResult) -> None:
         if as_json:
-            show_object(row_of(result))
+            print_json_object(result_to_dict(result))
             return
-        for line in lines_of(result, session.lang):
-            show_line(line)
+        for line in format_result_lines(result, session.lang):
+            print_line(line)
 
-    def ask(requirement: Requirement) -> None:
-        say("waiting for your system: {what}", what=requirement.wants.in_language(session.lang))
+    def ask(requirement: VendorRequirement) -> None:
+        print_message(
+            "waiting for your system: {what}", what=requirement.wants.in_language(session.lang)
+        )
 
-    def is_over(seconds: float, _calls: Sequence[Call]) -> bool:
+    def is_over(seconds: float, _calls: Sequence[RecordedRequest]) -> bool:
         return seconds >= wait_s
 
-    return asyncio.run(play(axis, scenarios, is_over=is_over, tell=show, ask=ask, sizes=sizes))
+    return asyncio.run(
+        run_scenarios(axis, scenarios, is_over=is_over, tell=show, ask=ask, sizes=sizes)
+    )
 
 
-def _measure(
-    session: Session, axis: PracticeAxis, documents: int, wait_s: float, *, as_json: bool
-) -> Load:
+def _run_and_print_load_test(
+    session: CommandSession, axis: PracticeAxis, documents: int, wait_s: float, *, as_json: bool
+) -> LoadTestResult:
     """Run the load test against the vendor's system and print its results."""
     import asyncio
 
-    from adapters.tools.ready.load import measure
+    from adapters.tools.ready.load import run_load_test
 
-    say("sending {count} documents to your system …", count=documents)
-    load = asyncio.run(measure(axis, documents, patience_s=wait_s))
+    print_message("sending {count} documents to your system …", count=documents)
+    load = asyncio.run(run_load_test(axis, documents, patience_s=wait_s))
     if as_json:
-        show_object({"load": load.row()})
+        print_json_object({"load": load.as_dict()})
     else:
-        show_line(load.line(session.lang))
+        print_line(load.format_summary(session.lang))
     return load
 
 
-def _tell_how_to_connect(axis: PracticeAxis, api: str) -> None:
-    from adapters.tools.demo.country import name_of
-    from adapters.tools.ready.connecting import account_url
-    from adapters.tools.ready.practice import OURS, SYSTEM
+def _print_connection_details(axis: PracticeAxis, api: str) -> None:
+    from adapters.tools.demo.country import get_office_name
+    from adapters.tools.ready.connecting import build_account_url
+    from adapters.tools.ready.practice import VENDOR_OFFICES, VENDOR_SYSTEM
 
-    say("connect your system, and leave it running:")
+    print_message("connect your system, and leave it running:")
     if api == "vxp":
-        say(
+        print_message(
             "  service.endpoint {url}/vxp, systemid {system}, secret in {path}",
             url=axis.url,
-            system=SYSTEM,
+            system=VENDOR_SYSTEM,
             path=axis.connect / "secret",
         )
     elif api == "amqp":
-        url, path = account_url(axis), axis.connect / "password"
-        say("  AMQP {url}, password in {path}", url=url, path=path)
+        url, path = build_account_url(axis), axis.connect / "password"
+        print_message("  AMQP {url}, password in {path}", url=url, path=path)
     if api != "vxp":  # AMQP systems need it for large packages
-        say("  HTTP API {url}/v1, token in {path}", url=axis.url, path=axis.connect / "token")
+        print_message(
+            "  HTTP API {url}/v1, token in {path}", url=axis.url, path=axis.connect / "token"
+        )
     if api == "webhook":
-        say("  notices are signed; their key is in {path}", path=axis.connect / "webhook.pem")
-    for code in OURS:
-        say("  it acts for {code} {name}", code=code, name=name_of(code))
-    say("  it signs with office.pem and office.key in {path}", path=axis.connect)
-    say("  a document that it can sign and send: {path}", path=axis.connect / "unsigned.edxml")
-    say("waiting for its first call …")
+        print_message(
+            "  notices are signed; their key is in {path}", path=axis.connect / "webhook.pem"
+        )
+    for code in VENDOR_OFFICES:
+        print_message("  it acts for {code} {name}", code=code, name=get_office_name(code))
+    print_message("  it signs with office.pem and office.key in {path}", path=axis.connect)
+    print_message(
+        "  a document that it can sign and send: {path}", path=axis.connect / "unsigned.edxml"
+    )
+    print_message("waiting for its first call …")

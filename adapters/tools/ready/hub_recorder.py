@@ -6,35 +6,39 @@ import json
 import time
 from typing import Final
 
-from adapters.amqp.hub import work
+from adapters.amqp.hub import run_hub
 from adapters.amqp.inbox import ReceivedMessage
-from adapters.tools.ready.recorder import Call, digits_of, record
+from adapters.tools.ready.recorder import RecordedRequest, get_delivery_id_prefix, record_request
 from axis.settings import Settings
 
-_SHOWN: Final = 1000  #: bytes of a request or a response that are recorded
+_MAX_RECORDED_BYTES: Final = 1000  #: bytes of a request or a response that are recorded
 
 
-def serve_hub_recorded(settings: Settings) -> None:
+def run_recording_hub(settings: Settings) -> None:
     """Run the AMQP API in this process until SIGTERM or SIGINT, recording every response."""
 
     def watch(request: ReceivedMessage | None, kind: str, body: bytes) -> None:
-        record(settings, _call(request, kind, body))
+        record_request(settings, _build_request_record(request, kind, body))
 
-    work(settings, watch=watch)
+    run_hub(settings, watch=watch)
 
 
-def _call(request: ReceivedMessage | None, kind: str, body: bytes) -> Call:
+def _build_request_record(
+    request: ReceivedMessage | None, kind: str, body: bytes
+) -> RecordedRequest:
     if request is None:  # an event that reports the verdict on a package
-        return Call(at=time.time(), request="submit", status=0, answer=_shown(body))
+        return RecordedRequest(
+            at=time.time(), request="submit", status=0, answer=_decode_prefix(body)
+        )
     is_piece = kind == "piece"
-    return Call(
+    return RecordedRequest(
         at=time.time(),
-        request=f"{request.routing_key} {_shown(request.body)}",
+        request=f"{request.routing_key} {_decode_prefix(request.body)}",
         status=0,
-        answer=f"{len(body)} bytes" if is_piece else _shown(body),
-        fetches=digits_of(json.loads(request.body)["delivery_id"]) if is_piece else "",
+        answer=f"{len(body)} bytes" if is_piece else _decode_prefix(body),
+        fetches=get_delivery_id_prefix(json.loads(request.body)["delivery_id"]) if is_piece else "",
     )
 
 
-def _shown(body: bytes) -> str:
-    return body[:_SHOWN].decode(errors="replace")
+def _decode_prefix(body: bytes) -> str:
+    return body[:_MAX_RECORDED_BYTES].decode(errors="replace")

@@ -11,25 +11,25 @@ from datetime import datetime
 from typing import Any, Final
 from uuid import UUID
 
-from adapters.tools.demo.country import CENTRE, PROVINCE
+from adapters.tools.demo.country import GOVERNMENT_OFFICE, PROVINCE
 from adapters.tools.demo.sending import DemoOffices
-from adapters.tools.documents import document
+from adapters.tools.documents import build_document_envelope
 from adapters.tools.ready.practice import PracticeAxis
-from adapters.tools.ready.words import Words
+from adapters.tools.ready.words import BilingualText
 from axis.delivery.values import Delivery
-from axis.envelope.writer import encode
+from axis.envelope.writer import encode_package
 from axis.errors import Lang
 from axis.services.packages.results import load_verdicts
 
 #: Time limit for a load test.
-MOST_SECONDS: Final = 600.0
+MAX_DURATION_S: Final = 600.0
 
 #: As large as a typical package.
 _CONTENT: Final = b"0123456789abcdef" * 6250
-_AT_ONCE: Final = 16  #: maximum number of documents that are sent concurrently
-_LOOK_S: Final = 0.5
+_MAX_CONCURRENCY: Final = 16  #: maximum number of documents that are sent concurrently
+_POLL_INTERVAL_S: Final = 0.5
 
-_TEXT: Final = Words(
+_SUMMARY_TEXT: Final = BilingualText(
     "load: {documents} documents of 100 kB arrived in {arrival_s} s; {confirmed} confirmed, "
     "{per_second} a second; time until confirmation: p50 {p50_s} s, p99 {p99_s} s",
     "tải: {documents} văn bản 100 kB đến trong {arrival_s} giây; {confirmed} đã xác nhận, "
@@ -38,7 +38,7 @@ _TEXT: Final = Words(
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Load:
+class LoadTestResult:
     """The throughput and latency of a vendor's system in a load test."""
 
     documents: int
@@ -53,46 +53,48 @@ class Load:
         """Whether the system confirmed all documents."""
         return self.confirmed == self.documents
 
-    def line(self, lang: Lang) -> str:
+    def format_summary(self, lang: Lang) -> str:
         """Format the load test results as one human-readable line."""
-        return _TEXT.in_language(lang).format_map(self.row())
+        return _SUMMARY_TEXT.in_language(lang).format_map(self.as_dict())
 
-    def row(self) -> dict[str, Any]:
+    def as_dict(self) -> dict[str, Any]:
         """Return the load test results as a dictionary."""
         return asdict(self)
 
 
-async def measure(axis: PracticeAxis, documents: int, *, patience_s: float) -> Load:
+async def run_load_test(axis: PracticeAxis, documents: int, *, patience_s: float) -> LoadTestResult:
     """Send documents to the system, and wait until it has confirmed them.
 
-    Ends after :data:`MOST_SECONDS`, or when the system has confirmed nothing for ``patience_s``.
+    Ends after :data:`MAX_DURATION_S`, or when the system has confirmed nothing for ``patience_s``.
     """
-    until = time.monotonic() + MOST_SECONDS
+    until = time.monotonic() + MAX_DURATION_S
     async with DemoOffices(axis) as offices:
-        limit = asyncio.Semaphore(_AT_ONCE)
+        limit = asyncio.Semaphore(_MAX_CONCURRENCY)
         first = time.time_ns()
 
         async def send(number: int) -> UUID:
             async with limit:
-                envelope = document(number, CENTRE, [PROVINCE], subject="V/v đo tải")
-                package = encode(envelope, {"1": _CONTENT})
-                signed = await asyncio.to_thread(offices.sign, CENTRE, package)
-                return (await offices.send(CENTRE, signed)).id
+                envelope = build_document_envelope(
+                    number, GOVERNMENT_OFFICE, [PROVINCE], subject="V/v đo tải"
+                )
+                package = encode_package(envelope, {"1": _CONTENT})
+                signed = await asyncio.to_thread(offices.sign, GOVERNMENT_OFFICE, package)
+                return (await offices.send(GOVERNMENT_OFFICE, signed)).id
 
         ids = await asyncio.gather(*(send(first + number) for number in range(documents)))
     confirmed, since = 0, time.monotonic()
     while True:
         verdicts = await asyncio.to_thread(load_verdicts, axis.engine, ids)
-        load = summarize([verdicts[package_id].deliveries[0] for package_id in ids])
+        load = summarize_deliveries([verdicts[package_id].deliveries[0] for package_id in ids])
         now = time.monotonic()
         if load.confirmed > confirmed:
             confirmed, since = load.confirmed, now
         if load.has_passed or now > min(until, since + patience_s):
             return load
-        await asyncio.sleep(_LOOK_S)
+        await asyncio.sleep(_POLL_INTERVAL_S)
 
 
-def summarize(deliveries: Sequence[Delivery]) -> Load:
+def summarize_deliveries(deliveries: Sequence[Delivery]) -> LoadTestResult:
     """Compute the load test results from a non-empty list of deliveries."""
     arrivals = [delivery.routed_at for delivery in deliveries]
     begin = min(arrivals)
@@ -104,16 +106,16 @@ def summarize(deliveries: Sequence[Delivery]) -> Load:
             ends.append(delivery.confirmed_at)
     times.sort()
     taken_s = (max(ends) - begin).total_seconds() if ends else 0.0
-    return Load(
+    return LoadTestResult(
         documents=len(deliveries),
         arrival_s=round((max(arrivals) - begin).total_seconds(), 1),
         confirmed=len(times),
         per_second=round(len(times) / taken_s, 1) if taken_s else 0.0,
-        p50_s=_share(times, 0.50),
-        p99_s=_share(times, 0.99),
+        p50_s=_compute_percentile(times, 0.50),
+        p99_s=_compute_percentile(times, 0.99),
     )
 
 
-def _share(times: Sequence[float], share: float) -> float | None:
+def _compute_percentile(times: Sequence[float], share: float) -> float | None:
     """Return a percentile of the sorted confirmation times, or None if there are none."""
     return round(times[math.ceil(len(times) * share) - 1], 2) if times else None

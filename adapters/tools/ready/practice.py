@@ -20,69 +20,74 @@ from adapters import processes as adapter_processes
 from adapters.tools.country import (
     ConnectedSystem,
     bind_certificates,
-    build_country,
     issue_certificates,
     issue_tokens,
+    populate_directory,
     read_signer,
 )
-from adapters.tools.demo.country import CENTRE, COMMUNES, OFFICES, PROVINCE, SYSTEMS
-from adapters.tools.demo.installation import be_quiet
-from adapters.tools.documents import document
-from adapters.tools.ready.hub_recorder import serve_hub_recorded
-from adapters.tools.ready.recorder import begin_records, end_interruptions, serve_recorded
-from axis.directory.reorganisations import Act, Successor
-from axis.directory.values import SuccessionKind, micros
-from axis.envelope.types.folder import files_of, folder_of
-from axis.envelope.types.registry import SYSTEM as TAKER
-from axis.envelope.types.registry import State
-from axis.envelope.writer import encode
+from adapters.tools.demo.country import COMMUNES, GOVERNMENT_OFFICE, OFFICES_CSV, PROVINCE, SYSTEMS
+from adapters.tools.demo.installation import disable_logging
+from adapters.tools.documents import build_document_envelope
+from adapters.tools.ready.hub_recorder import run_recording_hub
+from adapters.tools.ready.recorder import (
+    clear_request_log,
+    end_interruptions,
+    run_recording_gateway,
+)
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
+from axis.directory.values import SuccessionKind, to_micros
+from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
+from axis.envelope.types.registry import SYSTEM_SCOPE, TypeVersionState
+from axis.envelope.writer import encode_package
 from axis.sections import MetricSettings
 from axis.services.installation.key_files import write_key_file
 from axis.services.installation.resources import open_database
 from axis.services.ledger import signing
-from axis.services.message_types.registry import add_type, change_state
-from axis.services.message_types.subscribers import declare_for
-from axis.services.offices.changes import import_offices, reorganise
-from axis.services.systems.credentials import add_secret
+from axis.services.message_types.registry import add_message_type, change_type_state
+from axis.services.message_types.subscribers import set_subscription_as_operator
+from axis.services.offices.changes import import_offices, reorganise_offices
+from axis.services.systems.credentials import add_shared_secret
 from axis.services.systems.policies import set_signature_policy
 from axis.settings import (
     AmqpSettings,
-    CourierSettings,
     GatewaySettings,
     HubSettings,
     RelaySettings,
     Settings,
+    WebhookSenderSettings,
 )
-from axis.trust.pki import KeyKind, issue, write_crls
+from axis.trust.pki import KeyKind, issue_certificate, write_crls
 from axis.trust.registry import SignaturePolicy
-from axis.trust.sign import Signer, signer_of
-from axis.workers.serve.prepare import prepare
-from axis.workers.serve.processes import processes_of, serve_courier
-from axis.workers.serve.supervise import Supervisor
+from axis.trust.sign import Signer, create_signer
+from axis.workers.serve.prepare import prepare_installation
+from axis.workers.serve.processes import get_process_targets, serve_webhook_sender
+from axis.workers.serve.supervise import ProcessSupervisor
 
 #: The vendor's system, and the offices that it acts for.
-SYSTEM: Final = "practice"
+VENDOR_SYSTEM: Final = "practice"
 #: An office that was merged into :data:`COMMUNE`; documents still arrive under its code.
-MERGED: Final = COMMUNES[1]
+MERGED_OFFICE: Final = COMMUNES[1]
 COMMUNE: Final = COMMUNES[0]
-OURS: Final = (PROVINCE, COMMUNE, MERGED)
+VENDOR_OFFICES: Final = (PROVINCE, COMMUNE, MERGED_OFFICE)
 
 
-def crowd(count: int) -> tuple[str, ...]:
+def generate_commune_codes(count: int) -> tuple[str, ...]:
     """Return the codes of communes without a system, for documents with many recipients."""
     return tuple(f"000.{10 + n % 90}.{2 + n // 90:02}.H41" for n in range(count))
 
 
-CROWD: Final = crowd(90)  #: communes that exist in every practice axis
+UNCONNECTED_COMMUNES: Final = generate_commune_codes(
+    90
+)  #: communes that exist in every practice axis
 
-BY: Final = "practice"
-_PROCESSES: Final[Sequence[str]] = ("notary", "clock", "relay-0")
+PRACTICE_ACTOR: Final = "practice"
+_WORKER_PROCESSES: Final[Sequence[str]] = ("notary", "clock", "relay-0")
 
 #: Total validity period of a certificate that is about to expire.
-_DAYS: Final = 30
+_CERTIFICATE_DAYS: Final = 30
 
 
-class Api(StrEnum):
+class VendorApi(StrEnum):
     """The API that the vendor's system uses."""
 
     HTTP = "http"
@@ -105,14 +110,16 @@ class PracticeAxis:
         host: str,
         port: int,
         hub: HubSettings = HubSettings(),  # noqa: B008  it is immutable
-        courier: CourierSettings = CourierSettings(),  # noqa: B008  it is immutable
+        courier: WebhookSenderSettings = WebhookSenderSettings(),  # noqa: B008  it is immutable
     ) -> None:
         """Open the axis in a folder, or create it there.
 
         Raises:
             AxisError: the files there cannot be used.
         """
-        self.api = Api.HTTP  #: see :func:`adapters.tools.ready.connecting.connect_system`
+        self.api = (
+            VendorApi.HTTP
+        )  #: see :func:`adapters.tools.ready.connecting.configure_vendor_system`
         now = datetime.now(UTC).replace(microsecond=0)
         self.connect = home / "connect"  #: folder with the files that the vendor's system needs
         done = self.connect / "done"
@@ -128,7 +135,7 @@ class PracticeAxis:
             hub=hub,
             courier=courier,
         )
-        prepare(self.settings)
+        prepare_installation(self.settings)
         self.settings.path("axis.toml").write_bytes(msgspec.toml.encode(self.settings))
         self.engine = open_database(self.settings.database_url)
         if not done.exists():
@@ -140,14 +147,18 @@ class PracticeAxis:
         for name in ("anchors", "intermediates", "crls"):  # for a system that verifies signatures
             kept = self.connect / "certs" / name
             shutil.copytree(certificates / name, kept, dirs_exist_ok=True)
-        files = [certificates / "offices" / f"{CENTRE}.{suffix}" for suffix in ("pem", "key")]
-        self.signers = {CENTRE: read_signer(*files)}
-        log_key = signing.signer_of(self.settings, now.year).verifier
+        files = [
+            certificates / "offices" / f"{GOVERNMENT_OFFICE}.{suffix}" for suffix in ("pem", "key")
+        ]
+        self.signers = {GOVERNMENT_OFFICE: read_signer(*files)}
+        log_key = signing.load_log_signer(self.settings, now.year).verifier
         (self.connect / "log.vkey").write_text(f"{log_key}\n", encoding="utf-8")
-        report = document(time.time_ns(), PROVINCE, [CENTRE], subject="Báo cáo")  # new in each run
-        (self.connect / "unsigned.edxml").write_bytes(encode(report, {"1": b"content"}))
-        self._workers: Supervisor | None = None
-        self._apis: Supervisor | None = None
+        report = build_document_envelope(
+            time.time_ns(), PROVINCE, [GOVERNMENT_OFFICE], subject="Báo cáo"
+        )  # new in each run
+        (self.connect / "unsigned.edxml").write_bytes(encode_package(report, {"1": b"content"}))
+        self._workers: ProcessSupervisor | None = None
+        self._apis: ProcessSupervisor | None = None
 
     @property
     def url(self) -> str:
@@ -160,7 +171,7 @@ class PracticeAxis:
         now = datetime.now(UTC)
         set_signature_policy(
             self.engine,
-            SYSTEM,
+            VENDOR_SYSTEM,
             SignaturePolicy.LEGACY_UNSIGNED if allowed else SignaturePolicy.STRICT,
             until=now + timedelta(days=365),
             reason="axis ready",
@@ -169,22 +180,22 @@ class PracticeAxis:
 
     def start(self) -> None:
         """Start the worker and API processes of the practice axis."""
-        begin_records(self.settings)
-        targets = processes_of(self.settings, adapter_processes)
-        workers = {name: targets[name] for name in _PROCESSES}
-        self._workers = Supervisor(self.settings, workers, before=be_quiet)
+        clear_request_log(self.settings)
+        targets = get_process_targets(self.settings, adapter_processes)
+        workers = {name: targets[name] for name in _WORKER_PROCESSES}
+        self._workers = ProcessSupervisor(self.settings, workers, before=disable_logging)
         self._workers.start()
         self.start_apis()
 
     def start_apis(self) -> None:
         """Start the API processes unless they are already running."""
         if self._apis is None:
-            apis = {"gateway": serve_recorded}
-            if self.api is Api.AMQP:
-                apis["hub"] = serve_hub_recorded
-            elif self.api is Api.WEBHOOK:
-                apis["courier"] = serve_courier
-            self._apis = Supervisor(self.settings, apis, before=be_quiet)
+            apis = {"gateway": run_recording_gateway}
+            if self.api is VendorApi.AMQP:
+                apis["hub"] = run_recording_hub
+            elif self.api is VendorApi.WEBHOOK:
+                apis["courier"] = serve_webhook_sender
+            self._apis = ProcessSupervisor(self.settings, apis, before=disable_logging)
             self._apis.start()
 
     def stop_apis(self) -> None:
@@ -200,80 +211,91 @@ class PracticeAxis:
             self._workers.stop()
         self.engine.dispose()
 
-    def new_signer(self, *, valid: timedelta) -> Signer:
+    def create_expiring_signer(self, *, valid: timedelta) -> Signer:
         """Create a signer of the Government Office whose certificate expires soon."""
         now = datetime.now(UTC).replace(microsecond=0)
-        begins = now + valid - timedelta(days=_DAYS)
-        key, certificate = issue(
-            self.settings.path("certs"), name=CENTRE, now=begins, kind=KeyKind.P256, days=_DAYS
+        begins = now + valid - timedelta(days=_CERTIFICATE_DAYS)
+        key, certificate = issue_certificate(
+            self.settings.path("certs"),
+            name=GOVERNMENT_OFFICE,
+            now=begins,
+            kind=KeyKind.P256,
+            days=_CERTIFICATE_DAYS,
         )
-        bind_certificates(self.engine, [(certificate, [CENTRE])], now=now)
-        return signer_of(key, certificate)
+        bind_certificates(self.engine, [(certificate, [GOVERNMENT_OFFICE])], now=now)
+        return create_signer(key, certificate)
 
     def add_offices(self, codes: Sequence[str]) -> None:
         """Add communes without a system, unless they already exist."""
-        if len(codes) > len(CROWD):
-            rows = f"code,name,level,parent_code,kind\n{_rows(codes)}".encode()
+        if len(codes) > len(UNCONNECTED_COMMUNES):
+            rows = f"code,name,level,parent_code,kind\n{_format_commune_rows(codes)}".encode()
             now = datetime.now(UTC)
-            import_offices(self.engine, rows, source="axis ready", by=BY, now=now)
+            import_offices(self.engine, rows, source="axis ready", by=PRACTICE_ACTOR, now=now)
 
-    def let_tasks_come(self) -> None:
+    def enable_task_messages(self) -> None:
         """Activate the message type ``task`` and subscribe the vendor's system to it."""
-        now, files = datetime.now(UTC), files_of(folder_of("task", "1"))
-        if add_type(self.engine, self.settings, files, name="task", version="1", now=now):
-            change_state(self.engine, "task/1", State.ACTIVE, now=now)
-        declare_for(self.engine, "task/1", TAKER, SYSTEM, takes=True, now=now)
+        now, files = datetime.now(UTC), read_type_files(get_bundled_type_folder("task", "1"))
+        if add_message_type(self.engine, self.settings, files, name="task", version="1", now=now):
+            change_type_state(self.engine, "task/1", TypeVersionState.ACTIVE, now=now)
+        set_subscription_as_operator(
+            self.engine, "task/1", SYSTEM_SCOPE, VENDOR_SYSTEM, takes=True, now=now
+        )
 
     def _create(self, now: datetime) -> None:
         """Create the offices with their systems, certificates and credentials."""
-        centre = next(system for system in SYSTEMS if CENTRE in system.offices)
-        ours = ConnectedSystem(system_id=SYSTEM, name="eOffice", offices=OURS)
-        build_country(self.engine, OFFICES + _rows(CROWD), [centre, ours], now=now)
+        centre = next(system for system in SYSTEMS if GOVERNMENT_OFFICE in system.offices)
+        ours = ConnectedSystem(system_id=VENDOR_SYSTEM, name="eOffice", offices=VENDOR_OFFICES)
+        populate_directory(
+            self.engine,
+            OFFICES_CSV + _format_commune_rows(UNCONNECTED_COMMUNES),
+            [centre, ours],
+            now=now,
+        )
         issued = issue_certificates(
             self.engine,
             self.settings.path("certs"),
-            {CENTRE: [CENTRE], SYSTEM: OURS},
+            {GOVERNMENT_OFFICE: [GOVERNMENT_OFFICE], VENDOR_SYSTEM: VENDOR_OFFICES},
             name="Practice",
             now=now,
         )
-        merger = Act(
+        merger = OfficeReorganisation(
             kind=SuccessionKind.MERGE,
-            old=(MERGED,),
-            new=(Successor(code=COMMUNE),),
-            at=micros(now + timedelta(seconds=1)),
+            old=(MERGED_OFFICE,),
+            new=(SuccessorOffice(code=COMMUNE),),
+            at=to_micros(now + timedelta(seconds=1)),
             legal_basis="axis ready",
         )
-        reorganise(self.engine, merger, by=BY, now=now)
+        reorganise_offices(self.engine, merger, by=PRACTICE_ACTOR, now=now)
         self.connect.mkdir(mode=0o700)
-        for file, name in zip(issued[SYSTEM], ("office.pem", "office.key"), strict=True):
+        for file, name in zip(issued[VENDOR_SYSTEM], ("office.pem", "office.key"), strict=True):
             shutil.copy(file, self.connect / name)
-        token = issue_tokens(self.engine, self.settings, [SYSTEM])[SYSTEM]
+        token = issue_tokens(self.engine, self.settings, [VENDOR_SYSTEM])[VENDOR_SYSTEM]
         write_key_file(self.connect / "token", token.encode())
         secret = secrets.token_hex(32).encode()
-        add_secret(
+        add_shared_secret(
             self.engine,
             self.settings,
-            SYSTEM,
+            VENDOR_SYSTEM,
             secret,
             days=None,
             rotate=False,
             note="axis ready",
-            by=BY,
+            by=PRACTICE_ACTOR,
             now=now,
         )
         write_key_file(self.connect / "secret", secret)
 
 
-def courier_settings(settings: Settings) -> CourierSettings:
+def build_webhook_settings(settings: Settings) -> WebhookSenderSettings:
     """Return the webhook settings for the practice axis, which also allow loopback URLs."""
     courier = settings.courier
-    return CourierSettings(
+    return WebhookSenderSettings(
         allow=(*courier.allow, "127.0.0.0/8", "::1/128"),
         ca=str(settings.path(courier.ca).absolute()) if courier.ca else "",
     )
 
 
-def _rows(codes: Sequence[str]) -> str:
+def _format_commune_rows(codes: Sequence[str]) -> str:
     return "".join(
         f"{code},UBND xã luyện tập {number},commune,{PROVINCE},committee\n"
         for number, code in enumerate(codes, 1)

@@ -15,37 +15,37 @@ from uuid import UUID
 import msgspec
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from adapters.gateway.refusals import status_of
-from adapters.gateway.router import refuse
-from adapters.gateway.serve import run
-from adapters.vxp.signature import PREFIX
+from adapters.gateway.refusals import get_http_status
+from adapters.gateway.router import send_problem_response
+from adapters.gateway.serve import run_gateway
+from adapters.vxp.signature import HEADER_PREFIX
 from axis.errors import AxisError
 from axis.settings import Settings
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 
-CALLS: Final = "calls.jsonl"
-_INTERRUPTIONS: Final = "interruptions"
+REQUEST_LOG_FILE: Final = "calls.jsonl"
+_INTERRUPTIONS_FOLDER: Final = "interruptions"
 
 #: Number of bytes of a response that are recorded.
-_ANSWER_BYTES: Final = 1000
+_MAX_RESPONSE_BYTES: Final = 1000
 #: Parameters of the VXP API that identify the subject of a request.
-_SHOWN: Final = ("messagetype", "docId", "status")
-_TEXTS: Final = (b"application/json", b"application/problem+json")
+_RECORDED_PARAMETERS: Final = ("messagetype", "docId", "status")
+_TEXT_MEDIA_TYPES: Final = (b"application/json", b"application/problem+json")
 #: The path of a request that fetches the body of a delivery through the HTTP API.
-_BODY: Final = re.compile(r"/v1/deliveries/([0-9a-f-]{36})/body")
-_FETCHES: Final = ("getEdoc", "downloadEdoc")
+_BODY_PATH_PATTERN: Final = re.compile(r"/v1/deliveries/([0-9a-f-]{36})/body")
+_VXP_FETCH_OPERATIONS: Final = ("getEdoc", "downloadEdoc")
 #: Paths of requests that submit a package.
-_SENDS: Final = ("/v1/packages", "/vxp/sendEdoc", "/sendEdoc")
+_SUBMIT_PATHS: Final = ("/v1/packages", "/vxp/sendEdoc", "/sendEdoc")
 #: VXP clients may name a delivery by the first digits of its id only.
-_DIGITS: Final = re.compile(r"[0-9a-f]{24}")
+_ID_PREFIX_PATTERN: Final = re.compile(r"[0-9a-f]{24}")
 
 
 #: Targets of an interruption, other than the fetch of a single delivery.
-SENDING: Final = "sending"
-ALL: Final = "all"
+SUBMIT_REQUESTS: Final = "sending"
+ALL_REQUESTS: Final = "all"
 
 
-class Interruption(StrEnum):
+class RequestInterruption(StrEnum):
     """A kind of deliberate failure that the practice axis applies to requests."""
 
     LATER = "later"  #: the next request is told to retry later
@@ -54,14 +54,14 @@ class Interruption(StrEnum):
     DENIED = "denied"  #: all credentials are refused, until the interruption ends
 
 
-_ERRORS: Final[Mapping[Interruption | None, Callable[[], AxisError]]] = {
-    Interruption.LATER: lambda: AxisError("http.too-many", retry_after_s=1),
-    Interruption.BUSY: lambda: AxisError("http.too-many", retry_after_s=1),
-    Interruption.DENIED: lambda: AxisError("access.denied"),
+_ERRORS: Final[Mapping[RequestInterruption | None, Callable[[], AxisError]]] = {
+    RequestInterruption.LATER: lambda: AxisError("http.too-many", retry_after_s=1),
+    RequestInterruption.BUSY: lambda: AxisError("http.too-many", retry_after_s=1),
+    RequestInterruption.DENIED: lambda: AxisError("access.denied"),
 }
 
 
-class Call(msgspec.Struct, frozen=True, kw_only=True):
+class RecordedRequest(msgspec.Struct, frozen=True, kw_only=True):
     """A recorded request to the practice axis and its response, without credentials."""
 
     at: float  #: seconds since 1970
@@ -73,55 +73,55 @@ class Call(msgspec.Struct, frozen=True, kw_only=True):
     is_cut: bool = False  #: the response was interrupted on purpose
 
 
-def digits_of(delivery_id: UUID | str) -> str:
+def get_delivery_id_prefix(delivery_id: UUID | str) -> str:
     """Return the delivery id prefix that all APIs share, or ``""`` for an invalid id."""
-    found = _DIGITS.match(str(delivery_id).replace("-", "").lower())
+    found = _ID_PREFIX_PATTERN.match(str(delivery_id).replace("-", "").lower())
     return found[0] if found else ""
 
 
-def interrupt(settings: Settings, what: UUID | str, how: Interruption) -> None:
-    """Interrupt the fetches of a delivery, or :data:`SENDING` or :data:`ALL` requests."""
-    folder = settings.path(_INTERRUPTIONS)
+def interrupt_requests(settings: Settings, what: UUID | str, how: RequestInterruption) -> None:
+    """Interrupt the fetches of a delivery, all submissions, or all requests."""
+    folder = settings.path(_INTERRUPTIONS_FOLDER)
     folder.mkdir(exist_ok=True)
-    name = digits_of(what) if isinstance(what, UUID) else what
+    name = get_delivery_id_prefix(what) if isinstance(what, UUID) else what
     (folder / name).write_text(how, encoding="utf-8")
 
 
 def end_interruptions(settings: Settings) -> None:
     """Remove all interruptions, so that requests are handled normally again."""
-    shutil.rmtree(settings.path(_INTERRUPTIONS), ignore_errors=True)
+    shutil.rmtree(settings.path(_INTERRUPTIONS_FOLDER), ignore_errors=True)
 
 
-def calls_since(settings: Settings, at: float) -> list[Call]:
+def read_requests_since(settings: Settings, at: float) -> list[RecordedRequest]:
     """Return the requests recorded since a Unix timestamp, in the order of their responses."""
     try:
-        lines = settings.path(CALLS).read_bytes().splitlines()
+        lines = settings.path(REQUEST_LOG_FILE).read_bytes().splitlines()
     except FileNotFoundError:
         return []
-    calls = (msgspec.json.decode(line, type=ready(Call)) for line in lines)
+    calls = (msgspec.json.decode(line, type=prepare_struct_type(RecordedRequest)) for line in lines)
     return [call for call in calls if call.at >= at]
 
 
-def begin_records(settings: Settings) -> None:
+def clear_request_log(settings: Settings) -> None:
     """Delete the recorded requests of earlier runs."""
-    settings.path(CALLS).write_bytes(b"")
+    settings.path(REQUEST_LOG_FILE).write_bytes(b"")
 
 
-def record(settings: Settings, call: Call) -> None:
+def record_request(settings: Settings, call: RecordedRequest) -> None:
     """Append a request to the log, which several processes may share."""
-    file = os.open(settings.path(CALLS), os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
+    file = os.open(settings.path(REQUEST_LOG_FILE), os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
     try:
         os.write(file, msgspec.json.encode(call) + b"\n")  # in a single write
     finally:
         os.close(file)
 
 
-def serve_recorded(settings: Settings) -> None:
+def run_recording_gateway(settings: Settings) -> None:
     """Run the HTTP APIs in this process until SIGTERM or SIGINT, recording every request."""
-    run(settings, around=lambda app: Recorder(app, settings))
+    run_gateway(settings, around=lambda app: RecordingMiddleware(app, settings))
 
 
-class Recorder:
+class RecordingMiddleware:
     """An ASGI middleware that records requests and applies the configured interruptions."""
 
     def __init__(self, app: ASGIApp, settings: Settings) -> None:
@@ -131,10 +131,15 @@ class Recorder:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle and record one HTTP request."""
         at, headers = time.time(), dict(scope["headers"])
-        fetches = _fetched(scope["path"], headers)
-        is_sent = scope["method"] == "POST" and scope["path"] in _SENDS
-        interruption = self._interruption((ALL, SENDING if is_sent else fetches))
-        response, sent = _Answer(send, is_cut=interruption is Interruption.CUT), _Body(receive)
+        fetches = _get_fetched_delivery(scope["path"], headers)
+        is_sent = scope["method"] == "POST" and scope["path"] in _SUBMIT_PATHS
+        interruption = self._find_interruption(
+            (ALL_REQUESTS, SUBMIT_REQUESTS if is_sent else fetches)
+        )
+        response, sent = (
+            _ResponseRecorder(send, is_cut=interruption is RequestInterruption.CUT),
+            _RequestBodyHasher(receive),
+        )
         try:
             if interruption in _ERRORS:
                 await self._refuse(scope, response.send, _ERRORS[interruption]())
@@ -142,16 +147,16 @@ class Recorder:
                 await self._app(scope, sent.receive if is_sent else receive, response.send)
         except AxisError as error:
             # The server sends the error response.
-            response.status, response.text = status_of(error.refusal), error.code.encode()
+            response.status, response.text = get_http_status(error.refusal), error.code.encode()
             raise
         finally:
-            record(
+            record_request(
                 self._settings,
-                Call(
+                RecordedRequest(
                     at=at,
-                    request=_describe(scope, headers),
+                    request=_describe_request(scope, headers),
                     status=response.status,
-                    answer=response.text[:_ANSWER_BYTES].decode(errors="replace"),
+                    answer=response.text[:_MAX_RESPONSE_BYTES].decode(errors="replace"),
                     fetches=fetches,
                     sends=sent.digest.hexdigest() if is_sent else "",
                     is_cut=interruption is not None,
@@ -163,23 +168,23 @@ class Recorder:
             raise error
 
         if scope["path"].startswith("/v1/"):
-            await refuse(scope, send, error.refusal)
+            await send_problem_response(scope, send, error.refusal)
         else:  # the VXP API reads the body and reports the error in its own format
             await self._app(scope, receive, send)
 
-    def _interruption(self, names: Iterable[str]) -> Interruption | None:
-        for path in (self._settings.path(_INTERRUPTIONS) / name for name in names if name):
+    def _find_interruption(self, names: Iterable[str]) -> RequestInterruption | None:
+        for path in (self._settings.path(_INTERRUPTIONS_FOLDER) / name for name in names if name):
             try:
-                interruption = Interruption(path.read_text(encoding="utf-8"))
+                interruption = RequestInterruption(path.read_text(encoding="utf-8"))
             except FileNotFoundError:
                 continue
-            if interruption in (Interruption.LATER, Interruption.CUT):
+            if interruption in (RequestInterruption.LATER, RequestInterruption.CUT):
                 path.unlink()
             return interruption
         return None
 
 
-class _Body:
+class _RequestBodyHasher:
     """A wrapper that forwards a request body and computes its digest."""
 
     def __init__(self, receive: Receive) -> None:
@@ -192,7 +197,7 @@ class _Body:
         return message
 
 
-class _Answer:
+class _ResponseRecorder:
     """A wrapper that forwards a response and records its status and first bytes."""
 
     def __init__(self, send: Send, *, is_cut: bool) -> None:
@@ -206,9 +211,9 @@ class _Answer:
         if message["type"] == "http.response.start":
             self.status = message["status"]
             kind = dict(message.get("headers", ())).get(b"content-type", b"")
-            self._is_text = kind.partition(b";")[0] in _TEXTS
-        elif self._is_text and len(self.text) < _ANSWER_BYTES:
-            self.text += message.get("body", b"")[:_ANSWER_BYTES]
+            self._is_text = kind.partition(b";")[0] in _TEXT_MEDIA_TYPES
+        elif self._is_text and len(self.text) < _MAX_RESPONSE_BYTES:
+            self.text += message.get("body", b"")[:_MAX_RESPONSE_BYTES]
         body = message.get("body", b"")
         if self._is_cut and body:
             half = body[: len(body) // 2]
@@ -217,22 +222,24 @@ class _Answer:
         await self._send(message)
 
 
-def _fetched(path: str, headers: Mapping[bytes, bytes]) -> str:
+def _get_fetched_delivery(path: str, headers: Mapping[bytes, bytes]) -> str:
     """Return the id prefix of the delivery that a request fetches, or ``""``."""
-    found = _BODY.fullmatch(path)
+    found = _BODY_PATH_PATTERN.fullmatch(path)
     if found:
-        return digits_of(found[1])
-    if path.rpartition("/")[2] in _FETCHES:
-        return digits_of(headers.get(f"{PREFIX}docid".lower().encode(), b"").decode("latin-1"))
+        return get_delivery_id_prefix(found[1])
+    if path.rpartition("/")[2] in _VXP_FETCH_OPERATIONS:
+        return get_delivery_id_prefix(
+            headers.get(f"{HEADER_PREFIX}docid".lower().encode(), b"").decode("latin-1")
+        )
     return ""
 
 
-def _describe(scope: Scope, headers: Mapping[bytes, bytes]) -> str:
+def _describe_request(scope: Scope, headers: Mapping[bytes, bytes]) -> str:
     """Describe a request in one line, without its credentials."""
     query = scope["query_string"].decode("latin-1")
     words = [scope["method"], scope["path"] + (f"?{query}" if query else "")]
-    for name in _SHOWN:
-        value = headers.get(f"{PREFIX}{name}".lower().encode())
+    for name in _RECORDED_PARAMETERS:
+        value = headers.get(f"{HEADER_PREFIX}{name}".lower().encode())
         if value is not None:
             words.append(f"{name}={value.decode(errors='replace')}")
     return " ".join(words)

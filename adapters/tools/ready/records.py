@@ -8,30 +8,34 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from adapters.tools.ready.recorder import Call, digits_of
-from axis.delivery.states import State
-from axis.delivery.status_rules import ANSWERS
+from adapters.tools.ready.recorder import RecordedRequest, get_delivery_id_prefix
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import ANSWER_STATUSES
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import BusinessType
-from axis.services.packages.results import Verdict
+from axis.services.packages.results import VerdictWithDeliveries
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Records:
+class ScenarioRecords:
     """The deliveries, packages and requests recorded since a scenario began."""
 
     documents: Sequence[Delivery]  #: deliveries of new documents to the vendor's system
     deliveries: Sequence[Delivery]  #: deliveries of all packages to the vendor's system
     asked: Sequence[str]  #: the system's offices, once for each change that they must answer
-    sent: Sequence[Verdict]  #: accepted packages that the vendor's system sent in this run
+    sent: Sequence[
+        VerdictWithDeliveries
+    ]  #: accepted packages that the vendor's system sent in this run
     replied: Collection[str]  #: the DocumentIds to which it replied
-    calls: Sequence[Call]
+    calls: Sequence[RecordedRequest]
 
-    def given(self) -> list[Delivery]:
+    def list_unrecalled(self) -> list[Delivery]:
         """Return the deliveries that were not recalled before the system could fetch them."""
-        return [delivery for delivery in self.deliveries if delivery.state is not State.RECALLED]
+        return [
+            delivery for delivery in self.deliveries if delivery.state is not DeliveryState.RECALLED
+        ]
 
-    def progress(self) -> object:
+    def get_progress_key(self) -> object:
         """Return a value that changes when the system makes progress, but not on repeats."""
         return (
             [(delivery.id, delivery.state, delivery.status_code) for delivery in self.deliveries],
@@ -40,90 +44,94 @@ class Records:
         )
 
 
-def all_fetched(records: Records) -> bool:
+def has_fetched_all(records: ScenarioRecords) -> bool:
     """Return whether the system has fetched every delivery."""
-    return all(delivery.fetched_at is not None for delivery in records.given())
+    return all(delivery.fetched_at is not None for delivery in records.list_unrecalled())
 
 
-def all_taken(records: Records) -> bool:
+def has_refused_none(records: ScenarioRecords) -> bool:
     """Return whether the system has refused no delivery."""
-    return all(delivery.state is not State.REFUSED for delivery in records.deliveries)
+    return all(delivery.state is not DeliveryState.REFUSED for delivery in records.deliveries)
 
 
-def all_whole(records: Records) -> bool:
+def has_fetched_all_completely(records: ScenarioRecords) -> bool:
     """Return whether every delivery was fetched at least once without interruption."""
     whole = {call.fetches for call in records.calls if not call.is_cut and call.status < 300}
-    return {digits_of(delivery.id) for delivery in records.given()} <= whole
+    return {get_delivery_id_prefix(delivery.id) for delivery in records.list_unrecalled()} <= whole
 
 
-def all_confirmed(records: Records) -> bool:
+def has_confirmed_all(records: ScenarioRecords) -> bool:
     """Return whether every delivery is confirmed."""
-    return all(delivery.state is State.CONFIRMED for delivery in records.given())
+    return all(delivery.state is DeliveryState.CONFIRMED for delivery in records.list_unrecalled())
 
 
-def all_reported(records: Records) -> bool:
+def has_reported_all_statuses(records: ScenarioRecords) -> bool:
     """Return whether every addressed office has reported a status."""
     return all(delivery.status_code is not None for delivery in records.documents)
 
 
-def all_answered(records: Records) -> bool:
+def has_answered_all_changes(records: ScenarioRecords) -> bool:
     """Return whether every change request has been answered."""
     offices = {delivery.id: delivery.address for delivery in records.deliveries}
     packages = [sent.package for sent in records.sent]
-    answers = [p.about_delivery_id for p in packages if p.status_code in ANSWERS]
+    answers = [p.about_delivery_id for p in packages if p.status_code in ANSWER_STATUSES]
     answered = Counter(offices[about] for about in answers if about in offices)
     return Counter(records.asked) <= answered
 
 
-def does(package: Package, kind: BusinessType) -> bool:
+def has_business_type(package: Package, kind: BusinessType) -> bool:
     """Return whether a package has a business type such as new, recall or update."""
     return package.business_type == kind  # other messages have none
 
 
-def has_sent(records: Records) -> bool:
+def has_sent_document(records: ScenarioRecords) -> bool:
     """Return whether the system has sent a document."""
-    return any(does(sent.package, BusinessType.NEW) for sent in records.sent)
+    return any(has_business_type(sent.package, BusinessType.NEW) for sent in records.sent)
 
 
-def is_unanswered(sent: Verdict) -> bool:
+def is_unanswered(sent: VerdictWithDeliveries) -> bool:
     """Return whether a sent document is neither recalled nor reported on by any office."""
-    return does(sent.package, BusinessType.NEW) and all(
-        delivery.status_code is None and delivery.state is not State.RECALLED
+    return has_business_type(sent.package, BusinessType.NEW) and all(
+        delivery.status_code is None and delivery.state is not DeliveryState.RECALLED
         for delivery in sent.deliveries
     )
 
 
-def has_sent_another(records: Records) -> bool:
+def has_unanswered_document(records: ScenarioRecords) -> bool:
     """Return whether the system has sent a document that has no status yet."""
     return any(map(is_unanswered, records.sent))
 
 
-def has_recalled(records: Records) -> bool:
+def has_recalled_document(records: ScenarioRecords) -> bool:
     """Return whether the system has recalled a document."""
-    return any(does(sent.package, BusinessType.RECALL) for sent in records.sent)
+    return any(has_business_type(sent.package, BusinessType.RECALL) for sent in records.sent)
 
 
-def has_replied(records: Records) -> bool:
+def has_replied_to_document(records: ScenarioRecords) -> bool:
     """Return whether the system has replied to a document."""
     return bool(records.replied)
 
 
-def has_asked(records: Records) -> bool:
+def has_polled_while_refused(records: ScenarioRecords) -> bool:
     """Return whether the system sent a request while its requests were being refused."""
     return any(call.is_cut for call in records.calls)
 
 
-def has_sent_again(records: Records) -> bool:
+def has_resent_package(records: ScenarioRecords) -> bool:
     """Return whether the system resent every package whose response was lost."""
     sent = [call for call in records.calls if call.sends]
     lost = {call.sends for call in sent if call.is_cut}
     return bool(lost) and lost <= {call.sends for call in sent if not call.is_cut}
 
 
-def has_parts(records: Records) -> bool:
+def has_fetched_attachment(records: ScenarioRecords) -> bool:
     """Return whether the system has fetched a detached attachment."""
-    return any(_PART.search(call.request) and not call.is_cut for call in records.calls)
+    return any(
+        _ATTACHMENT_PATTERN.search(call.request) and not call.is_cut for call in records.calls
+    )
 
 
 #: Requests that fetch a detached attachment. The VXP API embeds it in the document.
-_PART: Final = re.compile(r"/deliveries/[^/]+/parts/|^request\.fetch .*\"part\": *\"|Edoc ")
+_ATTACHMENT_PATTERN: Final = re.compile(
+    r"/deliveries/[^/]+/parts/|^request\.fetch .*\"part\": *\"|Edoc "
+)

@@ -8,52 +8,58 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
-from adapters.tools.ready.load import Load
+from adapters.tools.ready.load import LoadTestResult
 from adapters.tools.ready.practice import PracticeAxis
-from adapters.tools.ready.run import Result
-from adapters.tools.ready.stage import Fault
-from adapters.tools.ready.words import Words
+from adapters.tools.ready.run import VendorScenarioResult
+from adapters.tools.ready.stage import ScenarioFailure
+from adapters.tools.ready.words import BilingualText
 from axis import __version__
 from axis.errors import Lang
 from axis.formats.bounded import read_file
-from axis.formats.sanitizing import one_line
-from axis.ledger.note import Note, VerifierKey, parse_note, verify_note
-from axis.services.ledger.signing import signer_named
+from axis.formats.sanitizing import to_single_line
+from axis.ledger.note import SignedNote, VerifierKey, parse_note, verify_note
+from axis.services.ledger.signing import load_named_signer
 
 #: The name of the key that signs reports.
-_SIGNER: Final = "axis-ready"
-_ANSWER: Final = 400  #: characters of a response that are shown
-_ESCAPED: Final = re.compile(r"\\u([0-9a-f]{4})")
+_SIGNER_NAME: Final = "axis-ready"
+_MAX_RESPONSE_CHARS: Final = 400  #: characters of a response that are shown
+_UNICODE_ESCAPE: Final = re.compile(r"\\u([0-9a-f]{4})")
 
-_PASSED: Final = Words("passed", "đạt")
-_FAILED: Final = Words("FAILED", "CHƯA ĐẠT")
-_SKIPPED: Final = Words("not played", "chưa chạy")
-_REQUEST: Final = Words("request", "lệnh gọi")
-_ANSWERED: Final = Words("answer", "trả lời")
-_FIX: Final = Words("fix", "cách sửa")
-_SUM: Final = Words(
+_PASSED_LABEL: Final = BilingualText("passed", "đạt")
+_FAILED_LABEL: Final = BilingualText("FAILED", "CHƯA ĐẠT")
+_SKIPPED_LABEL: Final = BilingualText("not played", "chưa chạy")
+_REQUEST_LABEL: Final = BilingualText("request", "lệnh gọi")
+_RESPONSE_LABEL: Final = BilingualText("answer", "trả lời")
+_FIX_LABEL: Final = BilingualText("fix", "cách sửa")
+_SUMMARY_TEXT: Final = BilingualText(
     "{passed} of {all} situations passed", "đạt {passed} trên tổng số {all} tình huống"
 )
 
 
-def lines_of(result: Result, lang: Lang) -> Iterator[str]:
+def format_result_lines(result: VendorScenarioResult, lang: Lang) -> Iterator[str]:
     """Yield a scenario result as a table row, followed by the explanation of any failure."""
-    word = _PASSED if result.has_passed else _FAILED if result.is_played else _SKIPPED
+    word = (
+        _PASSED_LABEL
+        if result.has_passed
+        else _FAILED_LABEL
+        if result.is_played
+        else _SKIPPED_LABEL
+    )
     title = result.situation.title.in_language(lang)
     yield f"{word.in_language(lang):<10}  {result.situation.name:<22}  {title}"
     if result.fault is not None:
-        for name, text in _explain(result, result.fault, lang):
-            yield one_line(f"{'':<10}  {name}: {text}")
+        for name, text in _explain_failure(result, result.fault, lang):
+            yield to_single_line(f"{'':<10}  {name}: {text}")
         yield f"{'':<12}{result.situation.hint.in_language(lang)}"
 
 
-def summary_of(results: Sequence[Result], lang: Lang) -> str:
+def format_summary(results: Sequence[VendorScenarioResult], lang: Lang) -> str:
     """Return a summary line with the number of scenarios that passed."""
     passed = sum(result.has_passed for result in results)
-    return _SUM.in_language(lang).format(passed=passed, all=len(results))
+    return _SUMMARY_TEXT.in_language(lang).format(passed=passed, all=len(results))
 
 
-def row_of(result: Result) -> Mapping[str, Any]:
+def result_to_dict(result: VendorScenarioResult) -> Mapping[str, Any]:
     """Convert a scenario result into a dictionary for JSON output."""
     fault, hint = result.fault, result.situation.hint
     row: dict[str, Any] = {
@@ -76,26 +82,26 @@ def row_of(result: Result) -> Mapping[str, Any]:
     return row
 
 
-def write_report(
+def write_signed_report(
     axis: PracticeAxis,
-    results: Sequence[Result],
+    results: Sequence[VendorScenarioResult],
     path: Path,
     lang: Lang,
     *,
-    load: Load | None = None,
+    load: LoadTestResult | None = None,
 ) -> str:
     """Write the signed report and return the key that verifies it."""
-    signer = signer_named(axis.settings, _SIGNER)
-    rows = [line for result in results for line in lines_of(result, lang)]
+    signer = load_named_signer(axis.settings, _SIGNER_NAME)
+    rows = [line for result in results for line in format_result_lines(result, lang)]
     if load is not None:
-        rows.append(load.line(lang))
+        rows.append(load.format_summary(lang))
     head = f"axis ready {__version__}  {datetime.now(UTC):%Y-%m-%d %H:%M} UTC"
-    text = "\n".join([head, *rows, summary_of(results, lang), ""])
-    path.write_text(str(Note(text=text, signatures=(signer.sign(text),))), encoding="utf-8")
+    text = "\n".join([head, *rows, format_summary(results, lang), ""])
+    path.write_text(str(SignedNote(text=text, signatures=(signer.sign(text),))), encoding="utf-8")
     return str(signer.verifier)
 
 
-def read_report(path: Path, key: VerifierKey) -> str:
+def read_signed_report(path: Path, key: VerifierKey) -> str:
     """Verify the signature of a report and return its text.
 
     Raises:
@@ -106,18 +112,20 @@ def read_report(path: Path, key: VerifierKey) -> str:
     return note.text
 
 
-def _explain(result: Result, fault: Fault, lang: Lang) -> Iterator[tuple[str, str]]:
+def _explain_failure(
+    result: VendorScenarioResult, fault: ScenarioFailure, lang: Lang
+) -> Iterator[tuple[str, str]]:
     yield fault.code, fault.wants.in_language(lang)
     mistake = result.mistake
     if mistake is not None and mistake.code != fault.code:
         title = result.situation.title.in_language(lang)
         yield mistake.code, mistake.does.in_language(lang).format(title=title)
     if fault.call is not None:
-        yield _REQUEST.in_language(lang), fault.call.request
+        yield _REQUEST_LABEL.in_language(lang), fault.call.request
         # VXP responses are written in ASCII, with escapes for Vietnamese letters.
-        response_text = _ESCAPED.sub(lambda found: chr(int(found[1], 16)), fault.call.answer)
+        response_text = _UNICODE_ESCAPE.sub(lambda found: chr(int(found[1], 16)), fault.call.answer)
         # AMQP responses have no status.
         status = f"HTTP {fault.call.status} " if fault.call.status or not response_text else ""
-        answer = f"{status}{response_text[:_ANSWER]}".rstrip()
-        yield _ANSWERED.in_language(lang), answer
-    yield _FIX.in_language(lang), fault.fix.in_language(lang)
+        answer = f"{status}{response_text[:_MAX_RESPONSE_CHARS]}".rstrip()
+        yield _RESPONSE_LABEL.in_language(lang), answer
+    yield _FIX_LABEL.in_language(lang), fault.fix.in_language(lang)

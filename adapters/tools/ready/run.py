@@ -11,25 +11,30 @@ from typing import Final
 
 from adapters.tools.demo.sending import DemoOffices
 from adapters.tools.ready.connecting import wait_for_system
-from adapters.tools.ready.mistakes import Mistake, find_mistake, gather
+from adapters.tools.ready.mistakes import IntegrationMistake, collect_evidence, find_mistake
 from adapters.tools.ready.practice import PracticeAxis
-from adapters.tools.ready.requirements import FETCHED, Requirement
-from adapters.tools.ready.scenario import Situation
-from adapters.tools.ready.sizes import USUAL, Sizes
-from adapters.tools.ready.stage import Fault, FaultError, Patience, Stage
+from adapters.tools.ready.requirements import MUST_FETCH, VendorRequirement
+from adapters.tools.ready.scenario import VendorScenario
+from adapters.tools.ready.sizes import DEFAULT_SIZES, ScenarioSizes
+from adapters.tools.ready.stage import (
+    ScenarioContext,
+    ScenarioFailedError,
+    ScenarioFailure,
+    TimeoutPredicate,
+)
 
 #: Time that the user has to connect the system.
-CONNECT_S: Final = 900.0
+CONNECT_TIMEOUT_S: Final = 900.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Result:
+class VendorScenarioResult:
     """The result of running one scenario against a vendor's system."""
 
-    situation: Situation
+    situation: VendorScenario
     seconds: float = 0.0
-    fault: Fault | None = None
-    mistake: Mistake | None = None  #: cause of the failure, if the requests show it
+    fault: ScenarioFailure | None = None
+    mistake: IntegrationMistake | None = None  #: cause of the failure, if the requests show it
     is_played: bool = True
 
     @property
@@ -38,16 +43,16 @@ class Result:
         return self.is_played and self.fault is None
 
 
-async def play(
+async def run_scenarios(
     axis: PracticeAxis,
-    situations: Sequence[Situation],
+    situations: Sequence[VendorScenario],
     *,
-    is_over: Patience,
-    tell: Callable[[Result], None],
-    ask: Callable[[Requirement], None],
-    connect_s: float = CONNECT_S,
-    sizes: Sizes = USUAL,
-) -> list[Result]:
+    is_over: TimeoutPredicate,
+    tell: Callable[[VendorScenarioResult], None],
+    ask: Callable[[VendorRequirement], None],
+    connect_s: float = CONNECT_TIMEOUT_S,
+    sizes: ScenarioSizes = DEFAULT_SIZES,
+) -> list[VendorScenarioResult]:
     """Run scenarios against the system that is connected to a running practice axis.
 
     If the system does not even fetch the first document, the other scenarios are skipped.
@@ -66,14 +71,14 @@ async def play(
     """
     began = datetime.now(UTC)
     await wait_for_system(axis, began.timestamp(), connect_s)
-    results: list[Result] = []
+    results: list[VendorScenarioResult] = []
     async with DemoOffices(axis) as offices:
         for number, situation in enumerate(situations):
             first = results[0].fault if results else None
-            if first is not None and first.code == FETCHED.code:
-                result = Result(situation=situation, is_played=False)
+            if first is not None and first.code == MUST_FETCH.code:
+                result = VendorScenarioResult(situation=situation, is_played=False)
             else:
-                stage = Stage(
+                stage = ScenarioContext(
                     axis=axis,
                     offices=offices,
                     number=f"{began:%H%M%S}{began.microsecond // 10_000:02}{number:02}",
@@ -83,25 +88,27 @@ async def play(
                     began=datetime.now(UTC),
                     ask=ask,
                 )
-                result = await _play_one(situation, stage)
+                result = await _run_scenario(situation, stage)
             results.append(result)
             tell(result)
     return results
 
 
-async def _play_one(situation: Situation, stage: Stage) -> Result:
+async def _run_scenario(situation: VendorScenario, stage: ScenarioContext) -> VendorScenarioResult:
     began = time.monotonic()
     fault = None
     try:
         for step in situation.steps:
             await step(stage)
-    except FaultError as error:
+    except ScenarioFailedError as error:
         fault = error.fault
     finally:
         await stage.end_interruptions()
     seconds = time.monotonic() - began
-    evidence = await asyncio.to_thread(gather, stage, situation.title, fault.code if fault else "")
+    evidence = await asyncio.to_thread(
+        collect_evidence, stage, situation.title, fault.code if fault else ""
+    )
     mistake = find_mistake(evidence)
     if mistake is not None:
         fault = mistake.explain(fault)
-    return Result(situation=situation, seconds=seconds, fault=fault, mistake=mistake)
+    return VendorScenarioResult(situation=situation, seconds=seconds, fault=fault, mistake=mistake)

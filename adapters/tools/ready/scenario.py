@@ -6,20 +6,20 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from adapters.tools.ready.practice import Api
-from adapters.tools.ready.steps import Step
-from adapters.tools.ready.words import Words
+from adapters.tools.ready.practice import VendorApi
+from adapters.tools.ready.steps import ScenarioStep
+from adapters.tools.ready.words import BilingualText
 
 #: The APIs whose requests can be interrupted individually.
-BY_HTTP: Final = frozenset({Api.HTTP, Api.VXP, Api.WEBHOOK})
+HTTP_BASED_APIS: Final = frozenset({VendorApi.HTTP, VendorApi.VXP, VendorApi.WEBHOOK})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Situation:
+class VendorScenario:
     """A test scenario that models an everyday exchange with the vendor's system."""
 
     name: str
-    title: Words
-    steps: Sequence[Step]
-    hint: Words  #: a common pitfall, shown when the scenario fails
-    apis: Collection[Api] = frozenset(Api)  #: the APIs to which the scenario applies
+    title: BilingualText
+    steps: Sequence[ScenarioStep]
+    hint: BilingualText  #: a common pitfall, shown when the scenario fails
+    apis: Collection[VendorApi] = frozenset(VendorApi)  #: the APIs to which the scenario applies

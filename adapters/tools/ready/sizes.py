@@ -7,7 +7,7 @@ from typing import Final
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Sizes:
+class ScenarioSizes:
     """The sizes of the long-running scenarios, with defaults for an ordinary run."""
 
     part_bytes: int = 16 * 1024 * 1024  #: size of a detached attachment
@@ -17,5 +17,7 @@ class Sizes:
     away_s: float = 5.0  #: how long the axis cannot be reached
 
 
-USUAL: Final = Sizes()
-LARGE: Final = Sizes(part_bytes=300_000_000, recipients=5000, rush=300, backlog=500, away_s=30.0)
+DEFAULT_SIZES: Final = ScenarioSizes()
+LARGE_SIZES: Final = ScenarioSizes(
+    part_bytes=300_000_000, recipients=5000, rush=300, backlog=500, away_s=30.0
+)

@@ -13,78 +13,78 @@ from itertools import count
 from typing import Final
 from uuid import UUID
 
-from adapters.tools.demo.country import CENTRE, system_of
+from adapters.tools.demo.country import GOVERNMENT_OFFICE, get_office_system
 from adapters.tools.demo.sending import DemoOffices
-from adapters.tools.ready.practice import SYSTEM, Api, PracticeAxis
+from adapters.tools.ready.practice import VENDOR_SYSTEM, PracticeAxis, VendorApi
 from adapters.tools.ready.recorder import (
-    Call,
-    Interruption,
-    calls_since,
+    RecordedRequest,
+    RequestInterruption,
     end_interruptions,
-    interrupt,
+    interrupt_requests,
+    read_requests_since,
 )
-from adapters.tools.ready.records import Records, does, is_unanswered
-from adapters.tools.ready.requirements import KEPT, Requirement
-from adapters.tools.ready.sizes import Sizes
-from adapters.tools.ready.words import Words
-from axis.delivery.ids import delivery_id_of, package_id_of
-from axis.delivery.states import UNDELIVERED
+from adapters.tools.ready.records import ScenarioRecords, has_business_type, is_unanswered
+from adapters.tools.ready.requirements import MUST_NOT_REFUSE, VendorRequirement
+from adapters.tools.ready.sizes import ScenarioSizes
+from adapters.tools.ready.words import BilingualText
+from axis.delivery.ids import derive_delivery_id, derive_package_id
+from axis.delivery.states import UNDELIVERED_STATES
 from axis.delivery.values import Delivery, Package
-from axis.envelope.package import parse
+from axis.envelope.package import parse_package
 from axis.envelope.values import BusinessType, DocumentEnvelope
 from axis.errors import Refusal
-from axis.services.installation.resources import open_bodies
-from axis.services.packages.results import Verdict, load_verdicts, sent_packages
-from axis.trust.sign import Signer, sign
-from axis.trust.values import Shape
+from axis.services.installation.resources import open_body_store
+from axis.services.packages.results import VerdictWithDeliveries, list_sent_verdicts, load_verdicts
+from axis.trust.sign import Signer, sign_package
+from axis.trust.values import SignatureShape
 
-CENTRE_SYSTEM: Final = system_of(CENTRE).system_id
-_LOOK_FIRST_S: Final = 0.1
-_LOOK_MOST_S: Final = 1.0  #: reading the records gets slower as a run goes on
+GOVERNMENT_SYSTEM: Final = get_office_system(GOVERNMENT_OFFICE).system_id
+_MIN_POLL_INTERVAL_S: Final = 0.1
+_MAX_POLL_INTERVAL_S: Final = 1.0  #: reading the records gets slower as a run goes on
 #: After this time, the user is told which requirement is pending.
-_ASK_S: Final = 2.0
-_PAGE: Final = 500
+_PROMPT_DELAY_S: Final = 2.0
+_PAGE_SIZE: Final = 500
 
 
 #: Decides whether a scenario has timed out, given the seconds since the system last made progress
 #: and its requests since then.
-Patience = Callable[[float, Sequence[Call]], bool]
+TimeoutPredicate = Callable[[float, Sequence[RecordedRequest]], bool]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Fault:
+class ScenarioFailure:
     """A failure of the vendor's system in a scenario, with advice for fixing it."""
 
     code: str
-    wants: Words  #: the expected behaviour, or why the system's package was refused
-    fix: Words
-    call: Call | None  #: the request that shows the failure
+    wants: BilingualText  #: the expected behaviour, or why the system's package was refused
+    fix: BilingualText
+    call: RecordedRequest | None  #: the request that shows the failure
 
 
-class FaultError(Exception):
+class ScenarioFailedError(Exception):
     """An error that ends a scenario because the vendor's system failed a requirement."""
 
-    def __init__(self, fault: Fault) -> None:
+    def __init__(self, fault: ScenarioFailure) -> None:
         super().__init__(fault.code)
         self.fault = fault
 
 
 @dataclass(slots=True, kw_only=True)
-class Stage:
+class ScenarioContext:
     """The state and operations of a running scenario."""
 
     axis: PracticeAxis
     offices: DemoOffices
     number: str  #: prefix of the scenario's document numbers, unique to the scenario
-    is_over: Patience
-    sizes: Sizes
+    is_over: TimeoutPredicate
+    sizes: ScenarioSizes
     run_began: datetime
     began: datetime
-    ask: Callable[[Requirement], None]  #: tells the user which requirement is pending
+    ask: Callable[[VendorRequirement], None]  #: tells the user which requirement is pending
     documents: list[DocumentEnvelope] = field(default_factory=list)
     originals: list[Package] = field(default_factory=list)  #: new documents
     packages: list[Package] = field(default_factory=list)  #: all that the Government Office sent
-    asked: list[str] = field(default_factory=list)  #: see :class:`Records`
+    asked: list[str] = field(default_factory=list)  #: see :class:`ScenarioRecords`
     _numbers: Iterator[int] = field(default_factory=count)
 
     def next_number(self) -> str:
@@ -96,7 +96,7 @@ class Stage:
         unsigned: bytes,
         *,
         to: Iterable[str] = (),
-        interrupted: Interruption | None = None,
+        interrupted: RequestInterruption | None = None,
         signer: Signer | None = None,
         apart: Mapping[str, bytes] | None = None,
     ) -> Package:
@@ -109,14 +109,16 @@ class Stage:
             signer: the signer to use instead of the office's usual one.
             apart: the SHA-256 digests of detached attachments, by content id.
         """
-        shape = Shape.WHOLE if apart is None else Shape.MANIFEST
-        signed = sign(unsigned, signer or self.axis.signers[CENTRE], shape, apart=apart)
-        package_id = package_id_of(CENTRE_SYSTEM, hashlib.sha256(signed).digest())
+        shape = SignatureShape.WHOLE if apart is None else SignatureShape.MANIFEST
+        signed = sign_package(
+            unsigned, signer or self.axis.signers[GOVERNMENT_OFFICE], shape, apart=apart
+        )
+        package_id = derive_package_id(GOVERNMENT_SYSTEM, hashlib.sha256(signed).digest())
         if interrupted is not None:
             await self.interrupt(
-                [delivery_id_of(package_id, address) for address in to], interrupted
+                [derive_delivery_id(package_id, address) for address in to], interrupted
             )
-        package = await self.offices.send(CENTRE, signed)
+        package = await self.offices.send(GOVERNMENT_OFFICE, signed)
         if package.refusal is not None:
             # This is a bug in the scenario, as the axis must accept the packages of its own test
             # office.
@@ -124,93 +126,95 @@ class Stage:
         self.packages.append(package)
         return package
 
-    async def interrupt(self, what: Iterable[UUID | str], how: Interruption) -> None:
+    async def interrupt(self, what: Iterable[UUID | str], how: RequestInterruption) -> None:
         """Interrupt requests, or stop the whole API if the system uses AMQP."""
-        if self.axis.api is Api.AMQP:
+        if self.axis.api is VendorApi.AMQP:
             await asyncio.to_thread(self.axis.stop_apis)
         for each in what:
-            interrupt(self.axis.settings, each, how)
+            interrupt_requests(self.axis.settings, each, how)
 
     async def end_interruptions(self) -> None:
         """End all interruptions, so that the system can reach the axis again."""
         end_interruptions(self.axis.settings)
         await asyncio.to_thread(self.axis.start_apis)
 
-    async def demand(self, requirement: Requirement) -> None:
+    async def require(self, requirement: VendorRequirement) -> None:
         """Wait until the vendor's system meets a requirement.
 
         Raises:
-            FaultError: the system made no progress for too long, or did something wrong.
+            ScenarioFailedError: the system made no progress for too long, or did something wrong.
         """
         seen: object = None
-        since, ask_at, interval_s = 0.0, time.time() + _ASK_S, _LOOK_FIRST_S
+        since, ask_at, interval_s = 0.0, time.time() + _PROMPT_DELAY_S, _MIN_POLL_INTERVAL_S
         while True:
-            records, refused = await asyncio.to_thread(self._read)
+            records, refused = await asyncio.to_thread(self._read_records)
             if refused is not None:
-                raise FaultError(_fault_of(refused, records.calls))
-            if not KEPT.is_met(records):
-                raise FaultError(_missing(KEPT, records.calls))
+                raise ScenarioFailedError(_refusal_to_failure(refused, records.calls))
+            if not MUST_NOT_REFUSE.is_met(records):
+                raise ScenarioFailedError(_build_unmet_failure(MUST_NOT_REFUSE, records.calls))
             if requirement.is_met(records):
                 return
-            state = records.progress()
+            state = records.get_progress_key()
             if state != seen:
                 seen, since = state, time.time()
             elif self.is_over(
                 time.time() - since, [call for call in records.calls if call.at > since]
             ):
-                raise FaultError(_missing(requirement, records.calls))
+                raise ScenarioFailedError(_build_unmet_failure(requirement, records.calls))
             if time.time() >= ask_at:
                 self.ask(requirement)
                 ask_at = math.inf
             await asyncio.sleep(interval_s)
-            interval_s = min(interval_s * 1.2, _LOOK_MOST_S)
+            interval_s = min(interval_s * 1.2, _MAX_POLL_INTERVAL_S)
 
     @property
-    def largest_part(self) -> int:
+    def max_attachment_bytes(self) -> int:
         """The maximum size of an attachment that the system's API can deliver, in bytes."""
         # VXP clients get all attachments inside the package.
         packages = self.axis.settings.limits.package_bytes
         return (
-            packages * 5 // 8 if self.axis.api is Api.VXP else self.axis.settings.parts.part_bytes
+            packages * 5 // 8
+            if self.axis.api is VendorApi.VXP
+            else self.axis.settings.parts.part_bytes
         )
 
-    def vendor_deliveries(self) -> list[Delivery]:
+    def list_vendor_deliveries(self) -> list[Delivery]:
         """Return the deliveries of the system's document that await the Government Office."""
         return [
             delivery
-            for delivery in self._vendor_package(BusinessType.NEW).deliveries
-            if delivery.system_id == CENTRE_SYSTEM and delivery.state in UNDELIVERED
+            for delivery in self._get_vendor_package(BusinessType.NEW).deliveries
+            if delivery.system_id == GOVERNMENT_SYSTEM and delivery.state in UNDELIVERED_STATES
         ]
 
-    def vendor_document(self, kind: BusinessType = BusinessType.NEW) -> DocumentEnvelope:
+    def get_vendor_document(self, kind: BusinessType = BusinessType.NEW) -> DocumentEnvelope:
         """Return the system's newest document or recall, preferring an unanswered one."""
-        return self._envelope(self._vendor_package(kind).package)
+        return self._read_envelope(self._get_vendor_package(kind).package)
 
-    def _vendor_package(self, kind: BusinessType) -> Verdict:
+    def _get_vendor_package(self, kind: BusinessType) -> VerdictWithDeliveries:
         sent = [
             verdict
-            for verdict in self._sent(self.run_began)
-            if verdict.package.accepted and does(verdict.package, kind)
+            for verdict in self._iter_sent_packages(self.run_began)
+            if verdict.package.accepted and has_business_type(verdict.package, kind)
         ]
         return next(filter(is_unanswered, sent), sent[0])
 
-    def _envelope(self, package: Package) -> DocumentEnvelope:
-        envelope = parse(open_bodies(self.axis.settings).read(package.digest)).envelope
+    def _read_envelope(self, package: Package) -> DocumentEnvelope:
+        envelope = parse_package(open_body_store(self.axis.settings).read(package.digest)).envelope
         assert isinstance(envelope, DocumentEnvelope)  # noqa: S101  it has no status code
         return envelope
 
-    def _read(self) -> tuple[Records, Refusal | None]:
+    def _read_records(self) -> tuple[ScenarioRecords, Refusal | None]:
         verdicts = load_verdicts(self.axis.engine, [package.id for package in self.packages])
         ours = [
             delivery
             for package in self.packages
             for delivery in verdicts[package.id].deliveries
-            if delivery.system_id == SYSTEM
+            if delivery.system_id == VENDOR_SYSTEM
         ]
         documents = {package.id for package in self.originals}
-        sent = list(self._sent(self.run_began))
+        sent = list(self._iter_sent_packages(self.run_began))
         now = [verdict.package for verdict in sent if verdict.package.received_at >= self.began]
-        records = Records(
+        records = ScenarioRecords(
             documents=[delivery for delivery in ours if delivery.package_id in documents],
             deliveries=ours,
             asked=self.asked,
@@ -218,57 +222,61 @@ class Stage:
             replied={
                 document_id
                 for package in now
-                if package.accepted and does(package, BusinessType.NEW)
-                for document_id in self._envelope(package).answers
+                if package.accepted and has_business_type(package, BusinessType.NEW)
+                for document_id in self._read_envelope(package).answers
             },
-            calls=calls_since(self.axis.settings, self.began.timestamp()),
+            calls=read_requests_since(self.axis.settings, self.began.timestamp()),
         )
         return records, next((package.refusal for package in now if package.refusal), None)
 
-    def _sent(self, since: datetime) -> Iterator[Verdict]:
+    def _iter_sent_packages(self, since: datetime) -> Iterator[VerdictWithDeliveries]:
         """Yield the verdicts on the packages the system sent since a time, newest first."""
         before = None
         while True:
-            page = sent_packages(self.axis.engine, SYSTEM, before=before, limit=_PAGE)
+            page = list_sent_verdicts(
+                self.axis.engine, VENDOR_SYSTEM, before=before, limit=_PAGE_SIZE
+            )
             for verdict in page:
                 if verdict.package.decided_at < since:
                     return
                 if verdict.package.received_at >= since:
                     yield verdict
-            if len(page) < _PAGE:
+            if len(page) < _PAGE_SIZE:
                 return
             before = (page[-1].package.decided_at, page[-1].package.id)
 
 
 #: Prefixes of the responses with which the VXP API and the AMQP API refuse a request.
-_REFUSALS: Final = ('{"status": "FAIL"', '{"type":"refused"', '{"type":"request-refused"')
+_REFUSAL_PREFIXES: Final = ('{"status": "FAIL"', '{"type":"refused"', '{"type":"request-refused"')
 
 
-def is_failed(call: Call) -> bool:
+def is_failed_request(call: RecordedRequest) -> bool:
     """Return whether a request received an error response, in the format of its API."""
-    return call.status >= 400 or call.answer.startswith(_REFUSALS)
+    return call.status >= 400 or call.answer.startswith(_REFUSAL_PREFIXES)
 
 
-def _fault_of(refusal: Refusal, calls: Sequence[Call]) -> Fault:
+def _refusal_to_failure(refusal: Refusal, calls: Sequence[RecordedRequest]) -> ScenarioFailure:
     """Convert the refusal of a package into a scenario failure."""
     relevant = [call for call in calls if refusal.code in call.answer]
-    return Fault(
+    return ScenarioFailure(
         code=refusal.code,
-        wants=Words(refusal.text("en"), refusal.text("vi")),
-        fix=Words(refusal.hint("en"), refusal.hint("vi")),
+        wants=BilingualText(refusal.text("en"), refusal.text("vi")),
+        fix=BilingualText(refusal.hint("en"), refusal.hint("vi")),
         call=relevant[-1] if relevant else None,
     )
 
 
-def _missing(requirement: Requirement, calls: Sequence[Call]) -> Fault:
+def _build_unmet_failure(
+    requirement: VendorRequirement, calls: Sequence[RecordedRequest]
+) -> ScenarioFailure:
     """Build the failure for an unmet requirement, with the most relevant request.
 
     That is the last failed request, else the last fetch, else the last request.
     """
-    failed = [call for call in calls if is_failed(call) and not call.is_cut]
+    failed = [call for call in calls if is_failed_request(call) and not call.is_cut]
     fetches = [call for call in calls if call.fetches]
     relevant = failed or fetches or calls
-    return Fault(
+    return ScenarioFailure(
         code=requirement.code,
         wants=requirement.wants,
         fix=requirement.fix,

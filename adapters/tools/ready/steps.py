@@ -12,131 +12,139 @@ from uuid import uuid4
 import msgspec
 
 from adapters.tools import documents
-from adapters.tools.demo.country import CENTRE, COMMUNES, PROVINCE, name_of
-from adapters.tools.ready.practice import BY, COMMUNE, CROWD, crowd
-from adapters.tools.ready.recorder import Interruption
-from adapters.tools.ready.requirements import Requirement
-from adapters.tools.ready.sizes import Sizes
-from adapters.tools.ready.stage import CENTRE_SYSTEM, Stage
-from adapters.tools.ready.variants import Variant, usual
-from axis.directory.values import VIETNAM
-from axis.envelope.dates import write_date
-from axis.envelope.types.compose import frame_around
+from adapters.tools.demo.country import COMMUNES, GOVERNMENT_OFFICE, PROVINCE, get_office_name
+from adapters.tools.ready.practice import (
+    COMMUNE,
+    PRACTICE_ACTOR,
+    UNCONNECTED_COMMUNES,
+    generate_commune_codes,
+)
+from adapters.tools.ready.recorder import RequestInterruption
+from adapters.tools.ready.requirements import VendorRequirement
+from adapters.tools.ready.sizes import ScenarioSizes
+from adapters.tools.ready.stage import GOVERNMENT_SYSTEM, ScenarioContext
+from adapters.tools.ready.variants import EnvelopeVariant, keep_unchanged
+from axis.directory.values import VIETNAM_TIMEZONE
+from axis.envelope.dates import format_edxml_date
+from axis.envelope.types.compose import wrap_payload
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
-    Code,
     DocumentEnvelope,
+    DocumentNumber,
+    EnvelopeOrganization,
     ManifestReference,
     OrganId,
-    Organization,
     PromulgationInfo,
-    Replacement,
+    ReplacementInfo,
     StatusCode,
     compose_document_id,
 )
-from axis.envelope.writer import encode
-from axis.services.attachments import store_part
-from axis.services.deliveries.actions import Act, Order, perform
-from axis.services.installation.resources import open_bodies, open_sealer
+from axis.envelope.writer import encode_package
+from axis.services.attachments import store_attachment
+from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.packages.results import load_verdicts
 
-Step = Callable[[Stage], Awaitable[None]]
+ScenarioStep = Callable[[ScenarioContext], Awaitable[None]]
 
-_TEXT: Final = "Văn bản luyện tập, không có giá trị thi hành.\n".encode()
+_ATTACHMENT_TEXT: Final = "Văn bản luyện tập, không có giá trị thi hành.\n".encode()
 _SUBJECT: Final = "V/v luyện tập kết nối trục liên thông văn bản"
-_FILE: Final = "van-ban.txt"
+_FILE_NAME: Final = "van-ban.txt"
 _NOTATION: Final = "VPCP-TTĐT"
 _MIB: Final = 1024 * 1024
 
 
-def document(
+def send_document(
     *to: str,
     subject: str = _SUBJECT,
-    file: str = _FILE,
-    content: bytes = _TEXT,
-    variant: Variant = usual,
-    interrupted: Interruption | None = None,
-) -> Step:
+    file: str = _FILE_NAME,
+    content: bytes = _ATTACHMENT_TEXT,
+    variant: EnvelopeVariant = keep_unchanged,
+    interrupted: RequestInterruption | None = None,
+) -> ScenarioStep:
     """Return a step that sends a new document to the given offices, or to the province."""
 
-    async def step(stage: Stage) -> None:
-        envelope = variant(stage, _compose(stage, to or (PROVINCE,), subject, [file]))
-        await _send_new(stage, envelope, {"1": content}, interrupted=interrupted)
+    async def step(stage: ScenarioContext) -> None:
+        envelope = variant(stage, _build_envelope(stage, to or (PROVINCE,), subject, [file]))
+        await _send_new_document(stage, envelope, {"1": content}, interrupted=interrupted)
 
     return step
 
 
-def many_files(count: int) -> Step:
+def send_many_attachments(count: int) -> ScenarioStep:
     """Return a step that sends a document with many attachments."""
 
-    async def step(stage: Stage) -> None:
+    async def step(stage: ScenarioContext) -> None:
         names = [f"phụ lục {number}.txt" for number in range(1, count + 1)]
-        envelope = _compose(stage, (PROVINCE,), _SUBJECT, names)
-        files = {reference.content_id: _TEXT for reference in envelope.manifest}
-        await _send_new(stage, envelope, files)
+        envelope = _build_envelope(stage, (PROVINCE,), _SUBJECT, names)
+        files = {reference.content_id: _ATTACHMENT_TEXT for reference in envelope.manifest}
+        await _send_new_document(stage, envelope, files)
 
     return step
 
 
-def circular() -> Step:
+def send_circular() -> ScenarioStep:
     """Return a step that sends a document to many offices, including one of the vendor's."""
 
-    async def step(stage: Stage) -> None:
-        others = crowd(stage.sizes.recipients - 1)
+    async def step(stage: ScenarioContext) -> None:
+        others = generate_commune_codes(stage.sizes.recipients - 1)
         await asyncio.to_thread(stage.axis.add_offices, others)
-        envelope = _compose(stage, (*others, COMMUNE), _SUBJECT, [_FILE])
-        await _send_new(stage, envelope, {"1": _TEXT})
+        envelope = _build_envelope(stage, (*others, COMMUNE), _SUBJECT, [_FILE_NAME])
+        await _send_new_document(stage, envelope, {"1": _ATTACHMENT_TEXT})
 
     return step
 
 
-def many_documents(count: Callable[[Sizes], int]) -> Step:
+def send_many_documents(count: Callable[[ScenarioSizes], int]) -> ScenarioStep:
     """Return a step that sends many documents at once."""
 
-    async def step(stage: Stage) -> None:
+    async def step(stage: ScenarioContext) -> None:
         envelopes = [
-            _compose(stage, (PROVINCE,), _SUBJECT, [_FILE]) for _ in range(count(stage.sizes))
+            _build_envelope(stage, (PROVINCE,), _SUBJECT, [_FILE_NAME])
+            for _ in range(count(stage.sizes))
         ]
-        await asyncio.gather(*(_send_new(stage, each, {"1": _TEXT}) for each in envelopes))
+        await asyncio.gather(
+            *(_send_new_document(stage, each, {"1": _ATTACHMENT_TEXT}) for each in envelopes)
+        )
 
     return step
 
 
-def large_part() -> Step:
+def send_detached_attachment() -> ScenarioStep:
     """Return a step that sends a document with a large detached attachment."""
 
-    async def step(stage: Stage) -> None:
-        envelope = _compose(stage, (PROVINCE,), _SUBJECT, ["ban-do.bin"])
-        size = min(stage.sizes.part_bytes, stage.largest_part)
-        stored = await store_part(
-            _pieces(size, envelope.code.number),
-            system_id=CENTRE_SYSTEM,
+    async def step(stage: ScenarioContext) -> None:
+        envelope = _build_envelope(stage, (PROVINCE,), _SUBJECT, ["ban-do.bin"])
+        size = min(stage.sizes.part_bytes, stage.max_attachment_bytes)
+        stored = await store_attachment(
+            _generate_chunks(size, envelope.code.number),
+            system_id=GOVERNMENT_SYSTEM,
             engine=stage.axis.engine,
-            bodies=open_bodies(stage.axis.settings),
+            bodies=open_body_store(stage.axis.settings),
             settings=stage.axis.settings.parts,
             now=datetime.now(UTC),
         )
-        package = await stage.send(encode(envelope, {}), apart={"1": stored.digest})
+        package = await stage.send(encode_package(envelope, {}), apart={"1": stored.digest})
         stage.documents.append(envelope)
         stage.originals.append(package)
 
     return step
 
 
-def short_lived(valid: timedelta, *, is_over: bool = False) -> Step:
+def send_with_expiring_certificate(valid: timedelta, *, is_over: bool = False) -> ScenarioStep:
     """Return a step that sends a document signed with a certificate that expires soon.
 
     With ``is_over``, the certificate has expired by the time the document can be fetched.
     """
 
-    async def step(stage: Stage) -> None:
-        signer = await asyncio.to_thread(stage.axis.new_signer, valid=valid)
-        envelope = _compose(stage, (PROVINCE,), _SUBJECT, [_FILE])
+    async def step(stage: ScenarioContext) -> None:
+        signer = await asyncio.to_thread(stage.axis.create_expiring_signer, valid=valid)
+        envelope = _build_envelope(stage, (PROVINCE,), _SUBJECT, [_FILE_NAME])
         package = await stage.send(
-            encode(envelope, {"1": _TEXT}),
+            encode_package(envelope, {"1": _ATTACHMENT_TEXT}),
             to=(PROVINCE,),
-            interrupted=Interruption.BUSY if is_over else None,
+            interrupted=RequestInterruption.BUSY if is_over else None,
             signer=signer,
         )
         stage.documents.append(envelope)
@@ -148,16 +156,22 @@ def short_lived(valid: timedelta, *, is_over: bool = False) -> Step:
     return step
 
 
-def redirected() -> Step:
+def send_redirected_document() -> ScenarioStep:
     """Return a step that redirects a document from an unconnected office to the vendor's."""
 
-    async def step(stage: Stage) -> None:
-        await _send_new(stage, _compose(stage, CROWD[:1], _SUBJECT, [_FILE]), {"1": _TEXT})
+    async def step(stage: ScenarioContext) -> None:
+        await _send_new_document(
+            stage,
+            _build_envelope(stage, UNCONNECTED_COMMUNES[:1], _SUBJECT, [_FILE_NAME]),
+            {"1": _ATTACHMENT_TEXT},
+        )
         package_id = stage.originals[-1].id
         verdict = load_verdicts(stage.axis.engine, [package_id])[package_id]
-        order = Order(act=Act.REDIRECT, who=BY, why="axis ready", to=COMMUNE)
+        order = ActionRequest(
+            act=OperatorAction.REDIRECT, who=PRACTICE_ACTOR, why="axis ready", to=COMMUNE
+        )
         done = await asyncio.to_thread(
-            perform,
+            apply_operator_action,
             stage.axis.engine,
             open_sealer(stage.axis.settings),
             order,
@@ -172,41 +186,41 @@ def redirected() -> Step:
     return step
 
 
-def task() -> Step:
+def send_task() -> ScenarioStep:
     """Return a step that subscribes the system to ``task`` messages and sends it one."""
 
-    async def step(stage: Stage) -> None:
-        await asyncio.to_thread(stage.axis.let_tasks_come)
-        day = datetime.now(VIETNAM).date() + timedelta(days=5)
+    async def step(stage: ScenarioContext) -> None:
+        await asyncio.to_thread(stage.axis.enable_task_messages)
+        day = datetime.now(VIETNAM_TIMEZONE).date() + timedelta(days=5)
         payload = (
-            f'<Task xmlns="urn:axis:type:task:1"><Sender>{CENTRE}</Sender>'
+            f'<Task xmlns="urn:axis:type:task:1"><Sender>{GOVERNMENT_OFFICE}</Sender>'
             f"<Recipient>{PROVINCE}</Recipient><Code>VPCP-{stage.next_number()}</Code>"
             f"<Revision>1</Revision><Step>assign</Step><Title>{_SUBJECT}</Title>"
             f"<DueAt>{day}</DueAt></Task>"
         )
-        await stage.send(frame_around(payload.encode(), "task", "1"))
+        await stage.send(wrap_payload(payload.encode(), "task", "1"))
 
     return step
 
 
-def change(kind: BusinessType, *to: str) -> Step:
+def send_change(kind: BusinessType, *to: str) -> ScenarioStep:
     """Return a step that recalls, updates or replaces the last document.
 
     The change applies to the given offices, or by default to all recipients of the document.
     """
 
-    async def step(stage: Stage) -> None:
+    async def step(stage: ScenarioContext) -> None:
         if stage.asked:
             await asyncio.sleep(1.0)  # two replies within one second could be identical
         old = stage.documents[-1]
         offices = to or tuple(recipient.organ_id for recipient in old.recipients)
         if kind is BusinessType.REPLACE:
-            new = _compose(stage, offices, old.subject, ["thay-the.txt"])
-            replaced = Replacement(document_id=old.document_id)
-            business = Business(doc_type=kind, replacements=(replaced,))
+            new = _build_envelope(stage, offices, old.subject, ["thay-the.txt"])
+            replaced = ReplacementInfo(document_id=old.document_id)
+            business = BusinessInfo(doc_type=kind, replacements=(replaced,))
         else:
-            new = msgspec.structs.replace(old, recipients=tuple(map(_office, offices)))
-            business = Business(
+            new = msgspec.structs.replace(old, recipients=tuple(map(_build_organization, offices)))
+            business = BusinessInfo(
                 doc_type=kind,
                 reason="Luyện tập",
                 document_id=old.document_id,
@@ -214,119 +228,129 @@ def change(kind: BusinessType, *to: str) -> Step:
             )
         envelope = msgspec.structs.replace(new, business=business)
         text = f"{kind.name} {stage.next_number()}\n".encode()  # an update differs from the last
-        await stage.send(encode(envelope, {"1": _TEXT + text}))
+        await stage.send(encode_package(envelope, {"1": _ATTACHMENT_TEXT + text}))
         stage.asked += offices
 
     return step
 
 
-def again() -> Step:
+def resend_document() -> ScenarioStep:
     """Return a step that resends the last document with different bytes, newly signed."""
 
-    async def step(stage: Stage) -> None:
+    async def step(stage: ScenarioContext) -> None:
         envelope = stage.documents[-1]
-        await stage.send(encode(envelope, {"1": _TEXT + b"\n"}))
+        await stage.send(encode_package(envelope, {"1": _ATTACHMENT_TEXT + b"\n"}))
 
     return step
 
 
-def collect() -> Step:
+def fetch_vendor_document() -> ScenarioStep:
     """Return a step in which the Government Office fetches the system's document."""
 
-    async def step(stage: Stage) -> None:
-        for delivery in stage.vendor_deliveries():
-            await stage.offices.take(CENTRE_SYSTEM, delivery.id)
+    async def step(stage: ScenarioContext) -> None:
+        for delivery in stage.list_vendor_deliveries():
+            await stage.offices.fetch_and_confirm(GOVERNMENT_SYSTEM, delivery.id)
 
     return step
 
 
-def statuses(*codes: StatusCode, about: BusinessType = BusinessType.NEW) -> Step:
+def send_statuses(*codes: StatusCode, about: BusinessType = BusinessType.NEW) -> ScenarioStep:
     """Return a step that sends statuses for the system's last document or recall, in order."""
 
-    async def step(stage: Stage) -> None:
-        envelope = stage.vendor_document(about)
+    async def step(stage: ScenarioContext) -> None:
+        envelope = stage.get_vendor_document(about)
         for code in codes:
-            status = documents.status(
-                code, envelope, reporter=CENTRE, text=code.name, at=datetime.now(VIETNAM)
+            status = documents.build_status_envelope(
+                code,
+                envelope,
+                reporter=GOVERNMENT_OFFICE,
+                text=code.name,
+                at=datetime.now(VIETNAM_TIMEZONE),
             )
-            await stage.send(encode(status, {}))
+            await stage.send(encode_package(status, {}))
 
     return step
 
 
-def interrupt(what: str, how: Interruption) -> Step:
+def start_interruption(what: str, how: RequestInterruption) -> ScenarioStep:
     """Return a step that interrupts package submissions or all requests."""
 
-    async def step(stage: Stage) -> None:
+    async def step(stage: ScenarioContext) -> None:
         await stage.interrupt([what], how)
 
     return step
 
 
-def let_fetch() -> Step:
+def stop_interruptions() -> ScenarioStep:
     """Return a step that ends all interruptions."""
 
-    async def step(stage: Stage) -> None:
+    async def step(stage: ScenarioContext) -> None:
         await stage.end_interruptions()
 
     return step
 
 
-def go_away() -> Step:
+def stop_apis() -> ScenarioStep:
     """Return a step that stops the APIs, making the axis unreachable."""
 
-    async def step(stage: Stage) -> None:
+    async def step(stage: ScenarioContext) -> None:
         await asyncio.to_thread(stage.axis.stop_apis)
 
     return step
 
 
-def come_back() -> Step:
+def restart_apis() -> ScenarioStep:
     """Return a step that restarts the APIs after a delay."""
 
-    async def step(stage: Stage) -> None:
+    async def step(stage: ScenarioContext) -> None:
         await asyncio.sleep(stage.sizes.away_s)
         await asyncio.to_thread(stage.axis.start_apis)
 
     return step
 
 
-def must(*requirements: Requirement) -> Step:
+def require(*requirements: VendorRequirement) -> ScenarioStep:
     """Return a step that waits until the system meets the given requirements."""
 
-    async def step(stage: Stage) -> None:
+    async def step(stage: ScenarioContext) -> None:
         for requirement in requirements:
-            await stage.demand(requirement)
+            await stage.require(requirement)
 
     return step
 
 
-async def _send_new(
-    stage: Stage,
+async def _send_new_document(
+    stage: ScenarioContext,
     envelope: DocumentEnvelope,
     files: Mapping[str, bytes],
     *,
-    interrupted: Interruption | None = None,
+    interrupted: RequestInterruption | None = None,
 ) -> None:
     addresses = [recipient.organ_id for recipient in envelope.recipients]
-    package = await stage.send(encode(envelope, files), to=addresses, interrupted=interrupted)
+    package = await stage.send(
+        encode_package(envelope, files), to=addresses, interrupted=interrupted
+    )
     stage.documents.append(envelope)
     stage.originals.append(package)
 
 
-def _compose(
-    stage: Stage, to: Sequence[str], subject: str, files: Sequence[str]
+def _build_envelope(
+    stage: ScenarioContext, to: Sequence[str], subject: str, files: Sequence[str]
 ) -> DocumentEnvelope:
-    today = datetime.now(VIETNAM).date()
-    code = Code(number=stage.next_number(), notation=_NOTATION)
-    envelope = documents.document(code.number, CENTRE, to, subject=subject)
+    today = datetime.now(VIETNAM_TIMEZONE).date()
+    code = DocumentNumber(number=stage.next_number(), notation=_NOTATION)
+    envelope = documents.build_document_envelope(
+        code.number, GOVERNMENT_OFFICE, to, subject=subject
+    )
     return msgspec.structs.replace(
         envelope,
-        sender=_office(CENTRE),
-        recipients=tuple(map(_office, to)),
+        sender=_build_organization(GOVERNMENT_OFFICE),
+        recipients=tuple(map(_build_organization, to)),
         code=code,
-        document_id=compose_document_id(CENTRE, today, code),
-        promulgation_info=PromulgationInfo(place="Hà Nội", promulgation_date=write_date(today)),
+        document_id=compose_document_id(GOVERNMENT_OFFICE, today, code),
+        promulgation_info=PromulgationInfo(
+            place="Hà Nội", promulgation_date=format_edxml_date(today)
+        ),
         manifest=tuple(
             ManifestReference(
                 content_id=str(number), attachment_name=name, content_type="text/plain"
@@ -336,13 +360,13 @@ def _compose(
     )
 
 
-def _office(code: str) -> Organization:
-    known = code in (CENTRE, PROVINCE, *COMMUNES)
-    name = name_of(code) if known else "UBND xã luyện tập"
-    return Organization(organ_id=OrganId(code), organ_name=name)
+def _build_organization(code: str) -> EnvelopeOrganization:
+    known = code in (GOVERNMENT_OFFICE, PROVINCE, *COMMUNES)
+    name = get_office_name(code) if known else "UBND xã luyện tập"
+    return EnvelopeOrganization(organ_id=OrganId(code), organ_name=name)
 
 
-async def _pieces(size: int, seed: str) -> AsyncIterator[bytes]:
+async def _generate_chunks(size: int, seed: str) -> AsyncIterator[bytes]:
     """Yield ``size`` bytes of content, unique to the seed, in chunks."""
     block = hashlib.shake_256(seed.encode()).digest(_MIB)
     while size > 0:

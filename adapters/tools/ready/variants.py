@@ -7,36 +7,38 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from adapters.tools.ready.stage import Stage
-from axis.directory.values import VIETNAM
-from axis.envelope.dates import write_date
-from axis.envelope.values import Code, DocumentEnvelope, OtherInfo, ResponseFor
+from adapters.tools.ready.stage import ScenarioContext
+from axis.directory.values import VIETNAM_TIMEZONE
+from axis.envelope.dates import format_edxml_date
+from axis.envelope.values import DocumentEnvelope, DocumentNumber, OtherInfo, ResponseFor
 
-Variant = Callable[[Stage, DocumentEnvelope], DocumentEnvelope]
+EnvelopeVariant = Callable[[ScenarioContext, DocumentEnvelope], DocumentEnvelope]
 
 
-def usual(_stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
+def keep_unchanged(_stage: ScenarioContext, envelope: DocumentEnvelope) -> DocumentEnvelope:
     """Return the envelope unchanged."""
     return envelope
 
 
-def express(_stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
+def set_express_priority(_stage: ScenarioContext, envelope: DocumentEnvelope) -> DocumentEnvelope:
     """Return the envelope with the express priority ("hỏa tốc")."""
     return replace(envelope, other_info=OtherInfo(priority=3))
 
 
-def due(_stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
+def set_due_date(_stage: ScenarioContext, envelope: DocumentEnvelope) -> DocumentEnvelope:
     """Return the envelope with a reply due within five days."""
-    day = datetime.now(VIETNAM).date() + timedelta(days=5)
-    return replace(envelope, due_date=write_date(day), steering_type=1)
+    day = datetime.now(VIETNAM_TIMEZONE).date() + timedelta(days=5)
+    return replace(envelope, due_date=format_edxml_date(day), steering_type=1)
 
 
-def without_number(_stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
+def remove_document_number(_stage: ScenarioContext, envelope: DocumentEnvelope) -> DocumentEnvelope:
     """Return the envelope without a document number, as in invitations."""
-    return replace(envelope, code=Code(number="N/A", notation="N/A"))
+    return replace(envelope, code=DocumentNumber(number="N/A", notation="N/A"))
 
 
-def about_the_last(stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
+def refer_to_previous_document(
+    stage: ScenarioContext, envelope: DocumentEnvelope
+) -> DocumentEnvelope:
     """Return the envelope with a reference to the previous document."""
     last = stage.documents[-1]
     reference = ResponseFor(
@@ -48,6 +50,8 @@ def about_the_last(stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope
     return replace(envelope, response_for=(reference,))
 
 
-def with_the_last_id(stage: Stage, envelope: DocumentEnvelope) -> DocumentEnvelope:
+def reuse_previous_document_id(
+    stage: ScenarioContext, envelope: DocumentEnvelope
+) -> DocumentEnvelope:
     """Return the envelope with the previous document's DocumentId, as if by mistake."""
     return replace(envelope, document_id=stage.documents[-1].document_id)

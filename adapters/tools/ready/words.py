@@ -8,7 +8,7 @@ from axis.errors import Lang
 
 
 @dataclass(frozen=True, slots=True)
-class Words:
+class BilingualText:
     """A text in English and Vietnamese."""
 
     en: str

@@ -20,11 +20,11 @@ from typing import Any, ClassVar
 
 from axis.errors import AxisError
 from axis.operations.embedded.errors import NoPostgreSQLError, ServerCommandError
-from axis.operations.embedded.lease import Lease, Program
-from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.lease import ProgramSpec, ServerLease
+from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.server import PrivateServer
 
-_BINARIES = (
+_BINARY_FOLDERS = (
     "/usr/lib/postgresql/*/bin",
     "/usr/pgsql-*/bin",
     "/opt/homebrew/opt/postgresql@*/bin",
@@ -55,10 +55,10 @@ def find_postgresql() -> Path:
         NoPostgreSQLError: PostgreSQL is neither in the usual folders nor on the PATH.
     """
     programs: list[Path] = []
-    for pattern in _BINARIES:
+    for pattern in _BINARY_FOLDERS:
         programs += Path("/").glob(f"{pattern.lstrip('/')}/initdb")
     if programs:
-        return max(programs, key=_version).parent
+        return max(programs, key=_parse_version).parent
     on_path = shutil.which("initdb")
     if on_path:
         return Path(on_path).resolve().parent
@@ -120,21 +120,21 @@ class PrivatePostgreSQL(PrivateServer):
         if self._state and self._is_elsewhere():
             shutil.rmtree(self.data.parent, ignore_errors=True)
 
-    def _launch(self) -> Lease:
+    def _launch(self) -> ServerLease:
         programs = find_postgresql()
-        account = _account()
+        account = _find_service_account()
         if not (self._state.get("data") and Path(self._state["data"], "PG_VERSION").exists()):
             self._initialise(programs, account)
-        (port,) = free_ports(1)
+        (port,) = find_free_ports(1)
         self._state["port"] = port
         with (self.data / "axis.conf").open("w") as configuration:
             configuration.write(_CONFIGURATION.format(port=port))
-        return Lease.start(
+        return ServerLease.start(
             self.folder,
             [
-                Program(
+                ProgramSpec(
                     argv=[str(programs / "postgres"), "-D", str(self.data)],
-                    env=_environment(self.data),
+                    env=_build_environment(self.data),
                     folder=str(self.data),
                     output=str(self.log),
                     **account,
@@ -147,7 +147,7 @@ class PrivatePostgreSQL(PrivateServer):
         )
 
     def _initialise(self, programs: Path, account: dict[str, Any]) -> None:
-        data = self._place_data(account)
+        data = self._choose_data_folder(account)
         shutil.rmtree(data, ignore_errors=True)  # left by an interrupted start
         data.mkdir(mode=0o700)
         if account:
@@ -164,7 +164,7 @@ class PrivatePostgreSQL(PrivateServer):
             *("--auth", "scram-sha-256", "--encoding", "UTF8", "--locale", "C"),
             "--data-checksums",
         ]
-        done = _run(arguments, data, account)
+        done = _run_as_account(arguments, data, account)
         secret.unlink()
         if done.returncode:
             shutil.rmtree(data, ignore_errors=True)
@@ -180,11 +180,11 @@ class PrivatePostgreSQL(PrivateServer):
         self._state = {"data": str(data), "password": password}
         self._write_state()
 
-    def _place_data(self, account: dict[str, Any]) -> Path:
+    def _choose_data_folder(self, account: dict[str, Any]) -> Path:
         """Return the data folder, outside ``self.folder`` if the account cannot enter that."""
         probe = ["/bin/sh", "-c", 'cd "$1" && test -x "$2"', "sh", str(self.folder)]
         probe.append(str(find_postgresql() / "postgres"))
-        if not account or _run(probe, self.folder, account, folder="/").returncode == 0:
+        if not account or _run_as_account(probe, self.folder, account, folder="/").returncode == 0:
             return self.folder / "data"
         elsewhere = Path(tempfile.mkdtemp(prefix="axis-postgresql-"))
         elsewhere.chmod(0o711)
@@ -205,7 +205,7 @@ class PrivatePostgreSQL(PrivateServer):
     def _execute(self, statement: str) -> None:
         import psycopg
 
-        self._demand_running()
+        self._require_running()
         try:
             with psycopg.connect(self.url, autocommit=True) as connection:
                 connection.execute(statement.encode())
@@ -215,7 +215,7 @@ class PrivatePostgreSQL(PrivateServer):
             ) from error
 
 
-def _account() -> dict[str, Any]:
+def _find_service_account() -> dict[str, Any]:
     """Return the user and group under which root runs the server, or nothing if not root."""
     if os.geteuid() != 0:
         return {}
@@ -228,13 +228,13 @@ def _account() -> dict[str, Any]:
     return {}
 
 
-def _run(
+def _run_as_account(
     arguments: Sequence[str], data: Path, account: dict[str, Any], folder: str | None = None
 ) -> subprocess.CompletedProcess[str]:
     rights: dict[str, Any] = {**account, "extra_groups": []} if account else {}
     return subprocess.run(
         arguments,
-        env=_environment(data),
+        env=_build_environment(data),
         cwd=folder or data,
         stdin=subprocess.DEVNULL,
         capture_output=True,
@@ -244,7 +244,7 @@ def _run(
     )
 
 
-def _environment(data: Path) -> dict[str, str]:
+def _build_environment(data: Path) -> dict[str, str]:
     return {
         "PATH": "/usr/local/bin:/usr/bin:/bin",
         "HOME": str(data),
@@ -254,7 +254,7 @@ def _environment(data: Path) -> dict[str, str]:
     }
 
 
-def _version(program: Path) -> tuple[int, ...]:
+def _parse_version(program: Path) -> tuple[int, ...]:
     """Return the version from the folder name as numbers, so that 17 is newer than 9.6."""
     name = program.parent.parent.name
     return tuple(

@@ -25,16 +25,16 @@ from typing import ClassVar, Final
 
 from axis.errors import AxisError
 from axis.operations.embedded.errors import NoSwiftError, ServerCommandError
-from axis.operations.embedded.lease import Lease, Program
-from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.lease import ProgramSpec, ServerLease
+from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.server import PrivateServer
 
-_KINDS: Final = ("account", "container", "object")
+_SERVER_KINDS: Final = ("account", "container", "object")
 #: Ports of nodes with their own address, as in Swift's manual.
 _PORTS: Final = {"object": 6200, "container": 6201, "account": 6202, "proxy": 6208}
 _USER: Final = ("axis", "bodies")
 
-_RINGS = """\
+_RING_BUILDER_SCRIPT = """\
 import json, sys
 from swift.common.ring.builder import RingBuilder
 wanted = json.loads(sys.argv[1])
@@ -47,7 +47,7 @@ for kind, devices in wanted["rings"].items():
     builder.rebalance(seed=1)
     builder.get_ring().save(f"{wanted['folder']}/{kind}.ring.gz")
 """
-_SWIFT = """\
+_SWIFT_CONFIG = """\
 [swift-hash]
 swift_hash_path_prefix = axis
 swift_hash_path_suffix = axis
@@ -55,7 +55,7 @@ swift_hash_path_suffix = axis
 name = bodies
 default = yes
 """
-_COMMON = """\
+_COMMON_CONFIG = """\
 [DEFAULT]
 swift_dir = {folder}
 devices = {folder}/srv
@@ -68,13 +68,13 @@ log_level = WARNING
 log_address = {folder}/no-syslog
 fallocate_reserve = 0
 """
-_NODE = """\
+_NODE_CONFIG = """\
 [pipeline:main]
 pipeline = {kind}-server
 [app:{kind}-server]
 use = egg:swift#{kind}
 """
-_PROXY = """\
+_PROXY_CONFIG = """\
 [pipeline:main]
 pipeline = catch_errors healthcheck listing_formats s3api tempauth copy slo proxy-server
 [app:proxy-server]
@@ -182,7 +182,7 @@ class PrivateSwift(PrivateServer):
         import obstore
         from obstore.store import S3Store
 
-        self._demand_running()
+        self._require_running()
         store = S3Store(
             name,
             config={
@@ -211,19 +211,19 @@ class PrivateSwift(PrivateServer):
                 raise ServerCommandError(server=self.name, command="PUT bucket", reason=reason)
             time.sleep(0.1)
 
-    def _launch(self) -> Lease:
+    def _launch(self) -> ServerLease:
         programs = find_swift()
         (self.folder / "srv" / "disk").mkdir(parents=True, exist_ok=True)
         if self.address == "127.0.0.1":
-            ports = dict(zip(_PORTS, free_ports(len(_PORTS)), strict=True))
+            ports = dict(zip(_PORTS, find_free_ports(len(_PORTS)), strict=True))
         else:
             ports = dict(_PORTS)
         self._state = {"ports": ports}
         self._write_configuration(ports)
-        return Lease.start(
+        return ServerLease.start(
             self.folder,
             [
-                Program(
+                ProgramSpec(
                     argv=[
                         *self._before,
                         sys.executable,
@@ -235,7 +235,7 @@ class PrivateSwift(PrivateServer):
                     folder=str(self.folder),
                     output=str(self.log),
                 )
-                for kind in (*_KINDS, "proxy")
+                for kind in (*_SERVER_KINDS, "proxy")
             ],
             server=self.name,
             stop_signal=SIGTERM,
@@ -246,13 +246,13 @@ class PrivateSwift(PrivateServer):
 
     def _write_configuration(self, ports: dict[str, int]) -> None:
         user = pwd.getpwuid(os.geteuid()).pw_name
-        (self.folder / "swift.conf").write_text(_SWIFT)
+        (self.folder / "swift.conf").write_text(_SWIFT_CONFIG)
         for kind, port in ports.items():
-            role = _PROXY if kind == "proxy" else _NODE
+            role = _PROXY_CONFIG if kind == "proxy" else _NODE_CONFIG
             configuration = self.folder / f"{kind}.conf"
             configuration.touch(mode=0o600)
             configuration.write_text(
-                (_COMMON + role).format(
+                (_COMMON_CONFIG + role).format(
                     folder=self.folder,
                     address=self.address,
                     port=port,
@@ -268,13 +268,13 @@ class PrivateSwift(PrivateServer):
                 {"id": number, "zone": number + 1, "ip": node, "port": ports[kind]}
                 for number, node in enumerate(self._nodes)
             ]
-            for kind in _KINDS
+            for kind in _SERVER_KINDS
         }
         done = subprocess.run(
             [
                 sys.executable,
                 "-c",
-                _RINGS,
+                _RING_BUILDER_SCRIPT,
                 json.dumps({"folder": str(self.folder), "rings": rings}),
             ],
             cwd=self.folder,
@@ -291,7 +291,7 @@ class PrivateSwift(PrivateServer):
                 log=done.stderr.strip(),
             )
 
-    def is_answering(self) -> bool:
+    def is_responding(self) -> bool:
         """Return whether Swift's proxy server responds to a health check."""
         connection = http.client.HTTPConnection(
             self.address, self._state["ports"]["proxy"], timeout=5
@@ -305,4 +305,4 @@ class PrivateSwift(PrivateServer):
             connection.close()
 
     def _is_ready(self) -> bool:
-        return self.is_answering()
+        return self.is_responding()

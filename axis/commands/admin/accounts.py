@@ -8,30 +8,38 @@ from uuid import UUID
 
 import click
 
-from axis.commands.support.dates import Day
+from axis.commands.support.dates import DateParamType
 from axis.commands.support.language import translate
-from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.selection import REQUEST
-from axis.directory.values import VIETNAM
-from axis.trust.roles import Role
+from axis.commands.support.output import (
+    add_output_format_options,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.selection import APPROVAL_REQUEST_ID_TYPE
+from axis.directory.values import VIETNAM_TIMEZONE
+from axis.trust.roles import AdminRole
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from axis.commands.support.session import Session
+    from axis.commands.support.session import CommandSession
 
-_ROLES = click.Choice([role.value for role in Role])
+_ROLE_CHOICES = click.Choice([role.value for role in AdminRole])
 
 
 @click.command
 @click.argument("account")
-@click.option("--role", "roles", type=_ROLES, multiple=True, help="What it may do; repeatable.")
+@click.option(
+    "--role", "roles", type=_ROLE_CHOICES, multiple=True, help="What it may do; repeatable."
+)
 @click.option("--all", "all_roles", is_flag=True, help="It may do everything.")
 @json_option
 @click.pass_obj
 def add(
-    session: Session, account: str, roles: tuple[str, ...], all_roles: bool, as_json: bool
+    session: CommandSession, account: str, roles: tuple[str, ...], all_roles: bool, as_json: bool
 ) -> None:
     """Name an account of this machine that may run the axis, with its roles.
 
@@ -44,22 +52,22 @@ def add(
       axis admin add nam --role operator --role registrar
     """
     from axis.services.accounts.admin_actions import set_roles
-    from axis.services.accounts.os_account import account as account_of
+    from axis.services.accounts.os_account import get_os_account
 
-    given = {Role(role) for role in roles} | (set(Role) if all_roles else set())
+    given = {AdminRole(role) for role in roles} | (set(AdminRole) if all_roles else set())
     if not given:
         raise click.UsageError("give at least one --role, or --all")
     now = datetime.now(UTC)
-    after = set_roles(session.engine, account, given, keep=True, by=account_of(), now=now)
-    _tell(account, after, as_json=as_json)
+    after = set_roles(session.engine, account, given, keep=True, by=get_os_account(), now=now)
+    _print_roles(account, after, as_json=as_json)
 
 
 @click.command
 @click.argument("account")
-@click.argument("roles", type=_ROLES, nargs=-1, required=True)
+@click.argument("roles", type=_ROLE_CHOICES, nargs=-1, required=True)
 @json_option
 @click.pass_obj
-def role(session: Session, account: str, roles: tuple[str, ...], as_json: bool) -> None:
+def role(session: CommandSession, account: str, roles: tuple[str, ...], as_json: bool) -> None:
     """Give an account exactly these roles; others that it had are taken back.
 
     \b
@@ -68,18 +76,18 @@ def role(session: Session, account: str, roles: tuple[str, ...], as_json: bool) 
       axis admin role nam operator keeper --why "thay ca trực"
     """
     from axis.services.accounts.admin_actions import set_roles
-    from axis.services.accounts.os_account import account as account_of
+    from axis.services.accounts.os_account import get_os_account
 
-    given = {Role(role) for role in roles}
-    set_roles(session.engine, account, given, by=account_of(), now=datetime.now(UTC))
-    _tell(account, given, as_json=as_json)
+    given = {AdminRole(role) for role in roles}
+    set_roles(session.engine, account, given, by=get_os_account(), now=datetime.now(UTC))
+    _print_roles(account, given, as_json=as_json)
 
 
 @click.command
 @click.argument("account")
 @json_option
 @click.pass_obj
-def remove(session: Session, account: str, as_json: bool) -> None:
+def remove(session: CommandSession, account: str, as_json: bool) -> None:
     """Take all roles back from an account; what it did stays on the record.
 
     \b
@@ -88,16 +96,16 @@ def remove(session: Session, account: str, as_json: bool) -> None:
       axis admin remove nam --why "chuyển công tác" --json
     """
     from axis.services.accounts.admin_actions import set_roles
-    from axis.services.accounts.os_account import account as account_of
+    from axis.services.accounts.os_account import get_os_account
 
-    set_roles(session.engine, account, (), by=account_of(), now=datetime.now(UTC))
-    _tell(account, (), as_json=as_json)
+    set_roles(session.engine, account, (), by=get_os_account(), now=datetime.now(UTC))
+    _print_roles(account, (), as_json=as_json)
 
 
 @click.command("list")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, as_json: bool) -> None:
+def list_(session: CommandSession, as_json: bool) -> None:
     """List who may run the axis, and in which roles.
 
     \b
@@ -109,13 +117,13 @@ def list_(session: Session, as_json: bool) -> None:
 
     roles_by_account = list_roles(session.engine)
     if not roles_by_account and not as_json:
-        say("nobody is named: every account that reaches the database may do everything")
+        print_message("nobody is named: every account that reaches the database may do everything")
         return
     rows = [
         {"account": name, "roles": ", ".join(sorted(roles_by_account[name]))}
         for name in sorted(roles_by_account)
     ]
-    show_rows(rows, as_json=as_json, columns=("account", "roles"))
+    print_rows(rows, as_json=as_json, columns=("account", "roles"))
 
 
 @click.command
@@ -124,16 +132,16 @@ def list_(session: Session, as_json: bool) -> None:
 @click.option(
     "--from",
     "since",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--since"],
-    type=Day(),
+    type=DateParamType(),
     help="From this day on, such as 2026-11-01.",
 )
 @click.option("--limit", default=100, help="At most so many, the newest.", show_default=True)
-@rows_option
+@add_output_format_options
 @click.pass_obj
 def acts(
-    session: Session,
+    session: CommandSession,
     who: str | None,
     command: str | None,
     since: datetime | None,
@@ -147,16 +155,18 @@ def acts(
       axis admin acts --from 2026-11-01
       axis admin acts --by nam --command cert --json
     """
-    from axis.services.accounts.admin_actions import list_acts
+    from axis.services.accounts.admin_actions import list_admin_actions
 
-    start = since.replace(tzinfo=VIETNAM) if since else None
-    recorded = list_acts(session.engine, who=who, command=command, since=start, limit=limit)
+    start = since.replace(tzinfo=VIETNAM_TIMEZONE) if since else None
+    recorded = list_admin_actions(
+        session.engine, who=who, command=command, since=start, limit=limit
+    )
     rows = [
         {
             "at": act.at,
             "who": act.who,
             "command": act.command,
-            "arguments": dict(act.arguments) if as_json else _brief(act.arguments),
+            "arguments": dict(act.arguments) if as_json else _abbreviate_arguments(act.arguments),
             "why": act.why,
             "approved_by": act.approved_by,
             "id": act.id,
@@ -164,13 +174,13 @@ def acts(
         for act in recorded
     ]
     columns = ("at", "who", "command", "arguments", "why", "approved_by")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
 
 
 @click.command
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def requests(session: Session, as_json: bool) -> None:
+def requests(session: CommandSession, as_json: bool) -> None:
     """List the commands that wait for a second person.
 
     \b
@@ -178,7 +188,7 @@ def requests(session: Session, as_json: bool) -> None:
       axis admin requests
       axis admin requests --json
     """
-    from axis.services.accounts.admin_actions import list_requests
+    from axis.services.accounts.admin_actions import list_approval_requests
 
     rows = [
         {
@@ -186,20 +196,22 @@ def requests(session: Session, as_json: bool) -> None:
             "at": request.at,
             "who": request.who,
             "command": request.command,
-            "arguments": dict(request.arguments) if as_json else _brief(request.arguments),
+            "arguments": dict(request.arguments)
+            if as_json
+            else _abbreviate_arguments(request.arguments),
             "why": request.why,
         }
-        for request in list_requests(session.engine, datetime.now(UTC))
+        for request in list_approval_requests(session.engine, datetime.now(UTC))
     ]
-    show_rows(rows, as_json=as_json, columns=("id", "at", "who", "command", "arguments", "why"))
+    print_rows(rows, as_json=as_json, columns=("id", "at", "who", "command", "arguments", "why"))
 
 
 @click.command
-@click.argument("request_id", type=REQUEST)
+@click.argument("request_id", type=APPROVAL_REQUEST_ID_TYPE)
 @click.option("--why", help="The reason, for the ledger.")
 @json_option
 @click.pass_obj
-def approve(session: Session, request_id: UUID, why: str | None, as_json: bool) -> None:
+def approve(session: CommandSession, request_id: UUID, why: str | None, as_json: bool) -> None:
     """Approve, as the second person, a command that somebody else asked for.
 
     They then give the same command again, within a day; the approval is good for one time.
@@ -209,15 +221,15 @@ def approve(session: Session, request_id: UUID, why: str | None, as_json: bool) 
       axis admin approve 6f1f7a8e-35b0-4d0c-9c0a-5f7b1f6f3a10
       axis admin approve 6f1f7a8e-35b0-4d0c-9c0a-5f7b1f6f3a10 --why "đã đối chiếu QĐ"
     """
-    _answer(session, request_id, approved=True, why=why, as_json=as_json)
+    _decide_request(session, request_id, approved=True, why=why, as_json=as_json)
 
 
 @click.command
-@click.argument("request_id", type=REQUEST)
+@click.argument("request_id", type=APPROVAL_REQUEST_ID_TYPE)
 @click.option("--why", required=True, help="The reason, for the ledger.")
 @json_option
 @click.pass_obj
-def refuse(session: Session, request_id: UUID, why: str, as_json: bool) -> None:
+def refuse(session: CommandSession, request_id: UUID, why: str, as_json: bool) -> None:
     """Refuse, as the second person, a command that somebody else asked for.
 
     \b
@@ -225,29 +237,29 @@ def refuse(session: Session, request_id: UUID, why: str, as_json: bool) -> None:
       axis admin refuse 6f1f7a8e-35b0-4d0c-9c0a-5f7b1f6f3a10 --why "sai mã đơn vị"
       axis admin refuse 6f1f7a8e-35b0-4d0c-9c0a-5f7b1f6f3a10 --why "chưa có quyết định" --json
     """
-    _answer(session, request_id, approved=False, why=why, as_json=as_json)
+    _decide_request(session, request_id, approved=False, why=why, as_json=as_json)
 
 
-def _answer(
-    session: Session, request_id: UUID, *, approved: bool, why: str | None, as_json: bool
+def _decide_request(
+    session: CommandSession, request_id: UUID, *, approved: bool, why: str | None, as_json: bool
 ) -> None:
-    from axis.services.accounts.admin_actions import answer
-    from axis.services.accounts.os_account import account
+    from axis.services.accounts.admin_actions import decide_approval_request
+    from axis.services.accounts.os_account import get_os_account
 
-    request = answer(
+    request = decide_approval_request(
         session.engine,
         session.sealer,
         request_id,
         approved=approved,
-        who=account(),
+        who=get_os_account(),
         why=why,
         now=datetime.now(UTC),
     )
     word = translate("approved") if approved else translate("refused")
     if as_json:
-        show_object({"id": request.id, "command": request.command, "answer": word})
+        print_json_object({"id": request.id, "command": request.command, "answer": word})
         return
-    say(
+    print_message(
         "{word}: axis {command}, asked for by {who}",
         word=word,
         command=request.command,
@@ -255,15 +267,17 @@ def _answer(
     )
 
 
-def _tell(account: str, roles: Collection[Role], *, as_json: bool) -> None:
+def _print_roles(account: str, roles: Collection[AdminRole], *, as_json: bool) -> None:
     names = sorted(role.value for role in roles)
     if as_json:
-        show_object({"account": account, "roles": names})
+        print_json_object({"account": account, "roles": names})
         return
-    say("{account}: {roles}", account=account, roles=", ".join(names) or translate("no role"))
+    print_message(
+        "{account}: {roles}", account=account, roles=", ".join(names) or translate("no role")
+    )
 
 
-def _brief(arguments: object) -> str:
+def _abbreviate_arguments(arguments: object) -> str:
     import json
 
     text = json.dumps(arguments, ensure_ascii=False)

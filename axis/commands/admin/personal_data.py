@@ -7,18 +7,22 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import rows_option, say, show_rows
-from axis.commands.support.session import Session
+from axis.commands.support.output import add_output_format_options, print_message, print_rows
+from axis.commands.support.session import CommandSession
 
 
 @click.command("personal-data")
 @click.argument("words", metavar="NAME…", nargs=-1, required=True)
 @click.option("--account", help="Also what this account is and did.")
 @click.option("--email", help="Also where this address is a contact.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
 def personal_data(
-    session: Session, words: tuple[str, ...], account: str | None, email: str | None, as_json: bool
+    session: CommandSession,
+    words: tuple[str, ...],
+    account: str | None,
+    email: str | None,
+    as_json: bool,
 ) -> None:
     """Tell what is held about a person, why and how long, to answer a request of that person.
 
@@ -31,9 +35,9 @@ def personal_data(
       axis admin personal-data nguyen van an --why "đơn 12/2026"
       axis --lang vi admin personal-data "Nguyễn Văn An" --account an --email an@tinh.gov.vn --csv
     """
-    from axis.services.accounts.personal_data import personal_data as find
+    from axis.services.accounts.personal_data import summarize_personal_data
 
-    found = find(
+    found = summarize_personal_data(
         session.engine,
         session.sealer,
         session.settings.retention,
@@ -46,5 +50,7 @@ def personal_data(
         {"what": held.what, "records": held.records, "purpose": held.why, "kept": held.kept}
         for held in found
     ]
-    show_rows(rows, as_json=as_json, columns=("what", "records", "purpose", "kept"))
-    say("what is written inside documents was not searched; ask the offices that wrote them")
+    print_rows(rows, as_json=as_json, columns=("what", "records", "purpose", "kept"))
+    print_message(
+        "what is written inside documents was not searched; ask the offices that wrote them"
+    )

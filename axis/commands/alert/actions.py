@@ -9,12 +9,18 @@ from uuid import UUID, uuid4
 
 import click
 
-from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.support.selection import SILENCE, Age
+from axis.commands.support.output import (
+    add_output_format_options,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.selection import SILENCE_ID_TYPE, DurationParamType
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
-    from axis.commands.support.session import Session
+    from axis.commands.support.session import CommandSession
 
 
 @click.command
@@ -23,7 +29,7 @@ if TYPE_CHECKING:
 @click.option("--why", help="What is done about it, for whoever looks next.")
 @json_option
 @click.pass_obj
-def ack(session: Session, code: str, subject: str, why: str | None, as_json: bool) -> None:
+def ack(session: CommandSession, code: str, subject: str, why: str | None, as_json: bool) -> None:
     """Say that somebody sees to an alarm: nobody is told of it again until it is over.
 
     \b
@@ -31,27 +37,27 @@ def ack(session: Session, code: str, subject: str, why: str | None, as_json: boo
       axis alert ack doctor.disk /var/lib/axis/bodies
       axis alert ack doctor.system-quiet vpubnd-h49 --why "đã gọi, đang nâng cấp"
     """
-    from axis.services.accounts.os_account import account
+    from axis.services.accounts.os_account import get_os_account
     from axis.services.installation.alarms import acknowledge_alarm
 
-    who = account()
+    who = get_os_account()
     acknowledge_alarm(session.engine, code, subject, who=who, why=why, now=datetime.now(UTC))
     if as_json:
-        show_object({"code": code, "subject": subject, "seen_to_by": who})
+        print_json_object({"code": code, "subject": subject, "seen_to_by": who})
         return
-    say("{who} sees to: {code} {subject}", who=who, code=code, subject=subject)
+    print_message("{who} sees to: {code} {subject}", who=who, code=code, subject=subject)
 
 
 @click.command
 @click.argument("code", default="*")
 @click.argument("subject", default="*")
-@click.option("--for", "length", type=Age(), help="For how long: 30m, 2h, 3d.")
-@click.option("--end", "ends", type=SILENCE, help="End this silence instead.")
+@click.option("--for", "length", type=DurationParamType(), help="For how long: 30m, 2h, 3d.")
+@click.option("--end", "ends", type=SILENCE_ID_TYPE, help="End this silence instead.")
 @click.option("--why", help="Why, for whoever wonders about the quiet.")
 @json_option
 @click.pass_obj
 def silence(
-    session: Session,
+    session: CommandSession,
     code: str,
     subject: str,
     length: timedelta | None,
@@ -69,7 +75,7 @@ def silence(
       axis alert silence doctor.system-quiet "vpubnd-*" --for 3d
       axis alert silence --end 5d0c4f5e-0f0a-4d0e-9a44-1c7d0b5e2f10
     """
-    from axis.services.accounts.os_account import account
+    from axis.services.accounts.os_account import get_os_account
     from axis.services.installation.alarms import end_silence, silence_alarms
 
     now = datetime.now(UTC)
@@ -79,19 +85,19 @@ def silence(
         if not end_silence(session.engine, ends, now=now):
             raise AxisError("alert.silence-unknown", id=str(ends))
         if as_json:
-            show_object({"id": ends, "until": now})
+            print_json_object({"id": ends, "until": now})
         else:
-            say("over: silence {ends}", ends=ends)
+            print_message("over: silence {ends}", ends=ends)
         return
     assert length is not None  # noqa: S101  exactly one option was given
     until = now + length
     made = silence_alarms(
-        session.engine, code, subject, until=until, who=account(), why=why, now=now
+        session.engine, code, subject, until=until, who=get_os_account(), why=why, now=now
     )
     if as_json:
-        show_object({"id": made, "code": code, "subject": subject, "until": until})
+        print_json_object({"id": made, "code": code, "subject": subject, "until": until})
     else:
-        say(
+        print_message(
             "silent about {code} {subject} until {until}: {id}",
             code=code,
             subject=subject,
@@ -101,7 +107,7 @@ def silence(
 
 
 @click.command
-@rows_option
+@add_output_format_options
 @click.pass_context
 def test(context: click.Context, as_json: bool) -> None:
     """Send a test message to everybody whom alarms are told to; exit 1 where one did not arrive.
@@ -113,27 +119,32 @@ def test(context: click.Context, as_json: bool) -> None:
     """
     import asyncio
 
-    from axis.operations.alerts.compose import MAIL, write
-    from axis.operations.alerts.decide import Kind
-    from axis.operations.alerts.send import check_settings, targets
-    from axis.operations.alerts.watch import LEASE, Watch
-    from axis.services.installation.alarms import add_messages
+    from axis.operations.alerts.compose import MAIL_CHANNEL, build_alert_messages
+    from axis.operations.alerts.decide import AlertKind
+    from axis.operations.alerts.send import check_alert_settings, list_alert_targets
+    from axis.operations.alerts.watch import CLAIM_DURATION, HealthMonitor
+    from axis.services.installation.alarms import add_alert_messages
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     settings = session.settings.alerts
-    check_settings(settings)
-    whom = [*targets(settings), *((MAIL, address) for address in settings.escalate_to)]
+    check_alert_settings(settings)
+    whom = [
+        *list_alert_targets(settings),
+        *((MAIL_CHANNEL, address) for address in settings.escalate_to),
+    ]
     if not whom:
         raise AxisError("alert.nobody")
     now = datetime.now(UTC)
     made = [
         # Claimed until the lease ends; after that, `axis clock` retries what was not sent here.
-        replace(message, due_at=now + LEASE)
-        for message in write(Kind.TEST, (), dict.fromkeys(whom), round_of=str(uuid4()), now=now)
+        replace(message, due_at=now + CLAIM_DURATION)
+        for message in build_alert_messages(
+            AlertKind.TEST, (), dict.fromkeys(whom), round_of=str(uuid4()), now=now
+        )
     ]
-    add_messages(session.engine, made)
-    watch = Watch(session.engine, session.settings, clock=lambda: datetime.now(UTC))
-    failures = asyncio.run(watch.send_these(made))
+    add_alert_messages(session.engine, made)
+    watch = HealthMonitor(session.engine, session.settings, clock=lambda: datetime.now(UTC))
+    failures = asyncio.run(watch.send_messages(made))
     rows = [
         {
             "channel": message.channel,
@@ -144,6 +155,6 @@ def test(context: click.Context, as_json: bool) -> None:
         }
         for message, error in zip(made, failures, strict=True)
     ]
-    show_rows(rows, as_json=as_json, columns=("channel", "target", "sent", "code", "reason"))
+    print_rows(rows, as_json=as_json, columns=("channel", "target", "sent", "code", "reason"))
     if any(failures):
         context.exit(1)

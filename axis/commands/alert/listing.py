@@ -9,28 +9,28 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_output_format_options,
+    format_table_cell,
     is_table_on_terminal,
     json_option,
-    paged,
-    rows_option,
-    say,
-    show_line,
-    show_object,
-    show_rows,
-    shown_cell,
+    print_json_object,
+    print_line,
+    print_message,
+    print_rows,
+    use_pager,
 )
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from axis.commands.support.session import Session
+    from axis.commands.support.session import CommandSession
 
 
 @click.command("list")
 @click.option("--all", "over", is_flag=True, help="Also what is over.")
 @click.option("--silences", "shows_silences", is_flag=True, help="The silences that hold, instead.")
 @click.option("--messages", "shows_messages", is_flag=True, help="Messages and answers, instead.")
-@rows_option
+@add_output_format_options
 @click.pass_context
 def list_(
     context: click.Context,
@@ -48,19 +48,19 @@ def list_(
       axis alert list --silences
       axis alert list --messages
     """
-    from axis.errors import Fault, Lang, Refusal
-    from axis.operations.alerts.decide import is_silent
+    from axis.errors import FaultCategory, Lang, Refusal
+    from axis.operations.alerts.decide import is_silenced
     from axis.services.installation.alarms import list_alarms
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     if shows_silences or shows_messages:
-        _show_others(session, messages=shows_messages, as_json=as_json)
+        _print_silences_or_messages(session, messages=shows_messages, as_json=as_json)
         return
     alarms, silences = list_alarms(session.engine, now=datetime.now(UTC), over=over)
     lang: Lang = "vi" if session.lang == "vi" else "en"
     rows = []
     for alarm, care in alarms:
-        refusal = Refusal(code=alarm.code, fault=Fault.OUTAGE, facts=alarm.facts)
+        refusal = Refusal(code=alarm.code, fault=FaultCategory.OUTAGE, facts=alarm.facts)
         rows.append(
             {
                 "code": alarm.code,
@@ -71,7 +71,7 @@ def list_(
                 "over": alarm.ended_at,
                 "seen_to_by": care.acked_by if care else None,
                 "told_at": care.told_at if care else None,
-                "silenced": is_silent(alarm, silences),
+                "silenced": is_silenced(alarm, silences),
                 "text": refusal.text(lang),
                 "next": refusal.hint(lang),
             }
@@ -82,34 +82,34 @@ def list_(
         *("seen_to_by", "silenced", "text", "next"),
     )
     if not rows and not as_json:
-        say("nothing is wrong")
+        print_message("nothing is wrong")
     elif is_table_on_terminal():
-        _tell(rows)
+        _print_alarms(rows)
     else:
-        show_rows(rows, as_json=as_json, columns=columns)
+        print_rows(rows, as_json=as_json, columns=columns)
     if any(row["over"] is None and row["seen_to_by"] is None for row in rows):
         context.exit(1)
 
 
-def _tell(rows: Sequence[Mapping[str, object]]) -> None:
+def _print_alarms(rows: Sequence[Mapping[str, object]]) -> None:
     """Print each alarm as a block, because its text is too long for a table column."""
-    with paged() as out:
+    with use_pager() as out:
         for row in rows:
-            show_line(str(row["text"]), out=out)
-            show_line(f"  → {row['next']}", out=out)
+            print_line(str(row["text"]), out=out)
+            print_line(f"  → {row['next']}", out=out)
             facts = {name: row[name] for name in ("since", "times", "over", "seen_to_by")}
             facts |= {"silenced": row["silenced"] or None}
             shown = [
-                f"{translate(name.replace('_', ' '))}: {shown_cell(name, value)}"
+                f"{translate(name.replace('_', ' '))}: {format_table_cell(name, value)}"
                 for name, value in facts.items()
                 if value is not None
             ]
-            show_line(f"  {', '.join(shown)}", out=out)
-            show_line(f"  {row['code']} {row['subject']}", out=out)
+            print_line(f"  {', '.join(shown)}", out=out)
+            print_line(f"  {row['code']} {row['subject']}", out=out)
 
 
-def _show_others(session: Session, *, messages: bool, as_json: bool) -> None:
-    from axis.services.installation.alarms import list_alarms, list_messages
+def _print_silences_or_messages(session: CommandSession, *, messages: bool, as_json: bool) -> None:
+    from axis.services.installation.alarms import list_alarms, list_alert_messages
 
     rows: list[dict[str, object]]
     columns: tuple[str, ...]
@@ -126,7 +126,7 @@ def _show_others(session: Session, *, messages: bool, as_json: bool) -> None:
                 "answer": message.answer,
                 "message_id": message.id,
             }
-            for message in list_messages(session.engine)
+            for message in list_alert_messages(session.engine)
         ]
         columns = ("made_at", "kind", "channel", "target", "alarms", "sent_at", "answer")
     else:
@@ -142,7 +142,7 @@ def _show_others(session: Session, *, messages: bool, as_json: bool) -> None:
             for silence in list_alarms(session.engine, now=datetime.now(UTC))[1]
         ]
         columns = ("id", "code", "subject", "until", "by", "why")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
 
 
 @click.command
@@ -150,7 +150,7 @@ def _show_others(session: Session, *, messages: bool, as_json: bool) -> None:
 @click.argument("subject")
 @json_option
 @click.pass_obj
-def end(session: Session, code: str, subject: str, as_json: bool) -> None:
+def end(session: CommandSession, code: str, subject: str, as_json: bool) -> None:
     """Say that an alarm was seen to and is over; it comes back where its cause does.
 
     \b
@@ -158,10 +158,10 @@ def end(session: Session, code: str, subject: str, as_json: bool) -> None:
       axis alert end signature.verifiers-disagree 5d0c4f5e-0f0a-5d0e-9a44-1c7d0b5e2f10
       axis alert end examine.resource-limit 5d0c4f5e-0f0a-5d0e-9a44-1c7d0b5e2f10 --why "đã xem"
     """
-    from axis.services.installation.alarms import end_alarm
+    from axis.services.installation.alarms import resolve_alarm
 
-    end_alarm(session.engine, code, subject, now=datetime.now(UTC))
+    resolve_alarm(session.engine, code, subject, now=datetime.now(UTC))
     if as_json:
-        show_object({"code": code, "subject": subject, "over": True})
+        print_json_object({"code": code, "subject": subject, "over": True})
         return
-    say("over: {code} {subject}", code=code, subject=subject)
+    print_message("over: {code} {subject}", code=code, subject=subject)

@@ -6,24 +6,24 @@ from datetime import datetime, timedelta
 
 import click
 
-from axis.commands.support.dates import DAY
-from axis.commands.support.ledger_files import why_option
-from axis.commands.support.output import rows_option, show_rows
-from axis.commands.support.session import Session
+from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.ledger_files import required_reason_option
+from axis.commands.support.output import add_output_format_options, print_rows
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.argument("document", required=False)
 @click.option("--by", "who", help="Only what this account looked at.")
 @click.option("--searched", default="", help="Only searches that had all these words.")
-@click.option("--from", "since", type=DAY, help="From this day on, such as 2026-11-01.")
-@click.option("--until", type=DAY, help="Up to and with this day.")
+@click.option("--from", "since", type=DATE_PARAM_TYPE, help="From this day on, such as 2026-11-01.")
+@click.option("--until", type=DATE_PARAM_TYPE, help="Up to and with this day.")
 @click.option("--limit", default=1000, show_default=True, help="At most so many, the newest.")
-@why_option
-@rows_option
+@required_reason_option
+@add_output_format_options
 @click.pass_obj
 def readings(
-    session: Session,
+    session: CommandSession,
     document: str | None,
     who: str | None,
     searched: str,
@@ -45,18 +45,18 @@ def readings(
     """
     from datetime import UTC
 
-    from axis.delivery.workdays import VIETNAM
-    from axis.services.audit.access_log import Asked, find_readings
+    from axis.delivery.workdays import VIETNAM_TIMEZONE
+    from axis.services.audit.access_log import AccessLogQuery, query_access_log
 
-    found = find_readings(
+    found = query_access_log(
         session.auditing,
         session.settings.audit,
-        Asked(
+        AccessLogQuery(
             document=document,
             who=who,
             searched=searched,
-            since=since.replace(tzinfo=VIETNAM) if since else None,
-            until=until.replace(tzinfo=VIETNAM) + timedelta(days=1) if until else None,
+            since=since.replace(tzinfo=VIETNAM_TIMEZONE) if since else None,
+            until=until.replace(tzinfo=VIETNAM_TIMEZONE) + timedelta(days=1) if until else None,
         ),
         why=why,
         sealer=lambda: session.sealer,
@@ -76,4 +76,4 @@ def readings(
         for record, sign in found
     ]
     columns = ("at", "who", "action", "document", "criteria", "why")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)

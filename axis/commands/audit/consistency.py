@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import rows_option, say, show_rows
-from axis.commands.support.session import Session
+from axis.commands.support.output import add_output_format_options, print_message, print_rows
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.option("--deep", is_flag=True, help="Read every body, not only its size.")
 @click.option("--no-queues", is_flag=True, help="Do not ask RabbitMQ.")
-@rows_option
+@add_output_format_options
 @click.pass_context
 def consistency(context: click.Context, deep: bool, no_queues: bool, as_json: bool) -> None:
     """Prove the invariants over all records, and name what breaks one. Exits 1 if anything does.
@@ -21,10 +21,10 @@ def consistency(context: click.Context, deep: bool, no_queues: bool, as_json: bo
       axis audit consistency
       axis audit consistency --deep --json
     """
-    from axis.services.audit.consistency import check, count_parked
-    from axis.services.installation.resources import open_bodies, open_sealer
+    from axis.services.audit.consistency import check_consistency, count_parked_notices
+    from axis.services.installation.resources import open_body_store, open_sealer
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     settings = session.settings
     count = 0
 
@@ -33,17 +33,17 @@ def consistency(context: click.Context, deep: bool, no_queues: bool, as_json: bo
         count += more
 
     findings = list(
-        check(
+        check_consistency(
             session.engine,
-            open_bodies(settings),
+            open_body_store(settings),
             open_sealer(settings),
             deep=deep,
-            queues=None if no_queues else count_parked(settings),
+            queues=None if no_queues else count_parked_notices(settings),
             told=told,
         )
     )
     if findings or as_json:
-        show_rows(
+        print_rows(
             [
                 {"invariant": finding.invariant, "what": finding.what, "name": finding.name}
                 for finding in findings
@@ -51,6 +51,8 @@ def consistency(context: click.Context, deep: bool, no_queues: bool, as_json: bo
             as_json=as_json,
             columns=("invariant", "what", "name"),
         )
-    say("{count} packages, {findings} contradictions", count=count, findings=len(findings))
+    print_message(
+        "{count} packages, {findings} contradictions", count=count, findings=len(findings)
+    )
     if findings:
         context.exit(1)

@@ -7,12 +7,16 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.dates import DAY
+from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.language import translate
-from axis.commands.support.ledger_files import log_option, progress_bar, why_option
-from axis.commands.support.output import json_option, show_object, tell
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.support.ledger_files import (
+    log_year_option,
+    required_reason_option,
+    show_progress_bar,
+)
+from axis.commands.support.output import json_option, print_json_object, print_result
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 
 
 @click.command
@@ -33,26 +37,26 @@ from axis.commands.support.session import Session
     metavar="DAY",
     help="Who belongs to the branch: as of this day or instant; default: now.",
 )
-@click.option("--from", "begin", type=DAY, help="First day.")
-@click.option("--until", "end", type=DAY, help="Last day.")
+@click.option("--from", "begin", type=DATE_PARAM_TYPE, help="First day.")
+@click.option("--until", "end", type=DATE_PARAM_TYPE, help="Last day.")
 @click.option("--document", help="Only this DocumentId or number/notation.")
 @click.option(
     "--type",
     "kind",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--kind"],
     metavar="TYPE",
     help="Only packages of this message type.",
 )
 @click.option("--event", help="Only this event, such as ContentHandover.")
 @click.option("--state", help="Only deliveries that are in this state now.")
-@why_option
+@required_reason_option
 @click.option("--part-rows", default=500_000, show_default=True, help="Rows in a file, at most.")
-@log_option
+@log_year_option
 @json_option
 @click.pass_obj
 def export(
-    session: Session,
+    session: CommandSession,
     folder: Path,
     form: str,
     offices: tuple[str, ...],
@@ -80,15 +84,15 @@ def export(
     """
     from datetime import UTC
 
-    from axis.commands.office.directory import instant_of
-    from axis.services.audit.export import export_rows
-    from axis.services.audit.rows import Choice
-    from axis.workers.process import keep_files_private
+    from axis.commands.office.directory import parse_time_option
+    from axis.services.audit.export import export_audit_rows
+    from axis.services.audit.rows import ExportFilter
+    from axis.workers.process import restrict_file_permissions
 
-    keep_files_private(0o027)
+    restrict_file_permissions(0o027)
     if at_text is not None and branch is None:
         raise click.UsageError("--at says who belongs to a branch: name it with --branch")
-    choice = Choice(
+    choice = ExportFilter(
         offices=frozenset(offices),
         begin=begin.date() if begin else None,
         end=end.date() if end else None,
@@ -97,8 +101,8 @@ def export(
         event=event,
         state=state,
     )
-    with progress_bar(translate("export")) as progress:
-        manifest, verifier = export_rows(
+    with show_progress_bar(translate("export")) as progress:
+        manifest, verifier = export_audit_rows(
             session.auditing,
             session.settings,
             folder,
@@ -109,7 +113,7 @@ def export(
             now=datetime.now(UTC),
             log=log,
             branch=branch,
-            branch_at=instant_of(at_text),
+            branch_at=parse_time_option(at_text),
             as_of=at_text or "",
             progress=progress,
         )
@@ -120,9 +124,9 @@ def export(
         "key": str(verifier),
     }
     if as_json:
-        show_object(row)
+        print_json_object(row)
     else:
-        tell(
+        print_result(
             "{rows} rows in {files} files; key: {key}",
             rows=manifest.rows,
             files=len(manifest.files),

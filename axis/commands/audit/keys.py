@@ -6,14 +6,14 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.ledger_files import log_option, newest_log, read_key
-from axis.commands.support.output import json_option, say, show_object, tell
-from axis.commands.support.session import Session
+from axis.commands.support.ledger_files import load_verifier_key, log_year_option, resolve_log_year
+from axis.commands.support.output import json_option, print_json_object, print_message, print_result
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.pass_obj
-def init(session: Session) -> None:
+def init(session: CommandSession) -> None:
     """Make the keys that ``[audit]`` names, so that auditors need not read the notary's.
 
     \b
@@ -21,22 +21,22 @@ def init(session: Session) -> None:
       axis audit init
       AXIS_AUDIT_KEY=audit.key AXIS_AUDIT_SALT_KEY=audit-salt.key axis audit init
     """
-    from axis.services.installation.key_files import make_notary_key, make_salt_key
+    from axis.services.installation.key_files import create_notary_key, create_salt_key
 
     settings = session.settings
     if not settings.audit.key or not settings.audit.salt_key:
         raise click.UsageError("name [audit] key and salt_key in the settings first")
-    make_salt_key(settings.path(settings.audit.salt_key))
-    make_notary_key(settings.path(settings.audit.key))
-    say("made {path}", path=settings.path(settings.audit.salt_key))
-    say("made {path}", path=settings.path(settings.audit.key))
+    create_salt_key(settings.path(settings.audit.salt_key))
+    create_notary_key(settings.path(settings.audit.key))
+    print_message("made {path}", path=settings.path(settings.audit.salt_key))
+    print_message("made {path}", path=settings.path(settings.audit.key))
 
 
 @click.command
-@log_option
+@log_year_option
 @json_option
 @click.pass_obj
-def key(session: Session, log: int | None, as_json: bool) -> None:
+def key(session: CommandSession, log: int | None, as_json: bool) -> None:
     """Print the key that anyone verifies exports with.
 
     \b
@@ -44,12 +44,12 @@ def key(session: Session, log: int | None, as_json: bool) -> None:
       axis audit key > export.vkey
       axis audit key --log 2026 --json
     """
-    from axis.services.audit.manifest import export_signer
+    from axis.services.audit.manifest import load_export_signer
 
-    year = newest_log(session.auditing, log)
-    vkey = export_signer(session.settings, year).verifier
+    year = resolve_log_year(session.auditing, log)
+    vkey = load_export_signer(session.settings, year).verifier
     if as_json:
-        show_object({"name": vkey.name, "id": vkey.key_id.hex(), "key": str(vkey)})
+        print_json_object({"name": vkey.name, "id": vkey.key_id.hex(), "key": str(vkey)})
     else:
         click.echo(str(vkey))
 
@@ -68,8 +68,8 @@ def verify(folder: Path, key: str, as_json: bool) -> None:
     """
     from axis.services.audit.manifest import verify_export
 
-    manifest = verify_export(folder, read_key(key))
+    manifest = verify_export(folder, load_verifier_key(key))
     if as_json:
-        show_object({"good": True, "rows": manifest.rows, "origin": manifest.origin})
+        print_json_object({"good": True, "rows": manifest.rows, "origin": manifest.origin})
     else:
-        tell("good: {rows} rows of {origin}", rows=manifest.rows, origin=manifest.origin)
+        print_result("good: {rows} rows of {origin}", rows=manifest.rows, origin=manifest.origin)

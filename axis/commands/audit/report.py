@@ -7,15 +7,15 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.dates import DAY
-from axis.commands.support.ledger_files import log_option, why_option
-from axis.commands.support.session import Session
+from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.ledger_files import log_year_option, required_reason_option
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
-@click.option("--from", "begin", type=DAY, required=True, help="First day.")
-@click.option("--until", "end", type=DAY, required=True, help="Last day.")
+@click.option("--from", "begin", type=DATE_PARAM_TYPE, required=True, help="First day.")
+@click.option("--until", "end", type=DATE_PARAM_TYPE, required=True, help="Last day.")
 @click.option(
     "--format",
     "form",
@@ -24,11 +24,11 @@ from axis.commands.support.session import Session
     show_default=True,
     help="Form of the file.",
 )
-@why_option
-@log_option
+@required_reason_option
+@log_year_option
 @click.pass_obj
 def report(
-    session: Session,
+    session: CommandSession,
     file: Path,
     begin: datetime,
     end: datetime,
@@ -47,9 +47,9 @@ def report(
     """
     from datetime import UTC
 
-    from axis.services.audit.period_report import make_report
+    from axis.services.audit.period_report import create_audit_report
 
-    content = make_report(
+    content = create_audit_report(
         session.auditing,
         session.settings,
         begin=begin.date(),

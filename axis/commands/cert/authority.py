@@ -7,16 +7,16 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.output import json_option, say, show_object
+from axis.commands.support.output import json_option, print_json_object, print_message
 from axis.formats.bounded import read_file
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
-_FOLDER = click.Path(file_okay=False, path_type=Path)
-_KINDS = click.Choice(["rsa-2048", "rsa-3072", "p-256", "p-384", "ed25519"])
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_FOLDER_PATH_TYPE = click.Path(file_okay=False, path_type=Path)
+_KEY_TYPE_CHOICES = click.Choice(["rsa-2048", "rsa-3072", "p-256", "p-384", "ed25519"])
 
 
 @click.command("init-ca")
-@click.argument("folder", type=_FOLDER)
+@click.argument("folder", type=_FOLDER_PATH_TYPE)
 @click.option("--name", default="Axis development", help="How its certificates are called.")
 @json_option
 def init_ca(folder: Path, name: str, as_json: bool) -> None:
@@ -31,9 +31,9 @@ def init_ca(folder: Path, name: str, as_json: bool) -> None:
 
     init_authority(folder, now=datetime.now(UTC), name=name)
     if as_json:
-        show_object({"folder": str(folder), "anchor": str(folder / "anchors" / "root.pem")})
+        print_json_object({"folder": str(folder), "anchor": str(folder / "anchors" / "root.pem")})
     else:
-        say(
+        print_message(
             "made an authority in {folder}; trust {folder_2}",
             folder=folder,
             folder_2=folder / "anchors" / "root.pem",
@@ -41,10 +41,10 @@ def init_ca(folder: Path, name: str, as_json: bool) -> None:
 
 
 @click.command
-@click.argument("folder", type=_FOLDER)
+@click.argument("folder", type=_FOLDER_PATH_TYPE)
 @click.option("--name", required=True, help="The office's name.")
 @click.option("--code", help="The office's code; also the name of its files.")
-@click.option("--key-type", type=_KINDS, default="rsa-2048", help="The kind of its key.")
+@click.option("--key-type", type=_KEY_TYPE_CHOICES, default="rsa-2048", help="The kind of its key.")
 @click.option("--days", type=click.IntRange(1, 3650), default=730, help="How long it is valid.")
 @json_option
 def issue(
@@ -57,20 +57,25 @@ def issue(
       axis cert issue ca/ --name "Văn phòng Chính phủ" --code G22
       axis cert issue ca/ --name "UBND tỉnh" --code H49 --key-type p-256 --days 30
     """
-    from axis.trust.pki import KeyKind, issue_into
+    from axis.trust.pki import KeyKind, issue_certificate_files
 
-    certificate, key = issue_into(
+    certificate, key = issue_certificate_files(
         folder, name=name, code=code, now=datetime.now(UTC), kind=KeyKind(key_type), days=days
     )
     if as_json:
-        show_object({"certificate": str(certificate), "key": str(key)})
+        print_json_object({"certificate": str(certificate), "key": str(key)})
     else:
-        say("issued {certificate} with its key {key}", certificate=certificate, key=key)
+        print_message("issued {certificate} with its key {key}", certificate=certificate, key=key)
 
 
 @click.command
-@click.argument("folder", type=_FOLDER)
-@click.option("--revoke", "revoked", type=_FILE, help="Also revoke this certificate of an office.")
+@click.argument("folder", type=_FOLDER_PATH_TYPE)
+@click.option(
+    "--revoke",
+    "revoked",
+    type=_EXISTING_FILE_TYPE,
+    help="Also revoke this certificate of an office.",
+)
 @click.option("--days", type=click.IntRange(1, 3650), default=30, help="How long they are fresh.")
 def crl(folder: Path, revoked: Path | None, days: int) -> None:
     """Make a development authority's revocation lists anew.
@@ -81,10 +86,14 @@ def crl(folder: Path, revoked: Path | None, days: int) -> None:
       axis cert crl ca/ --revoke ca/offices/H49.pem
     """
     from axis.trust import pki
-    from axis.trust.certificates import read_one
+    from axis.trust.certificates import parse_leaf_certificate
 
     now = datetime.now(UTC)
     if revoked is not None:
-        pki.revoke(folder, read_one(read_file(revoked), source=str(revoked)), now=now)
+        pki.revoke_certificate(
+            folder, parse_leaf_certificate(read_file(revoked), source=str(revoked)), now=now
+        )
     pki.write_crls(folder, now=now, days=days)
-    say("made the lists in {folder}, fresh for {days} days", folder=folder / "crls", days=days)
+    print_message(
+        "made the lists in {folder}, fresh for {days} days", folder=folder / "crls", days=days
+    )

@@ -8,29 +8,29 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from axis.commands.office.directory import instant_of, parse_until
-from axis.commands.support.import_problems import showing_problems
+from axis.commands.office.directory import parse_time_option, parse_until_option
+from axis.commands.support.import_problems import report_import_problems
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
-    is_table,
+    add_output_format_options,
+    format_vietnam_time,
+    is_table_output,
     json_option,
-    rows_option,
-    say,
-    show_line,
-    show_object,
-    show_refusal,
-    show_rows,
-    vietnam_time,
+    print_json_object,
+    print_line,
+    print_message,
+    print_refusal,
+    print_rows,
 )
-from axis.commands.support.renamed_options import reason_option
-from axis.commands.support.session import Session
-from axis.commands.support.signing_key import password_of, password_options
+from axis.commands.support.renamed_options import legacy_reason_option
+from axis.commands.support.session import CommandSession
+from axis.commands.support.signing_key import add_password_options, resolve_password
 
 if TYPE_CHECKING:
     from axis.directory.snapshot import Directory
     from axis.errors import Lang
-    from axis.services.certificates.files import RegisteredFile
-    from axis.services.certificates.registry import PathChecker
+    from axis.services.certificates.files import CertificateImportResult
+    from axis.services.certificates.registry import CertificatePathChecker
     from axis.trust.registry import RegisteredCertificate
 
 _COLUMNS = ("sha256", "subject", "offices", "state", "not_after", "issuer")
@@ -41,7 +41,7 @@ _COLUMNS = ("sha256", "subject", "offices", "state", "not_after", "issuer")
 @click.option("--office", help="Code of the office that it speaks for.")
 @click.option("--from", "since", metavar="TIME", help="Speaks for it from; default: now.")
 @click.option("--until", metavar="TIME", help="Speaks for it until; default: while it is valid.")
-@password_options
+@add_password_options
 @json_option
 @click.pass_context
 def register(
@@ -69,49 +69,53 @@ def register(
     """
     from axis.services.certificates.files import find_certificates, register_certificates
 
-    session: Session = context.obj
-    with showing_problems(session, as_json=as_json):
+    session: CommandSession = context.obj
+    with report_import_problems(session, as_json=as_json):
         found = find_certificates(
-            files, office=office, password=password_of(password, password_file)
+            files, office=office, password=resolve_password(password, password_file)
         )
-    checker = _open_checker(session)
+    checker = _open_path_checker(session)
     refused = 0
     for result in register_certificates(
         session.engine,
         found,
-        valid_from=instant_of(since),
-        valid_to=parse_until(until) if until else None,
+        valid_from=parse_time_option(since),
+        valid_to=parse_until_option(until) if until else None,
         now=datetime.now(UTC),
     ):
         if result.error is not None:
             if len(found) == 1:
                 raise result.error
             refused += 1
-        _show_registered(result, checker, session.lang, as_json=as_json)
-    _show_file_problems(checker, session.lang)
+        _print_registration_result(result, checker, session.lang, as_json=as_json)
+    _print_trust_file_problems(checker, session.lang)
     if len(found) != 1:
-        say("{count} registered, {refused} not", count=len(found) - refused, refused=refused)
+        print_message(
+            "{count} registered, {refused} not", count=len(found) - refused, refused=refused
+        )
     if refused or not found:
         context.exit(1)
 
 
-def _open_checker(session: Session) -> PathChecker:
-    from axis.services.certificates.registry import PathChecker
+def _open_path_checker(session: CommandSession) -> CertificatePathChecker:
+    from axis.services.certificates.registry import CertificatePathChecker
     from axis.services.certificates.trust_source import open_trust_source
 
-    return PathChecker(open_trust_source(session.engine, session.settings), now=datetime.now(UTC))
+    return CertificatePathChecker(
+        open_trust_source(session.engine, session.settings), now=datetime.now(UTC)
+    )
 
 
-def _show_file_problems(checker: PathChecker, lang: str) -> bool:
+def _print_trust_file_problems(checker: CertificatePathChecker, lang: str) -> bool:
     """Print all unusable trust files, and return whether any of them is unreadable."""
     problems = checker.list_file_problems()
     for problem in problems:
-        show_refusal(problem.refusal, lang)
+        print_refusal(problem.refusal, lang)
     return any(problem.code == "certificate.file-unreadable" for problem in problems)
 
 
-def _show_registered(
-    result: RegisteredFile, checker: PathChecker, lang: Lang, *, as_json: bool
+def _print_registration_result(
+    result: CertificateImportResult, checker: CertificatePathChecker, lang: Lang, *, as_json: bool
 ) -> None:
     """Print the result of registering a certificate."""
     certificate, office = result.found.certificate, result.found.office
@@ -119,15 +123,15 @@ def _show_registered(
         refusal = result.error.refusal
         if as_json:
             text = refusal.text(lang)
-            show_object({"file": result.found.file, "code": refusal.code, "text": text})
+            print_json_object({"file": result.found.file, "code": refusal.code, "text": text})
         else:
-            say("{file}: not registered", file=result.found.file)
-            show_refusal(refusal, lang)
+            print_message("{file}: not registered", file=result.found.file)
+            print_refusal(refusal, lang)
         return
     assert not isinstance(certificate, Exception)  # noqa: S101  it was registered
     status = checker.check_path(certificate.der)
     if as_json:
-        show_object(
+        print_json_object(
             {
                 "sha256": certificate.sha256.hex(),
                 "office": office,
@@ -143,19 +147,23 @@ def _show_registered(
     outcome = translate("registered") if result.is_new else translate("known already")
     if result.is_bound:
         outcome += ", " + translate("speaks for {office}").format(office=office)
-    say(f"{certificate.sha256.hex()[:12]} {certificate.subject}: {outcome}")
+    print_message(f"{certificate.sha256.hex()[:12]} {certificate.subject}: {outcome}")
     if status.weak:
-        say("Its authority is of the first generation (G1), so its signatures are marked as weak.")
+        print_message(
+            "Its authority is of the first generation (G1), so its signatures are marked as weak."
+        )
     if status.error is not None:
-        say("Warning: packages that are signed with this certificate cannot be accepted now.")
-        show_refusal(status.error.refusal, lang)
+        print_message(
+            "Warning: packages that are signed with this certificate cannot be accepted now."
+        )
+        print_refusal(status.error.refusal, lang)
 
 
 @click.command("list")
 @click.option("--office", help="Only those that speak for this office, by its code.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, office: str | None, as_json: bool) -> None:
+def list_(session: CommandSession, office: str | None, as_json: bool) -> None:
     """List the registered certificates, the one that expires first at the top.
 
     \b
@@ -163,14 +171,14 @@ def list_(session: Session, office: str | None, as_json: bool) -> None:
       axis cert list
       axis cert list --office H49 --json
     """
-    _list(session, as_json=as_json, office=office, before=None)
+    _print_certificates(session, as_json=as_json, office=office, before=None)
 
 
 @click.command
 @click.option("--days", type=click.IntRange(0, 3650), default=30, help="Within how many days.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def expiring(session: Session, days: int, as_json: bool) -> None:
+def expiring(session: CommandSession, days: int, as_json: bool) -> None:
     """List the certificates that expire soon or have expired.
 
     \b
@@ -178,14 +186,16 @@ def expiring(session: Session, days: int, as_json: bool) -> None:
       axis cert expiring
       axis cert expiring --days 90 --json
     """
-    _list(session, as_json=as_json, office=None, before=datetime.now(UTC) + timedelta(days=days))
+    _print_certificates(
+        session, as_json=as_json, office=None, before=datetime.now(UTC) + timedelta(days=days)
+    )
 
 
 @click.command
 @click.argument("digest")
 @json_option
 @click.pass_obj
-def show(session: Session, digest: str, as_json: bool) -> None:
+def show(session: CommandSession, digest: str, as_json: bool) -> None:
     """Show a certificate by the first digits of its SHA-256.
 
     \b
@@ -196,22 +206,22 @@ def show(session: Session, digest: str, as_json: bool) -> None:
     from axis.services.certificates.registry import find_certificate
 
     now = datetime.now(UTC)
-    facts = _facts(*find_certificate(session.engine, digest), now)
+    facts = _describe_certificate(*find_certificate(session.engine, digest), now)
     if as_json:
-        show_object(facts)
+        print_json_object(facts)
     else:
         for name, value in facts.items():
-            show_line(f"{translate(name.replace('_', ' ')):20} {_plain(value)}")
+            print_line(f"{translate(name.replace('_', ' ')):20} {_format_field_value(value)}")
 
 
 @click.command
 @click.argument("digest")
 @click.option("--why", help="The reason; it is kept with the certificate, too.")
-@reason_option
+@legacy_reason_option
 @json_option
 @click.pass_obj
 def revoke(
-    session: Session, digest: str, why: str | None, reason: str | None, as_json: bool
+    session: CommandSession, digest: str, why: str | None, reason: str | None, as_json: bool
 ) -> None:
     """Refuse a registered certificate from now on, whatever its authority says.
 
@@ -227,11 +237,13 @@ def revoke(
     revocation_reason = reason or why
     if not revocation_reason:
         raise click.MissingParameter(param_type="option", param_hint="'--why'")
-    sha256, done = revoke_certificate(session.engine, digest, reason=revocation_reason, now=datetime.now(UTC))
+    sha256, done = revoke_certificate(
+        session.engine, digest, reason=revocation_reason, now=datetime.now(UTC)
+    )
     if as_json:
-        show_object({"sha256": sha256.hex(), "revoked": done})
+        print_json_object({"sha256": sha256.hex(), "revoked": done})
     else:
-        say(
+        print_message(
             "{sha256}: {how}",
             sha256=sha256.hex()[:12],
             how=translate("refused from now on") if done else translate("was refused already"),
@@ -240,10 +252,12 @@ def revoke(
 
 @click.command
 @click.argument("digest", required=False)
-@rows_option
+@add_output_format_options
 @click.pass_obj
 @click.pass_context
-def check(context: click.Context, session: Session, digest: str | None, as_json: bool) -> None:
+def check(
+    context: click.Context, session: CommandSession, digest: str | None, as_json: bool
+) -> None:
     """Check certificates as at acceptance now: in force, path to an anchor, fresh revocation lists.
 
     Every trust file that cannot be used is named on standard error.
@@ -255,7 +269,7 @@ def check(context: click.Context, session: Session, digest: str | None, as_json:
     """
     from axis.services.certificates.registry import select_certificates
 
-    now, checker = datetime.now(UTC), _open_checker(session)
+    now, checker = datetime.now(UTC), _open_path_checker(session)
     rows = []
     for certificate in select_certificates(session.engine, digest):
         status = checker.check_path(certificate.der)
@@ -270,21 +284,21 @@ def check(context: click.Context, session: Session, digest: str | None, as_json:
                 "reason": status.error.refusal.text(session.lang) if status.error else None,
             }
         )
-    show_rows(
+    print_rows(
         rows, as_json=as_json, columns=("sha256", "subject", "state", "path", "reason", "weak")
     )
     verdicts = {row["path"] for row in rows}
-    if _show_file_problems(checker, session.lang) or "invalid" in verdicts:
+    if _print_trust_file_problems(checker, session.lang) or "invalid" in verdicts:
         context.exit(1)
     if "unknown" in verdicts:
         context.exit(3)
 
 
 @click.command
-@rows_option
+@add_output_format_options
 @click.pass_obj
 @click.pass_context
-def fetch(context: click.Context, session: Session, as_json: bool) -> None:
+def fetch(context: click.Context, session: CommandSession, as_json: bool) -> None:
     """Fetch the revocation lists and OCSP answers that the settings name; no worse one is taken.
 
     They are stored in the database. The clock does the same on schedule.
@@ -326,39 +340,43 @@ def fetch(context: click.Context, session: Session, as_json: bool) -> None:
             source, settings, in_use, clock=lambda: datetime.now(UTC)
         )
     ]
-    show_rows(rows, as_json=as_json, columns=("url", "outcome", "next_update", "subject", "reason"))
+    print_rows(
+        rows, as_json=as_json, columns=("url", "outcome", "next_update", "subject", "reason")
+    )
     if any(row["outcome"] == "failed" for row in rows):
         context.exit(3)
 
 
-def _list(session: Session, *, as_json: bool, office: str | None, before: datetime | None) -> None:
+def _print_certificates(
+    session: CommandSession, *, as_json: bool, office: str | None, before: datetime | None
+) -> None:
     from axis.services.certificates.registry import list_certificates
-    from axis.trust.certificates import holder_of
+    from axis.trust.certificates import get_common_name
 
     now = datetime.now(UTC)
     certificates, directory = list_certificates(
         session.engine, now, office=office, expiring_before=before
     )
-    rows = [_facts(certificate, directory, now) for certificate in certificates]
+    rows = [_describe_certificate(certificate, directory, now) for certificate in certificates]
     if not as_json:
         rows = [
             {
                 **row,
                 "sha256": row["sha256"][:12],
-                "subject": holder_of(row["subject"]) if is_table() else row["subject"],
-                "issuer": holder_of(row["issuer"]) if is_table() else row["issuer"],
+                "subject": get_common_name(row["subject"]) if is_table_output() else row["subject"],
+                "issuer": get_common_name(row["issuer"]) if is_table_output() else row["issuer"],
                 "offices": ", ".join(b["office"] for b in row["offices"]),
             }
             for row in rows
         ]
-    show_rows(rows, as_json=as_json, columns=_COLUMNS)
+    print_rows(rows, as_json=as_json, columns=_COLUMNS)
 
 
-def _facts(
+def _describe_certificate(
     certificate: RegisteredCertificate, directory: Directory, now: datetime
 ) -> dict[str, Any]:
     def code(office_id: str) -> str:
-        office = directory.office(office_id, now)
+        office = directory.get_office(office_id, now)
         return office.code if office is not None and office.code else office_id
 
     return {
@@ -380,11 +398,11 @@ def _facts(
     }
 
 
-def _plain(value: object) -> str:
+def _format_field_value(value: object) -> str:
     if isinstance(value, list):
         return "; ".join(
-            f"{b['office']} from {vietnam_time(b['from'])}"
-            + (f" until {vietnam_time(b['until'])}" if b["until"] else "")
+            f"{b['office']} from {format_vietnam_time(b['from'])}"
+            + (f" until {format_vietnam_time(b['until'])}" if b["until"] else "")
             for b in value
         )
     if value is None:

@@ -8,23 +8,23 @@ from typing import Final
 
 import msgspec
 
-from axis.commands.support.output import instant, vietnam_time
-from axis.envelope.dates import WrittenDate, WrittenTime
+from axis.commands.support.output import format_utc_timestamp, format_vietnam_time
+from axis.envelope.dates import EdxmlDate, EdxmlTimestamp
 from axis.envelope.values import (
-    PRIORITIES,
+    PRIORITY_NAMES,
     BusinessType,
+    CustomMessage,
     DocumentEnvelope,
     Envelope,
-    Message,
-    Organization,
+    EnvelopeOrganization,
     ResponseFor,
     StatusEnvelope,
 )
 
-Row = tuple[str, str]
+LabelledValue = tuple[str, str]
 
 #: Labels of the fields, in English and Vietnamese.
-LABELS: Final = {
+FIELD_LABELS: Final = {
     "kind": ("package", "gói tin"),
     "from": ("from", "nơi gửi"),
     "to": ("to", "nơi nhận"),
@@ -51,13 +51,13 @@ LABELS: Final = {
     "signature": ("signature", "chữ ký"),
 }
 
-_KINDS: Final = {
+_BUSINESS_TYPE_LABELS: Final = {
     BusinessType.NEW: ("new document", "văn bản mới"),
     BusinessType.RECALL: ("recall", "thu hồi"),
     BusinessType.UPDATE: ("update", "cập nhật"),
     BusinessType.REPLACE: ("replacement", "thay thế"),
 }
-_STATUSES: Final = {
+_STATUS_LABELS: Final = {
     "01": ("arrived", "đã đến"),
     "02": ("refused", "từ chối tiếp nhận"),
     "03": ("registered", "đã tiếp nhận"),
@@ -68,121 +68,124 @@ _STATUSES: Final = {
     "15": ("change agreed to", "đồng ý cập nhật, lấy lại"),
     "16": ("change refused", "từ chối cập nhật, lấy lại"),
 }
-_SIGNATURES: Final = {
+_SIGNATURE_LABELS: Final = {
     "none": ("none", "không có"),
     "placeholder": ("a placeholder, not a signature", "chỉ là phần tử giữ chỗ"),
     "xmldsig": ("present, not verified here", "có, chưa kiểm tra tại đây"),
 }
 
 
-def as_fields(envelope: Envelope, lang: str) -> list[Row]:
+def list_envelope_fields(envelope: Envelope, lang: str) -> list[LabelledValue]:
     """Return an envelope's fields as labelled rows, in a document's reading order."""
     language = 1 if lang == "vi" else 0
     if isinstance(envelope, DocumentEnvelope):
-        rows = _document(envelope, language)
-    elif isinstance(envelope, Message):
-        rows = _message(envelope)
+        rows = _iter_document_fields(envelope, language)
+    elif isinstance(envelope, CustomMessage):
+        rows = _iter_message_fields(envelope)
     else:
-        rows = _status(envelope, language)
-    return [(LABELS[key][language], value) for key, value in rows if value]
+        rows = _iter_status_fields(envelope, language)
+    return [(FIELD_LABELS[key][language], value) for key, value in rows if value]
 
 
-def as_object(envelope: Envelope) -> dict[str, object]:
+def serialize_envelope(envelope: Envelope) -> dict[str, object]:
     """Convert an envelope to a JSON-serialisable dict, with digests in hexadecimal.
 
     The keys are the envelope's field names.
     """
-    return {"kind": envelope.type, **{name: _plain(value) for name, value in _items(envelope)}}
+    return {
+        "kind": envelope.type,
+        **{name: _to_json_value(value) for name, value in _iter_struct_fields(envelope)},
+    }
 
 
-def _message(envelope: Message) -> Iterator[Row]:
+def _iter_message_fields(envelope: CustomMessage) -> Iterator[LabelledValue]:
     yield "kind", f"{envelope.type}/{envelope.version}"
     yield "from", str(envelope.sender.organ_id)
     yield "to", ", ".join(map(str, envelope.addresses))
     yield "sign", envelope.sign or ""
     yield "subject", envelope.title or ""
-    yield "due", vietnam_time(envelope.due_at) if envelope.due_at else ""
+    yield "due", format_vietnam_time(envelope.due_at) if envelope.due_at else ""
 
 
-def _document(envelope: DocumentEnvelope, language: int) -> Iterator[Row]:
+def _iter_document_fields(envelope: DocumentEnvelope, language: int) -> Iterator[LabelledValue]:
     business, signer, issued = envelope.business, envelope.signer_info, envelope.promulgation_info
-    yield "kind", _KINDS[business.doc_type][language]
-    yield "from", _office(envelope.sender)
+    yield "kind", _BUSINESS_TYPE_LABELS[business.doc_type][language]
+    yield "from", _format_office(envelope.sender)
     for recipient in envelope.recipients:
-        yield "to", _office(recipient)
+        yield "to", _format_office(recipient)
     yield "sign", envelope.code.sign
     yield "document_id", envelope.document_id
     yield "type", f"{envelope.document_type.type} {envelope.document_type.type_name or ''}"
     yield "subject", envelope.subject
     yield "content", envelope.content or ""
-    yield "issued", _joined(issued.place, issued.promulgation_date.raw)
-    yield "signer", _joined(signer.competence, signer.position, signer.full_name)
+    yield "issued", _join_non_empty(issued.place, issued.promulgation_date.raw)
+    yield "signer", _join_non_empty(signer.competence, signer.position, signer.full_name)
     yield "due", envelope.due_date.raw if envelope.due_date else ""
-    yield "priority", _priority(envelope.priority, language)
+    yield "priority", _format_priority(envelope.priority, language)
     for answer in envelope.response_for:
-        yield "answers", _about(answer)
+        yield "answers", _format_document_reference(answer)
     yield "reason", business.reason or ""
     yield "concerns", business.document_id or ""
     for change in business.receivers:
         yield "receiver", f"{'+' if change.receiver_type else '−'} {change.organ_id}"
     for replaced in business.replacements:
-        yield "replaces", _joined(replaced.document_id, *replaced.organ_ids)
+        yield "replaces", _join_non_empty(replaced.document_id, *replaced.organ_ids)
     for hop in envelope.trace:
-        yield "hop", _joined(hop.organ_id, hop.timestamp.raw if hop.timestamp else None)
+        yield "hop", _join_non_empty(hop.organ_id, hop.timestamp.raw if hop.timestamp else None)
     inside = {attachment.content_id: attachment for attachment in envelope.attachments}
     for reference in envelope.manifest:
         attachment = inside.get(reference.content_id)
         facts = f"{attachment.size_bytes} B, {attachment.sha256.hex()[:12]}" if attachment else "–"
-        yield "attachment", _joined(reference.attachment_name, facts)
-    yield "signature", _SIGNATURES[envelope.signature.value][language]
+        yield "attachment", _join_non_empty(reference.attachment_name, facts)
+    yield "signature", _SIGNATURE_LABELS[envelope.signature.value][language]
 
 
-def _status(envelope: StatusEnvelope, language: int) -> Iterator[Row]:
+def _iter_status_fields(envelope: StatusEnvelope, language: int) -> Iterator[LabelledValue]:
     staff = envelope.staff_info
-    yield "status", f"{envelope.status_code} {_STATUSES[envelope.status_code][language]}"
-    yield "from", _office(envelope.sender)
+    yield "status", f"{envelope.status_code} {_STATUS_LABELS[envelope.status_code][language]}"
+    yield "from", _format_office(envelope.sender)
     yield "to", envelope.response_for.organ_id or ""
-    yield "concerns", _about(envelope.response_for)
+    yield "concerns", _format_document_reference(envelope.response_for)
     yield "description", envelope.description or ""
-    yield "staff", _joined(staff.staff, staff.department) if staff else ""
+    yield "staff", _join_non_empty(staff.staff, staff.department) if staff else ""
     yield "at", envelope.timestamp.raw
-    yield "signature", _SIGNATURES[envelope.signature.value][language]
+    yield "signature", _SIGNATURE_LABELS[envelope.signature.value][language]
 
 
-def _office(office: Organization) -> str:
-    return _joined(office.organ_id, office.organ_name)
+def _format_office(office: EnvelopeOrganization) -> str:
+    return _join_non_empty(office.organ_id, office.organ_name)
 
 
-def _about(answer: ResponseFor) -> str:
-    return _joined(answer.code, answer.document_id, answer.organ_id)
+def _format_document_reference(answer: ResponseFor) -> str:
+    return _join_non_empty(answer.code, answer.document_id, answer.organ_id)
 
 
-def _priority(priority: int, language: int) -> str:
-    return PRIORITIES[priority][language] if priority < len(PRIORITIES) else str(priority)
+def _format_priority(priority: int, language: int) -> str:
+    return PRIORITY_NAMES[priority][language] if priority < len(PRIORITY_NAMES) else str(priority)
 
 
-def _joined(*parts: str | None) -> str:
+def _join_non_empty(*parts: str | None) -> str:
     return " · ".join(part for part in parts if part)
 
 
-def _items(value: msgspec.Struct) -> Iterator[tuple[str, object]]:
+def _iter_struct_fields(value: msgspec.Struct) -> Iterator[tuple[str, object]]:
     for name in value.__struct_fields__:
         yield name, getattr(value, name)
 
 
-def _plain(value: object) -> object:
+def _to_json_value(value: object) -> object:
     match value:
-        case WrittenDate():
+        case EdxmlDate():
             return {"raw": value.raw, "date": value.date.isoformat() if value.date else None}
-        case WrittenTime():
-            return {"raw": value.raw, "at": instant(value.at) if value.at else None}
+        case EdxmlTimestamp():
+            return {"raw": value.raw, "at": format_utc_timestamp(value.at) if value.at else None}
         case Enum():
             return value.value
         case bytes():
             return value.hex()
         case tuple():
-            return [_plain(item) for item in value]
+            return [_to_json_value(item) for item in value]
         case msgspec.Struct():
-            return {name: _plain(field) for name, field in _items(value)}
+            return {name: _to_json_value(field) for name, field in _iter_struct_fields(value)}
         case _:
             return value

@@ -11,27 +11,29 @@ import click
 
 from axis.commands.support.output import (
     json_option,
-    say,
-    show_line,
-    show_object,
-    show_refusal,
-    show_table,
-    tell,
+    print_json_object,
+    print_line,
+    print_message,
+    print_refusal,
+    print_result,
+    print_table,
 )
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 from axis.formats.bounded import read_files, read_package
 
 if TYPE_CHECKING:
-    from axis.envelope.limits import Limits
-    from axis.envelope.remarks import Remark
+    from axis.envelope.limits import PackageLimits
+    from axis.envelope.remarks import LintWarning
     from axis.errors import Refusal
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 @click.command
-@click.option("--form", "form_file", type=_FILE, help="TOML or JSON form; options override it.")
+@click.option(
+    "--form", "form_file", type=_EXISTING_FILE_TYPE, help="TOML or JSON form; options override it."
+)
 @click.option(
     "--type",
     type=click.Choice(["new", "recall", "update", "replace", "status"]),
@@ -57,9 +59,9 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 @click.option(
     "--attachment",
     "files",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--attach"],
-    type=_FILE,
+    type=_EXISTING_FILE_TYPE,
     multiple=True,
     help="A file to attach.",
 )
@@ -73,14 +75,14 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
     "--output",
     "-o",
     "out",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(path_type=Path),
     help="Write here; default: stdout.",
 )
 @click.pass_obj
 def new(
-    session: Session,
+    session: CommandSession,
     /,
     form_file: Path | None,
     recipients: tuple[str, ...],
@@ -101,11 +103,11 @@ def new(
     import hashlib
     from datetime import UTC, datetime
 
-    from axis.envelope.form import compose, parse_form
-    from axis.envelope.package import parse
-    from axis.envelope.writer import Order, encode
+    from axis.envelope.form import compose_envelope, parse_form
+    from axis.envelope.package import parse_package
+    from axis.envelope.writer import SdkProfile, encode_package
     from axis.errors import AxisError
-    from axis.formats.forms import read_bytes
+    from axis.formats.forms import read_form_bytes
 
     given: dict[str, object] = {key: value for key, value in options.items() if value is not None}
     if recipients:
@@ -113,9 +115,9 @@ def new(
     if about or about_office:
         named = {"document_id": about, "organ_id": about_office}
         given["about"] = [{key: value for key, value in named.items() if value}]
-    text = read_bytes(form_file) if form_file else b""
+    text = read_form_bytes(form_file) if form_file else b""
     form = parse_form(text, given, source=str(form_file or "axis envelope new"))
-    contents = read_files(files, _limits(session).package_bytes)
+    contents = read_files(files, _get_package_limits(session).package_bytes)
     for file, data in zip(files, contents, strict=True):
         if not data:
             raise AxisError("attachment.empty", file=str(file))
@@ -123,21 +125,21 @@ def new(
         (file.name, mimetypes.guess_type(file.name)[0], hashlib.sha256(data).digest())
         for file, data in zip(files, contents, strict=True)
     ]
-    envelope, ids = compose(form, attached, now=datetime.now(UTC))
-    body = encode(envelope, dict(zip(ids, contents, strict=True)), order=Order(order))
-    parse(body, _limits(session))
+    envelope, ids = compose_envelope(form, attached, now=datetime.now(UTC))
+    body = encode_package(envelope, dict(zip(ids, contents, strict=True)), order=SdkProfile(order))
+    parse_package(body, _get_package_limits(session))
     if out is None:
         sys.stdout.buffer.write(body)
     else:
         out.write_bytes(body)
-        say("{out}: {body} bytes", out=out, body=len(body))
+        print_message("{out}: {body} bytes", out=out, body=len(body))
 
 
 @click.command
-@click.argument("file", type=_FILE)
+@click.argument("file", type=_EXISTING_FILE_TYPE)
 @json_option
 @click.pass_obj
-def show(session: Session, file: Path, as_json: bool) -> None:
+def show(session: CommandSession, file: Path, as_json: bool) -> None:
     """Show what a package says; nothing here says that it can be trusted.
 
     \b
@@ -147,27 +149,29 @@ def show(session: Session, file: Path, as_json: bool) -> None:
     """
     import hashlib
 
-    from axis.commands.envelope.fields import as_fields, as_object
-    from axis.envelope.package import parse
+    from axis.commands.envelope.fields import list_envelope_fields, serialize_envelope
+    from axis.envelope.package import parse_package
 
-    limits = _limits(session)
+    limits = _get_package_limits(session)
     body = read_package(file, limits.package_bytes)
-    package = parse(body, limits)
+    package = parse_package(body, limits)
     if as_json:
         digest = hashlib.sha256(body).hexdigest()
         described = {"file": str(file), "sha256": digest, "size_bytes": len(body)}
-        show_object(described | as_object(package.envelope))
+        print_json_object(described | serialize_envelope(package.envelope))
         return
     head = ("mục", "nội dung") if session.lang == "vi" else ("field", "value")
-    show_table(head, as_fields(package.envelope, session.lang))
+    print_table(head, list_envelope_fields(package.envelope, session.lang))
 
 
 @click.command
-@click.argument("files", type=_FILE, nargs=-1, required=True)
+@click.argument("files", type=_EXISTING_FILE_TYPE, nargs=-1, required=True)
 @json_option
 @click.pass_obj
 @click.pass_context
-def lint(context: click.Context, session: Session, files: tuple[Path, ...], as_json: bool) -> None:
+def lint(
+    context: click.Context, session: CommandSession, files: tuple[Path, ...], as_json: bool
+) -> None:
     """Name every fault of packages, and what is legal but known to break others.
 
     \b
@@ -175,46 +179,46 @@ def lint(context: click.Context, session: Session, files: tuple[Path, ...], as_j
       axis envelope lint directive.edxml
       axis envelope lint *.edxml --json
     """
-    from axis.envelope.diagnosis import diagnose
-    from axis.envelope.lint import lint as look
-    from axis.errors import AxisError, Fault
+    from axis.envelope.diagnosis import diagnose_package
+    from axis.envelope.lint import lint_package
+    from axis.errors import AxisError, FaultCategory
 
     refused = False
-    limits = _limits(session)
+    limits = _get_package_limits(session)
     for file in files:
         body = None
         try:
             body = read_package(file, limits.package_bytes)
-            remarks = look(body, limits)
+            remarks = lint_package(body, limits)
         except AxisError as error:
-            if error.fault is not Fault.INPUT:
+            if error.fault is not FaultCategory.INPUT:
                 raise
             refused = True
-            refusals = [] if body is None else diagnose(body, limits)
+            refusals = [] if body is None else diagnose_package(body, limits)
             for refusal in refusals or [error.refusal]:
-                _show_refusal(file, refusal, session, as_json)
+                _print_lint_error(file, refusal, session, as_json)
             continue
         for remark in remarks:
-            _show_remark(file, remark, session, as_json)
+            _print_lint_warning(file, remark, session, as_json)
         if not remarks and not as_json:
-            tell("{file}: no remarks", file=file)
+            print_result("{file}: no remarks", file=file)
     if refused:
         context.exit(1)
 
 
-def _limits(session: Session) -> Limits:
-    from axis.envelope.limits import Limits
+def _get_package_limits(session: CommandSession) -> PackageLimits:
+    from axis.envelope.limits import PackageLimits
 
-    return Limits(package_bytes=session.settings.limits.package_bytes)
+    return PackageLimits(package_bytes=session.settings.limits.package_bytes)
 
 
-def _show_refusal(file: Path, refusal: Refusal, session: Session, as_json: bool) -> None:
+def _print_lint_error(file: Path, refusal: Refusal, session: CommandSession, as_json: bool) -> None:
     if not as_json:
-        say(f"{file}:")
-        show_refusal(refusal, session.lang)
+        print_message(f"{file}:")
+        print_refusal(refusal, session.lang)
         return
     place = refusal.place
-    show_object(
+    print_json_object(
         {
             "file": str(file),
             "level": "refused",
@@ -230,14 +234,16 @@ def _show_refusal(file: Path, refusal: Refusal, session: Session, as_json: bool)
     )
 
 
-def _show_remark(file: Path, remark: Remark, session: Session, as_json: bool) -> None:
+def _print_lint_warning(
+    file: Path, remark: LintWarning, session: CommandSession, as_json: bool
+) -> None:
     place = remark.place
     line = place.line if place else None
     if not as_json:
         where = f"{file}:{line}" if line else str(file)
-        show_line(f"{where}: {remark.code}: {remark.text(session.lang)}")
+        print_line(f"{where}: {remark.code}: {remark.text(session.lang)}")
         return
-    show_object(
+    print_json_object(
         {
             "file": str(file),
             "level": "warning",

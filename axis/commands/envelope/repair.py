@@ -6,34 +6,43 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.output import rows_option, say, show_refusal, show_rows
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
-from axis.commands.support.signing_key import key_options, open_signer, password_of
+from axis.commands.support.output import (
+    add_output_format_options,
+    print_message,
+    print_refusal,
+    print_rows,
+)
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
+from axis.commands.support.signing_key import (
+    add_signing_key_options,
+    create_signer_from_options,
+    resolve_password,
+)
 from axis.formats.bounded import read_package
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 @click.command
-@click.argument("file", type=_FILE)
+@click.argument("file", type=_EXISTING_FILE_TYPE)
 @click.option("--reason", help="Why it is recalled, updated or replaced, if it does not say so.")
-@key_options(required=False)
+@add_signing_key_options(required=False)
 @click.option(
     "--output",
     "-o",
     "out",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(path_type=Path),
     help="Write here; default: only show.",
 )
-@rows_option
+@add_output_format_options
 @click.pass_obj
 @click.pass_context
 def mend(
     context: click.Context,
-    session: Session,
+    session: CommandSession,
     file: Path,
     reason: str | None,
     key: Path | str | None,
@@ -56,21 +65,21 @@ def mend(
     """
     from datetime import UTC, datetime
 
-    from axis.envelope.diagnosis import diagnose
-    from axis.envelope.limits import Limits
-    from axis.services.packages.repair import known_directory, mend_package
-    from axis.trust.sign import sign_again
+    from axis.envelope.diagnosis import diagnose_package
+    from axis.envelope.limits import PackageLimits
+    from axis.services.packages.repair import find_local_directory, repair_package
+    from axis.trust.sign import sign_modified_package
 
     if out is not None and key is None:
         raise click.UsageError(
             "a mended package must be signed again: give --key and --certificate"
         )
     settings = session.settings
-    directory = known_directory(settings)
+    directory = find_local_directory(settings)
     if directory is None:
-        say("no directory here: codes of offices are not checked")
+        print_message("no directory here: codes of offices are not checked")
     body = read_package(file, settings.limits.package_bytes)
-    repaired = mend_package(body, directory, settings, now=datetime.now(UTC), reason=reason)
+    repaired = repair_package(body, directory, settings, now=datetime.now(UTC), reason=reason)
     rows = [
         {
             "line": repair.place.line if repair.place else None,
@@ -82,18 +91,20 @@ def mend(
         for repair in repaired.repairs
     ]
     if rows:
-        show_rows(rows, as_json=as_json, columns=("line", "element", "before", "after"))
+        print_rows(rows, as_json=as_json, columns=("line", "element", "before", "after"))
     else:
-        say("{file}: nothing can be mended safely", file=file)
-    faults = diagnose(repaired.body, Limits(package_bytes=settings.limits.package_bytes))
+        print_message("{file}: nothing can be mended safely", file=file)
+    faults = diagnose_package(
+        repaired.body, PackageLimits(package_bytes=settings.limits.package_bytes)
+    )
     for fault in faults:
-        show_refusal(fault, session.lang)
+        print_refusal(fault, session.lang)
     if faults:
         context.exit(1)
     if out is not None and key is not None and rows:
-        signer = open_signer(key, cert, password_of(password, password_file))
-        out.write_bytes(sign_again(repaired.body, signer))
-        say(
+        signer = create_signer_from_options(key, cert, resolve_password(password, password_file))
+        out.write_bytes(sign_modified_package(repaired.body, signer))
+        print_message(
             "{out}: signed by {subject}; send it with axis send",
             out=out,
             subject=signer.certificate.subject,

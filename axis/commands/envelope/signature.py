@@ -9,33 +9,37 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.office.directory import instant_of
+from axis.commands.office.directory import parse_time_option
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
-    instant,
+    format_utc_timestamp,
     json_option,
-    say,
-    show_line,
-    show_object,
-    show_refusal,
+    print_json_object,
+    print_line,
+    print_message,
+    print_refusal,
 )
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
-from axis.commands.support.signing_key import key_options, open_signer, password_of
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
+from axis.commands.support.signing_key import (
+    add_signing_key_options,
+    create_signer_from_options,
+    resolve_password,
+)
 from axis.errors import AxisError
 from axis.formats.bounded import read_file, read_package
 
 if TYPE_CHECKING:
     from axis.trust.certificates import Certificate
-    from axis.trust.inspection.explain import Report
-    from axis.trust.material import Material
+    from axis.trust.inspection.explain import InspectionReport
+    from axis.trust.material import TrustMaterial
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 @click.command
-@click.argument("file", type=_FILE)
-@key_options(required=True)
+@click.argument("file", type=_EXISTING_FILE_TYPE)
+@add_signing_key_options(required=True)
 @click.option(
     "--shape",
     type=click.Choice(["whole", "manifest"]),
@@ -64,7 +68,7 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
     "--output",
     "-o",
     "out",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(path_type=Path),
     help="Write here; default: stdout.",
@@ -93,22 +97,26 @@ def sign(
       axis envelope sign new.edxml --key office.key --certificate office.pem --shape manifest
       axis envelope sign new.edxml --key office.p12 --password --shape manifest --apart
     """
-    from axis.trust.sign import sign as sign_package
-    from axis.trust.values import Shape
+    from axis.trust.sign import sign_package
+    from axis.trust.values import SignatureShape
 
     if (apart or attachments) and shape != "manifest":
         raise click.UsageError("only with --shape manifest can attachments travel apart")
-    signer = open_signer(key, cert, password_of(password, password_file), pss=pss)
+    signer = create_signer_from_options(
+        key, cert, resolve_password(password, password_file), pss=pss
+    )
     package = read_package(file)
     digests: dict[str, bytes] = {}
     if apart or attachments:
-        package, digests = _take_apart(package, attachments, parts if apart else None, apart)
-    signed = sign_package(package, signer, Shape(shape), apart=digests)
+        package, digests = _detach_attachments(
+            package, attachments, parts if apart else None, apart
+        )
+    signed = sign_package(package, signer, SignatureShape(shape), apart=digests)
     if out is None:
         sys.stdout.buffer.write(signed)
     else:
         out.write_bytes(signed)
-        say(
+        print_message(
             "signed by {subject} ({sha256}): {out}",
             subject=signer.certificate.subject,
             sha256=signer.certificate.sha256.hex()[:12],
@@ -116,19 +124,19 @@ def sign(
         )
 
 
-def _take_apart(
+def _detach_attachments(
     package: bytes, attachments: tuple[str, ...], parts: Path | None, take_out: bool
 ) -> tuple[bytes, dict[str, bytes]]:
     """Return the package to sign and the digests of its detached attachments."""
-    from axis.commands.support.attachment_files import digest_of_file, named_files
-    from axis.envelope.detaching import Unsigned
-    from axis.envelope.filenames import file_name
+    from axis.commands.support.attachment_files import compute_file_digest, match_attachment_files
+    from axis.envelope.detaching import UnsignedPackage
+    from axis.envelope.filenames import make_safe_filename
 
-    unsigned = Unsigned(package)
+    unsigned = UnsignedPackage(package)
     names = {attachment.content_id: attachment.name for attachment in unsigned.attachments}
     digests = {
-        content_id: digest_of_file(path)
-        for content_id, path in named_files(attachments, names).items()
+        content_id: compute_file_digest(path)
+        for content_id, path in match_attachment_files(attachments, names).items()
     }
     if not take_out:
         return package, digests
@@ -140,11 +148,11 @@ def _take_apart(
     for number, attachment in enumerate(inside, 1):
         assert attachment.attachment is not None and parts is not None  # noqa: PT018, S101  chosen above
         parts.mkdir(parents=True, exist_ok=True)
-        target = parts / file_name(attachment.name, number)
+        target = parts / make_safe_filename(attachment.name, number)
         with target.open("wb") as opened:
             opened.writelines(unsigned.content(attachment.content_id))
         digests[attachment.content_id] = attachment.attachment.sha256
-        say(
+        print_message(
             "cid:{content_id} ({size_bytes} bytes): {target}",
             content_id=attachment.content_id,
             size_bytes=attachment.attachment.size_bytes,
@@ -154,14 +162,14 @@ def _take_apart(
 
 
 @click.command
-@click.argument("files", type=_FILE, nargs=-1, required=True)
+@click.argument("files", type=_EXISTING_FILE_TYPE, nargs=-1, required=True)
 @click.option("--at", "at_text", metavar="TIME", help="Judge at this instant; default: now.")
 @click.option(
     "--trust",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
     help="Folder of trust anchors, intermediates and CRLs.",
 )
-@click.option("--pin", type=_FILE, help="The one certificate that may have signed.")
+@click.option("--pin", type=_EXISTING_FILE_TYPE, help="The one certificate that may have signed.")
 @click.option(
     "--attachment",
     "attachments",
@@ -174,7 +182,7 @@ def _take_apart(
 @click.pass_context
 def verify(
     context: click.Context,
-    session: Session,
+    session: CommandSession,
     files: tuple[Path, ...],
     at_text: str | None,
     trust: Path | None,
@@ -191,20 +199,24 @@ def verify(
       axis envelope verify signed.edxml --trust anchors/
       axis envelope verify *.edxml --pin office.pem --at 2026-03-02T08:00:00+07:00 --json
     """
-    from axis.envelope.limits import Limits
-    from axis.trust.certificates import read_one
-    from axis.trust.inspection.explain import Outcome, explain, report_oversized
-    from axis.trust.material import Material
+    from axis.envelope.limits import PackageLimits
+    from axis.trust.certificates import parse_leaf_certificate
+    from axis.trust.inspection.explain import (
+        InspectionOutcome,
+        explain_inspection,
+        report_oversized,
+    )
+    from axis.trust.material import TrustMaterial
 
-    at = instant_of(at_text)
+    at = parse_time_option(at_text)
     pinned: Certificate | AxisError | None = None
     if pin is not None:
         try:
-            pinned = read_one(read_file(pin), source=str(pin))
+            pinned = parse_leaf_certificate(read_file(pin), source=str(pin))
         except AxisError as error:
             pinned = error  # a report is still printed for each file
-    material = Material(source="--pin") if pin else _material(session, trust)
-    limits = Limits(package_bytes=session.settings.limits.package_bytes)
+    material = TrustMaterial(source="--pin") if pin else _load_trust_material(session, trust)
+    limits = PackageLimits(package_bytes=session.settings.limits.package_bytes)
     verdicts = set()
     for file in files:
         try:
@@ -212,56 +224,60 @@ def verify(
         except AxisError as error:
             report = report_oversized(error)
         else:
-            detached_digests = _digests(body, attachments)
-            report = explain(
+            detached_digests = _hash_attachment_files(body, attachments)
+            report = explain_inspection(
                 body, at=at, limits=limits, material=material, pinned=pinned, apart=detached_digests
             )
         verdicts.add(report.verdict)
         if as_json:
-            show_object(_as_json(file, report, at))
+            print_json_object(_serialize_report(file, report, at))
         else:
-            _show(file, report, session)
-    if Outcome.FAILED in verdicts:
+            _print_verification_report(file, report, session)
+    if InspectionOutcome.FAILED in verdicts:
         context.exit(1)
-    if Outcome.INDETERMINATE in verdicts:
+    if InspectionOutcome.INDETERMINATE in verdicts:
         context.exit(3)
 
 
-def _digests(body: bytes, attachments: tuple[str, ...]) -> dict[str, dict[str, bytes]]:
+def _hash_attachment_files(
+    body: bytes, attachments: tuple[str, ...]
+) -> dict[str, dict[str, bytes]]:
     """Return the digests of attachment files, keyed by their ContentId in the package."""
     if not attachments:
         return {}
-    from axis.commands.support.attachment_files import digest_of_file, named_files
-    from axis.envelope.detaching import Unsigned
+    from axis.commands.support.attachment_files import compute_file_digest, match_attachment_files
+    from axis.envelope.detaching import UnsignedPackage
 
     try:
-        listed = Unsigned(body).attachments
+        listed = UnsignedPackage(body).attachments
     except AxisError:
         return {}  # the report explains the package's error
     names = {attachment.content_id: attachment.name for attachment in listed}
     return {
-        content_id: {kind: digest_of_file(path, kind) for kind in ("sha256", "sha384", "sha512")}
-        for content_id, path in named_files(attachments, names).items()
+        content_id: {
+            kind: compute_file_digest(path, kind) for kind in ("sha256", "sha384", "sha512")
+        }
+        for content_id, path in match_attachment_files(attachments, names).items()
     }
 
 
-def _material(session: Session, trust: Path | None) -> Material:
-    from axis.trust.material import load_material
+def _load_trust_material(session: CommandSession, trust: Path | None) -> TrustMaterial:
+    from axis.trust.material import load_trust_material
 
     if trust is not None:
-        return load_material(trust)
-    from axis.services.certificates.trust_source import load_available_material
+        return load_trust_material(trust)
+    from axis.services.certificates.trust_source import load_available_trust_material
 
-    return load_available_material(session.settings)
+    return load_available_trust_material(session.settings)
 
 
-def _as_json(file: Path, report: Report, at: datetime) -> dict[str, object]:
+def _serialize_report(file: Path, report: InspectionReport, at: datetime) -> dict[str, object]:
     refusal, signature = report.refusal, report.signature
     return {
         "file": str(file),
         "verdict": report.verdict.value,
         "code": refusal.code if refusal else None,
-        "at": instant(at),
+        "at": format_utc_timestamp(at),
         "shape": signature.shape.value if signature else None,
         "algorithm": signature.algorithm if signature else None,
         "certificate_sha256": signature.certificate_sha256.hex() if signature else None,
@@ -281,15 +297,19 @@ def _as_json(file: Path, report: Report, at: datetime) -> dict[str, object]:
     }
 
 
-def _show(file: Path, report: Report, session: Session) -> None:
-    show_line(f"{file}: {translate(report.verdict.value)}")
+def _print_verification_report(
+    file: Path, report: InspectionReport, session: CommandSession
+) -> None:
+    print_line(f"{file}: {translate(report.verdict.value)}")
     for step in report.steps:
-        show_line(f"  {translate(step.outcome.value):13} {_EXPLAINED[step.name][session.lang]}")
+        print_line(
+            f"  {translate(step.outcome.value):13} {_STEP_DESCRIPTIONS[step.name][session.lang]}"
+        )
         if step.refusal is not None:
-            show_refusal(step.refusal, session.lang)
+            print_refusal(step.refusal, session.lang)
 
 
-_EXPLAINED = {
+_STEP_DESCRIPTIONS = {
     "limits": {
         "en": "limits: size, UTF-8, no document type, comments or instructions, counters",
         "vi": "giới hạn: kích thước, UTF-8, không DOCTYPE, chú thích hay chỉ thị, các bộ đếm",

@@ -10,18 +10,18 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_output_format_options,
+    format_table_cell,
     json_option,
-    rows_option,
-    show_object,
-    show_rows,
-    show_table,
-    shown_cell,
+    print_json_object,
+    print_rows,
+    print_table,
 )
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
-    from axis.ledger.entry import LoggedEntry
+    from axis.ledger.entry import StoredLedgerEntry
 
 
 @click.command("list")
@@ -30,10 +30,10 @@ if TYPE_CHECKING:
 @click.option(
     "--limit", type=click.IntRange(min=1), default=50, show_default=True, help="How many."
 )
-@rows_option
+@add_output_format_options
 @click.pass_obj
 def list_entries(
-    session: Session, log: int | None, start: int | None, limit: int, as_json: bool
+    session: CommandSession, log: int | None, start: int | None, limit: int, as_json: bool
 ) -> None:
     """List entries in the order of their places; without --from, the newest ones.
 
@@ -44,8 +44,10 @@ def list_entries(
     """
     from axis.services.ledger import entries
 
-    show_rows(
-        map(row_of, entries.list_entries(session.engine, log=log, start=start, limit=limit)),
+    print_rows(
+        map(
+            build_entry_row, entries.list_entries(session.engine, log=log, start=start, limit=limit)
+        ),
         as_json=as_json,
         columns=("index", "time", "event", "doc", "from", "to", "reason", "status", "id"),
         spare=("id", "status"),
@@ -57,7 +59,7 @@ def list_entries(
 @click.option("--log", type=int, help="Year of the log; default: the newest.")
 @json_option
 @click.pass_obj
-def show(session: Session, entry: str, log: int | None, as_json: bool) -> None:
+def show(session: CommandSession, entry: str, log: int | None, as_json: bool) -> None:
     """Show the entry with this index or id, with what its commitments stand for.
 
     \b
@@ -67,16 +69,18 @@ def show(session: Session, entry: str, log: int | None, as_json: bool) -> None:
     """
     from axis.services.ledger.entries import find_entry
 
-    found = find_entry(session.engine, place_of(entry), log=log)
-    row = row_of(found) | {"leaf": found.leaf.decode()}
+    found = find_entry(session.engine, parse_entry_reference(entry), log=log)
+    row = build_entry_row(found) | {"leaf": found.leaf.decode()}
     if as_json:
-        show_object(row)
+        print_json_object(row)
     else:
-        cells = ((translate(key.replace("_", " ")), shown_cell(key, row[key])) for key in row)
-        show_table(("field", "value"), cells)
+        cells = (
+            (translate(key.replace("_", " ")), format_table_cell(key, row[key])) for key in row
+        )
+        print_table(("field", "value"), cells)
 
 
-def row_of(entry: LoggedEntry) -> dict[str, object]:
+def build_entry_row(entry: StoredLedgerEntry) -> dict[str, object]:
     """Convert a ledger entry to a table row, including the values of its commitments.
 
     Raises:
@@ -84,30 +88,34 @@ def row_of(entry: LoggedEntry) -> dict[str, object]:
         AxisError: ``ledger.entry-malformed``: the record was changed.
     """
     from axis.ledger.entry import parse_leaf
-    from axis.ledger.opening import open_entry
+    from axis.ledger.opening import verify_entry_opening
 
     leaf = parse_leaf(entry.leaf)
-    opened: Mapping[str, str] = open_entry(entry.leaf, entry.salt, entry.opening)
+    opened: Mapping[str, str] = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
     return {
         "log": entry.log,
         "index": entry.leaf_index,
         "time": leaf.time,
         "event": leaf.event.rsplit("/", 1)[-1].rsplit(":", 1)[-1],
         "id": leaf.id,
-        **dict(_present(("prev", leaf.prev), ("reason", leaf.reason), ("status", leaf.status))),
-        **dict(_present(("weak", leaf.weak))),
+        **dict(
+            _omit_unset_fields(
+                ("prev", leaf.prev), ("reason", leaf.reason), ("status", leaf.status)
+            )
+        ),
+        **dict(_omit_unset_fields(("weak", leaf.weak))),
         **opened,
         "leaf_hash": entry.leaf_hash.hex(),
     }
 
 
-def _present(*fields: tuple[str, object]) -> Iterator[tuple[str, object]]:
+def _omit_unset_fields(*fields: tuple[str, object]) -> Iterator[tuple[str, object]]:
     from msgspec import UNSET
 
     return ((name, value) for name, value in fields if value is not UNSET)
 
 
-def place_of(name: str) -> int | UUID:
+def parse_entry_reference(name: str) -> int | UUID:
     """Parse a command-line argument as the index or the id of a ledger entry.
 
     Raises:

@@ -8,27 +8,27 @@ from uuid import UUID
 
 import click
 
-from axis.commands.ledger.entries import place_of
+from axis.commands.ledger.entries import parse_entry_reference
 from axis.commands.support.ledger_files import (
-    key_option,
-    log_option,
-    newest_log,
-    open_log,
-    own_key,
-    show_fields,
+    get_local_verifier_key,
+    log_year_option,
+    open_ledger_log,
+    print_fields,
+    resolve_log_year,
+    verifier_key_option,
 )
-from axis.commands.support.output import json_option, say, show_object
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.support.output import json_option, print_json_object, print_message
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 
 
 @click.command
-@log_option
+@log_year_option
 @json_option
 @click.pass_obj
-def head(session: Session, log: int | None, as_json: bool) -> None:
+def head(session: CommandSession, log: int | None, as_json: bool) -> None:
     """Show how far the log goes, what of it is signed for, and what still waits.
 
     \b
@@ -36,17 +36,17 @@ def head(session: Session, log: int | None, as_json: bool) -> None:
       axis ledger head
       axis ledger head --log 2026 --json
     """
-    from axis.services.ledger.signing import origin_of
-    from axis.services.ledger.status import ledger_status
+    from axis.services.ledger.signing import get_log_origin
+    from axis.services.ledger.status import get_ledger_status
 
-    year = newest_log(session.engine, log)
-    status = ledger_status(session.engine, session.settings, year)
+    year = resolve_log_year(session.engine, log)
+    status = get_ledger_status(session.engine, session.settings, year)
     signed = status.signed
     if log is not None and signed is None and not status.size:
         raise AxisError("ledger.no-checkpoint", log=year)
     row: dict[str, object] = {
         "log": year,
-        "origin": origin_of(session.settings, year),
+        "origin": get_log_origin(session.settings, year),
         "size": status.size,
         "waiting": status.waiting,
         "signed_size": signed.size if signed else 0,
@@ -56,14 +56,14 @@ def head(session: Session, log: int | None, as_json: bool) -> None:
         "signed_at": signed.signed_at.isoformat() if signed else None,
         "checkpoint": signed.note if signed else None,
     }
-    show_fields(row, as_json=as_json)
+    print_fields(row, as_json=as_json)
 
 
 @click.command
-@log_option
+@log_year_option
 @json_option
 @click.pass_obj
-def key(session: Session, log: int | None, as_json: bool) -> None:
+def key(session: CommandSession, log: int | None, as_json: bool) -> None:
     """Print the key that anyone verifies the log with: name, id and public key in one line.
 
     \b
@@ -71,28 +71,33 @@ def key(session: Session, log: int | None, as_json: bool) -> None:
       axis ledger key > axis.vkey
       axis ledger key --log 2026 --json
     """
-    vkey = own_key(session, newest_log(session.engine, log))
+    vkey = get_local_verifier_key(session, resolve_log_year(session.engine, log))
     if as_json:
-        show_object({"name": vkey.name, "id": vkey.key_id.hex(), "key": str(vkey)})
+        print_json_object({"name": vkey.name, "id": vkey.key_id.hex(), "key": str(vkey)})
     else:
         click.echo(str(vkey))
 
 
 @click.command
 @click.argument("name", metavar="INDEX")
-@log_option
+@log_year_option
 @click.option(
     "--source",
     "tiles",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--tiles"],
     help="Folder or URL of the log; default: our own folder.",
 )
-@key_option
+@verifier_key_option
 @json_option
 @click.pass_obj
 def proof(
-    session: Session, name: str, log: int | None, tiles: str | None, key: str | None, as_json: bool
+    session: CommandSession,
+    name: str,
+    log: int | None,
+    tiles: str | None,
+    key: str | None,
+    as_json: bool,
 ) -> None:
     """Print the inclusion proof of the entry with this index or id, made from the tiles alone.
 
@@ -101,26 +106,26 @@ def proof(
       axis ledger proof 1234 > 1234.tlog-proof
       axis ledger proof 1234 --source https://axis.example/ledger/2026 --key axis.vkey
     """
-    from axis.ledger.merkle import inclusion_proof
-    from axis.ledger.proof import Proof
+    from axis.ledger.merkle import build_inclusion_proof
+    from axis.ledger.proof import InclusionProof
     from axis.ledger.tiles import TileNodes
     from axis.services.ledger.entries import find_entry
 
-    reference = place_of(name)
+    reference = parse_entry_reference(name)
     index: int | None
     if isinstance(reference, UUID):
         entry = find_entry(session.engine, reference)
         index, log = entry.leaf_index, entry.log  # None until the notary sequences the entry
     else:
         index = reference
-    source, _, note, checkpoint = open_log(session, log, tiles, key)
+    source, _, note, checkpoint = open_ledger_log(session, log, tiles, key)
     size = checkpoint.size
     if index is None:
         raise AxisError("ledger.unknown", name=name)
-    path = inclusion_proof(TileNodes(source.read, size), index, size)
-    made = Proof(index=index, path=tuple(path), checkpoint=note)
+    path = build_inclusion_proof(TileNodes(source.read, size), index, size)
+    made = InclusionProof(index=index, path=tuple(path), checkpoint=note)
     if as_json:
-        show_object(
+        print_json_object(
             {"index": index, "size": size, "path": [p.hex() for p in path], "checkpoint": note}
         )
     else:
@@ -135,15 +140,15 @@ def proof(
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
     help="Another checkpoint; default: the newest one of the log.",
 )
-@log_option
+@log_year_option
 @click.option(
     "--source",
     "tiles",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--tiles"],
     help="Folder or URL of the log; default: our own folder.",
 )
-@key_option
+@verifier_key_option
 @click.option(
     "--convict",
     type=click.Path(dir_okay=False, path_type=Path),
@@ -173,15 +178,15 @@ def consistency(
     """
     from axis.services.ledger.watching import compare_checkpoints
 
-    source, vkey, newest, checkpoint = open_log(context.obj, log, tiles, key)
-    old_note = _read_note(old)
-    note = _read_note(other) if other else newest
+    source, vkey, newest, checkpoint = open_ledger_log(context.obj, log, tiles, key)
+    old_note = _read_signed_note(old)
+    note = _read_signed_note(other) if other else newest
     compared = compare_checkpoints(source, vkey, old_note, note, size=checkpoint.size)
     if compared.split is not None:
         contradiction = compared.split.encode()
         if convict is not None:
             convict.write_bytes(contradiction)
-        say("the log told two stories; keep this:")
+        print_message("the log told two stories; keep this:")
         click.echo(contradiction.decode())
         context.exit(1)
     row = {
@@ -190,9 +195,9 @@ def consistency(
         "new_size": compared.new_size,
         "path": [base64.b64encode(value).decode() for value in compared.path],
     }
-    show_fields(row, as_json=as_json)
+    print_fields(row, as_json=as_json)
 
 
-def _read_note(path: Path) -> str:
+def _read_signed_note(path: Path) -> str:
     """Read a signed note from a file, restoring the LF line endings that were signed."""
     return read_file(path).decode("utf-8-sig", "replace").replace("\r\n", "\n")

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.ledger_files import log_option, show_fields
+from axis.commands.support.ledger_files import log_year_option, print_fields
 from axis.commands.support.output import json_option
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 
 
 @click.command
@@ -17,16 +17,16 @@ from axis.commands.support.session import Session
     "--output",
     "-o",
     "folder",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--to"],
     type=click.Path(file_okay=False, path_type=Path),
     default=".",
     help="Folder for the files; default: here.",
 )
-@log_option
+@log_year_option
 @json_option
 @click.pass_obj
-def timestamp(session: Session, folder: Path, log: int | None, as_json: bool) -> None:
+def timestamp(session: CommandSession, folder: Path, log: int | None, as_json: bool) -> None:
     """Write the newest stamped checkpoint and its time stamp (RFC 3161) as two files.
 
     \b
@@ -34,14 +34,14 @@ def timestamp(session: Session, folder: Path, log: int | None, as_json: bool) ->
       axis ledger timestamp --output stamps
       axis ledger timestamp --log 2026 --json
     """
-    from axis.services.ledger.checkpoints import newest_timestamp
+    from axis.services.ledger.checkpoints import get_latest_timestamp
 
-    newest = newest_timestamp(session.engine, log)
+    newest = get_latest_timestamp(session.engine, log)
     folder.mkdir(parents=True, exist_ok=True)
     stamped, token = folder / "stamped.checkpoint", folder / "stamped.tsr"
     stamped.write_text(newest.note, encoding="utf-8")
     token.write_bytes(newest.token)
-    show_fields(
+    print_fields(
         {"log": newest.log, "size": newest.size, "checkpoint": str(stamped), "token": str(token)},
         as_json=as_json,
     )

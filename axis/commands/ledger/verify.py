@@ -8,31 +8,31 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import (
-    key_option,
-    log_option,
-    newest_log,
-    open_log,
-    own_key,
-    progress_bar,
-    read_key,
-    show_fields,
-    source_option,
+    get_local_verifier_key,
+    load_verifier_key,
+    log_source_option,
+    log_year_option,
+    open_ledger_log,
+    print_fields,
+    resolve_log_year,
+    show_progress_bar,
+    verifier_key_option,
 )
-from axis.commands.support.output import json_option, show_line, show_object
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.support.output import json_option, print_json_object, print_line
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 
 
 @click.command("verify")
-@log_option
+@log_year_option
 @click.option(
     "--source",
     "tiles",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--tiles"],
     help="Verify only this export, a folder or URL, without any database.",
 )
-@key_option
+@verifier_key_option
 @click.option("--bodies", is_flag=True, help="Also read and hash the bytes of accepted packages.")
 @click.option("--processes", type=click.IntRange(min=1), help="Default: one for each processor.")
 @click.option(
@@ -61,20 +61,20 @@ def verify_(
     """
     import os
 
-    from axis.services.ledger.signing import folder_of
+    from axis.services.ledger.signing import get_tile_folder
     from axis.services.ledger.verification import verify_log
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     if tiles is not None:
         _verify_tiles(context, tiles, key, as_json=as_json)
         return
-    year = newest_log(session.engine, log)
-    vkey = read_key(key) if key else own_key(session, year)
-    with progress_bar(translate("verify")) as progress:
+    year = resolve_log_year(session.engine, log)
+    vkey = load_verifier_key(key) if key else get_local_verifier_key(session, year)
+    with show_progress_bar(translate("verify")) as progress:
         result = verify_log(
             session.settings.database_url,
             log=year,
-            folder=folder_of(session.settings, year),
+            folder=get_tile_folder(session.settings, year),
             key=vkey,
             processes=processes or os.cpu_count() or 1,
             bodies=session.settings if bodies else None,
@@ -84,13 +84,13 @@ def verify_(
     for finding in result.findings:
         row = {"index": finding.at, "until": finding.until, "wrong": finding.wrong.value}
         if as_json:
-            show_object(row)
+            print_json_object(row)
         else:
             until = f"–{finding.until - 1}" if finding.until else ""
-            show_line(f"#{finding.at}{until}: {finding.wrong}")
-    show_fields(
+            print_line(f"#{finding.at}{until}: {finding.wrong}")
+    print_fields(
         {
-            "good": result.is_good,
+            "good": result.is_valid,
             "entries": result.entries,
             "findings": len(result.findings),
             "first": result.findings[0].at if result.findings else None,
@@ -99,7 +99,7 @@ def verify_(
         },
         as_json=as_json,
     )
-    if not result.is_good:
+    if not result.is_valid:
         context.exit(1)
     if resume is not None:
         resume.unlink(missing_ok=True)
@@ -110,19 +110,19 @@ def verify_(
     "--output",
     "-o",
     "folder",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--tiles"],
     type=click.Path(file_okay=False, path_type=Path),
     required=True,
     help="Folder to write.",
 )
-@log_option
-@source_option
-@key_option
+@log_year_option
+@log_source_option
+@verifier_key_option
 @json_option
 @click.pass_obj
 def export_(
-    session: Session,
+    session: CommandSession,
     folder: Path,
     log: int | None,
     source: str | None,
@@ -139,19 +139,19 @@ def export_(
     from axis.services.ledger.exporting import export_tiles
     from axis.services.ledger.tilefolder import TileFolder
 
-    opened, vkey, _, _ = open_log(session, log, source, key)
-    with progress_bar(translate("export")) as progress:
+    opened, vkey, _, _ = open_ledger_log(session, log, source, key)
+    with show_progress_bar(translate("export")) as progress:
         checkpoint = export_tiles(opened, TileFolder(folder), vkey, log=log or 0, progress=progress)
-    show_fields(
+    print_fields(
         {"origin": checkpoint.origin, "size": checkpoint.size, "root": checkpoint.root.hex()},
         as_json=as_json,
     )
 
 
 @click.command
-@source_option
-@log_option
-@key_option
+@log_source_option
+@log_year_option
+@verifier_key_option
 @click.option(
     "--memory",
     type=click.Path(dir_okay=False, path_type=Path),
@@ -184,35 +184,35 @@ def watch(
     """
     import threading
 
-    from axis.services.ledger.watching import look
+    from axis.services.ledger.watching import check_log_growth
 
-    opened, vkey, _, _ = open_log(context.obj, log, source, key)
+    opened, vkey, _, _ = open_ledger_log(context.obj, log, source, key)
     while True:
-        seen = look(opened, vkey, memory)
+        seen = check_log_growth(opened, vkey, memory)
         if seen.added or once:
-            show_fields({"size": seen.size, "added": seen.added}, as_json=as_json)
+            print_fields({"size": seen.size, "added": seen.added}, as_json=as_json)
         if once:
             return
         threading.Event().wait(every)
 
 
 def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_json: bool) -> None:
-    from axis.ledger.tilecheck import examine_tiles
+    from axis.ledger.tilecheck import check_exported_tiles
 
     if key is None:
         raise click.UsageError("--source needs --key: an export does not say whom to believe")
-    source, _, _, checkpoint = open_log(context.obj, None, tiles, key)
+    source, _, _, checkpoint = open_ledger_log(context.obj, None, tiles, key)
     wrong = 0
-    with progress_bar(translate("verify")) as progress:
-        for file in examine_tiles(
+    with show_progress_bar(translate("verify")) as progress:
+        for file in check_exported_tiles(
             source.read, checkpoint, lambda done: progress(done, checkpoint.size)
         ):
             wrong += 1
             if as_json:
-                show_object({"path": file.path, "index": file.entry})
+                print_json_object({"path": file.path, "index": file.entry})
             else:
-                show_line(file.path + (f" #{file.entry}" if file.entry is not None else ""))
-    show_fields(
+                print_line(file.path + (f" #{file.entry}" if file.entry is not None else ""))
+    print_fields(
         {
             "good": wrong == 0,
             "entries": checkpoint.size,

@@ -9,30 +9,30 @@ from typing import Any
 import click
 
 from axis.commands.office.directory import (
-    at_option,
-    instant_of,
-    open_directory,
-    parse_until,
-    span_of,
+    as_of_time_option,
+    format_validity_period,
+    load_office_directory,
+    parse_time_option,
+    parse_until_option,
 )
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
-    instant,
-    rows_option,
-    show_object,
-    show_rows,
-    shown_cell,
-    vietnam_time,
+    add_output_format_options,
+    format_table_cell,
+    format_utc_timestamp,
+    format_vietnam_time,
+    print_json_object,
+    print_rows,
 )
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.argument("code")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def history(session: Session, code: str, as_json: bool) -> None:
+def history(session: CommandSession, code: str, as_json: bool) -> None:
     """Tell everything that was recorded about an office, corrected facts too.
 
     \b
@@ -40,34 +40,34 @@ def history(session: Session, code: str, as_json: bool) -> None:
       axis office history H44
       axis office history 07942 --json
     """
-    from axis.services.offices.queries import office_history
+    from axis.services.offices.queries import get_office_history
 
-    office_id, lines = office_history(session.engine, code, instant_of(None))
+    office_id, lines = get_office_history(session.engine, code, parse_time_option(None))
     rows = []
     for line in lines:
-        kind, content = _said(line.fact, office_id)
+        kind, content = _describe_fact(line.fact, office_id)
         rows.append(
             {
                 "change": line.told.version,
-                "recorded_at": instant(line.told.recorded_at),
+                "recorded_at": format_utc_timestamp(line.told.recorded_at),
                 "recorded_by": line.told.recorded_by,
                 "what": kind,
                 "says": content,
-                **_span(line.fact),
+                **_format_fact_period(line.fact),
                 "legal_basis": getattr(line.fact, "legal_basis", line.told.legal_basis),
                 "corrected_by": line.corrected.version if line.corrected else None,
             }
         )
     columns = ("change", "what", "says", "valid_from", "valid_to", "legal_basis", "recorded_by")
-    show_rows(rows, as_json=as_json, columns=(*columns, "corrected_by"))
+    print_rows(rows, as_json=as_json, columns=(*columns, "corrected_by"))
 
 
 @click.command
 @click.argument("code")
-@at_option
-@rows_option
+@as_of_time_option
+@add_output_format_options
 @click.pass_obj
-def successors(session: Session, code: str, at_text: str | None, as_json: bool) -> None:
+def successors(session: CommandSession, code: str, at_text: str | None, as_json: bool) -> None:
     """List the working offices that an office was succeeded by, at the end of all chains.
 
     \b
@@ -75,30 +75,32 @@ def successors(session: Session, code: str, at_text: str | None, as_json: bool) 
       axis office successors H62
       axis office successors 01.001.00007 --at 2025-07-02 --json
     """
-    from axis.directory.difference import successors_of
-    from axis.services.offices.queries import find_record
+    from axis.directory.difference import find_successor_chains
+    from axis.services.offices.queries import find_office_record
 
-    at = instant_of(at_text)
-    directory = open_directory(session)
-    successor_offices = successors_of(directory, find_record(directory, code, at), at)
+    at = parse_time_option(at_text)
+    directory = load_office_directory(session)
+    successor_offices = find_successor_chains(
+        directory, find_office_record(directory, code, at), at
+    )
     rows = []
     for office_id, way in successor_offices.items():
-        office = directory.office(office_id, at)
+        office = directory.get_office(office_id, at)
         if office is not None:
             rows.append({"code": office.code, "name": office.name, "way": " → ".join([code, *way])})
-    show_rows(rows, as_json=as_json, columns=("code", "name", "way"))
+    print_rows(rows, as_json=as_json, columns=("code", "name", "way"))
 
 
 @click.command
 @click.argument("code")
-@at_option
+@as_of_time_option
 @click.option("--scheme", help="Look the code up in this list only, such as statistics.")
 @click.option("--subunit", help="The old sub-unit that the letter names.")
 @click.option("--document-type", help="The letter's document type.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
 def resolve(
-    session: Session,
+    session: CommandSession,
     code: str,
     at_text: str | None,
     scheme: str | None,
@@ -113,26 +115,26 @@ def resolve(
       axis office resolve H62 --at 2025-07-02
       axis office resolve 01.001.00007 --at 2025-07-02 --json
     """
-    from axis.directory.values import Served
+    from axis.directory.values import ResolvedAddress
 
-    at = instant_of(at_text)
-    directory = open_directory(session)
+    at = parse_time_option(at_text)
+    directory = load_office_directory(session)
     resolution = directory.resolve(
         code, at, scheme=scheme, subunit=subunit, document_type=document_type
     )
-    office = directory.office(resolution.office_id, at)
-    system = directory.system_of(resolution.office_id, at)
+    office = directory.get_office(resolution.office_id, at)
+    system = directory.get_office_system(resolution.office_id, at)
     result: dict[str, Any] = {
         "written": code,
-        "at": instant(at),
-        "outcome": "served" if isinstance(resolution, Served) else "held",
+        "at": format_utc_timestamp(at),
+        "outcome": "served" if isinstance(resolution, ResolvedAddress) else "held",
         "office_id": resolution.office_id,
         "code": office.code if office else None,
         "name": office.name if office else None,
         "system_id": system.system_id if system else None,
     }
-    if not isinstance(resolution, Served):
-        candidates = [directory.office(key, at) for key in resolution.candidates]
+    if not isinstance(resolution, ResolvedAddress):
+        candidates = [directory.get_office(key, at) for key in resolution.candidates]
         result |= {
             "reason": resolution.reason,
             "assigned_to": resolution.assigned_to,
@@ -143,7 +145,7 @@ def resolve(
             "kind": step.kind,
             "from": step.from_office_id,
             "to": step.to_office_id,
-            "effective_at": instant(step.effective_at),
+            "effective_at": format_utc_timestamp(step.effective_at),
             "legal_basis": step.legal_basis,
             "rule": step.rule,
         }
@@ -151,20 +153,22 @@ def resolve(
     ]
     result["directory_version"] = directory.version
     if as_json:
-        show_object(result)
+        print_json_object(result)
     else:
         result["via"] = "\n".join(
-            f"{step.kind} on {vietnam_time(step.effective_at)}: {step.legal_basis}"
+            f"{step.kind} on {format_vietnam_time(step.effective_at)}: {step.legal_basis}"
             for step in resolution.via
         )
-        if isinstance(resolution, Served):
+        if isinstance(resolution, ResolvedAddress):
             result["outcome"] = translate("this office receives it")
         result["candidates"] = "\n".join(result.get("candidates", ()))
         rows = [
-            {"what": key, "value": shown_cell(key, value)} for key, value in result.items() if value
+            {"what": key, "value": format_table_cell(key, value)}
+            for key, value in result.items()
+            if value
         ]
-        show_rows(rows, as_json=False, columns=("what", "value"))
-    if not isinstance(resolution, Served):
+        print_rows(rows, as_json=False, columns=("what", "value"))
+    if not isinstance(resolution, ResolvedAddress):
         sys.exit(1)
 
 
@@ -173,14 +177,14 @@ def resolve(
 @click.option(
     "--until",
     "to_text",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--to"],
     metavar="DAY",
     help="The later instant; default: now.",
 )
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def diff(session: Session, from_text: str, to_text: str | None, as_json: bool) -> None:
+def diff(session: CommandSession, from_text: str, to_text: str | None, as_json: bool) -> None:
     """List what is different in the country between two instants.
 
     \b
@@ -188,9 +192,9 @@ def diff(session: Session, from_text: str, to_text: str | None, as_json: bool) -
       axis office diff --from 2025-06-30 --until 2025-07-02
       axis office diff --from 2026-04-01 --json
     """
-    from axis.directory.difference import differences
+    from axis.directory.difference import iter_differences
 
-    directory = open_directory(session)
+    directory = load_office_directory(session)
     rows = (
         {
             "code": difference.code,
@@ -199,12 +203,14 @@ def diff(session: Session, from_text: str, to_text: str | None, as_json: bool) -
             "after": difference.after,
             "office_id": difference.office_id,
         }
-        for difference in differences(directory, instant_of(from_text), _parse_last(to_text))
+        for difference in iter_differences(
+            directory, parse_time_option(from_text), _parse_inclusive_end(to_text)
+        )
     )
-    show_rows(rows, as_json=as_json, columns=("code", "what", "before", "after"))
+    print_rows(rows, as_json=as_json, columns=("code", "what", "before", "after"))
 
 
-def _said(fact: Any, office_id: str) -> tuple[str, str]:
+def _describe_fact(fact: Any, office_id: str) -> tuple[str, str]:
     """Return the kind and content of a directory fact as text, without ids and times."""
     what = type(fact).__name__.removesuffix("Fact").lower()
     hidden = {"office_id", "start", "end", "effective", "legal_basis", "variant"}
@@ -215,15 +221,15 @@ def _said(fact: Any, office_id: str) -> tuple[str, str]:
     return what, " ".join(word for word in words if word not in ("", "None"))
 
 
-def _span(fact: Any) -> dict[str, str | None]:
-    from axis.directory.values import moment
+def _format_fact_period(fact: Any) -> dict[str, str | None]:
+    from axis.directory.values import from_micros
 
     if hasattr(fact, "start"):
-        return span_of(fact)
-    effective = moment(fact.effective) if hasattr(fact, "effective") else None
-    return {"valid_from": instant(effective) if effective else None, "valid_to": None}
+        return format_validity_period(fact)
+    effective = from_micros(fact.effective) if hasattr(fact, "effective") else None
+    return {"valid_from": format_utc_timestamp(effective) if effective else None, "valid_to": None}
 
 
-def _parse_last(text: str | None) -> datetime:
+def _parse_inclusive_end(text: str | None) -> datetime:
     """Parse an option as an inclusive end time, so that a date means the end of that day."""
-    return max(instant_of(text), parse_until(text) - timedelta(microseconds=1))
+    return max(parse_time_option(text), parse_until_option(text) - timedelta(microseconds=1))

@@ -11,18 +11,18 @@ from pathlib import Path
 
 import click
 
-from axis.commands.office.directory import by_option, instant_of
-from axis.commands.support.import_problems import show_remarks, showing_problems
+from axis.commands.office.directory import parse_time_option, recorded_by_option
+from axis.commands.support.import_problems import print_import_warnings, report_import_problems
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
-    instant,
+    format_utc_timestamp,
+    format_vietnam_time,
     json_option,
-    say,
-    show_object,
-    show_rows,
-    vietnam_time,
+    print_json_object,
+    print_message,
+    print_rows,
 )
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 
 
 @click.command
@@ -32,7 +32,7 @@ from axis.commands.support.session import Session
 )
 @json_option
 @click.pass_obj
-def rehearse(session: Session, plan: Path, on_text: str | None, as_json: bool) -> None:
+def rehearse(session: CommandSession, plan: Path, on_text: str | None, as_json: bool) -> None:
     """Apply a plan to a copy and tell what would happen; nothing is recorded.
 
     Answers: codes that are lost and where letters to them go, offices that change their system,
@@ -44,30 +44,34 @@ def rehearse(session: Session, plan: Path, on_text: str | None, as_json: bool) -
       axis office rehearse plan.csv
       axis office rehearse plan.csv --on 2025-07-01 --json
     """
-    from axis.formats.reading import load_list
-    from axis.services.offices.changes import rehearse_plan
+    from axis.formats.reading import read_table_file
+    from axis.services.offices.changes import simulate_reorganisation_plan
 
-    with showing_problems(session, as_json=as_json):
-        rehearsed = rehearse_plan(
+    with report_import_problems(session, as_json=as_json):
+        rehearsed = simulate_reorganisation_plan(
             session.engine,
-            load_list(plan),
+            read_table_file(plan),
             source=plan.name,
-            on=instant_of(on_text) if on_text else None,
+            on=parse_time_option(on_text) if on_text else None,
             grace=timedelta(days=session.settings.directory.grace_days),
             now=datetime.now(UTC),
         )
     if rehearsed.plan.table:
-        show_remarks(rehearsed.plan.table.remarks, session.lang)
-    on, counts, effects = instant(rehearsed.on), rehearsed.plan.summary(), rehearsed.effects
+        print_import_warnings(rehearsed.plan.table.remarks, session.lang)
+    on, counts, effects = (
+        format_utc_timestamp(rehearsed.on),
+        rehearsed.plan.summary(),
+        rehearsed.effects,
+    )
     if as_json:
         result = asdict(effects)
         for row in result["expiring"]:
-            row["until"] = instant(row["until"])
-        show_object({"on": on, **counts, **result})
+            row["until"] = format_utc_timestamp(row["until"])
+        print_json_object({"on": on, **counts, **result})
         return
-    say(
+    print_message(
         "on {day}: {counts}",
-        day=vietnam_time(rehearsed.on),
+        day=format_vietnam_time(rehearsed.on),
         counts=", ".join(f"{value} {translate(key)}" for key, value in counts.items()),
     )
     for title, rows, columns in (
@@ -88,11 +92,11 @@ def rehearse(session: Session, plan: Path, on_text: str | None, as_json: bool) -
             ("certificate", "code", "name", "until"),
         ),
     ):
-        say(f"{title}: {len(rows)}")
+        print_message(f"{title}: {len(rows)}")
         if rows:
-            show_rows([asdict(row) for row in rows], as_json=False, columns=columns)
+            print_rows([asdict(row) for row in rows], as_json=False, columns=columns)
     idle = ", ".join(effects.idle_systems) or translate("none")
-    say("systems without an office: {names}", names=idle)
+    print_message("systems without an office: {names}", names=idle)
 
 
 @click.command
@@ -102,11 +106,11 @@ def rehearse(session: Session, plan: Path, on_text: str | None, as_json: bool) -
 @click.option("--subunit", multiple=True, metavar="NAME=CODE", help="By the old sub-unit named.")
 @click.option("--document-type", multiple=True, metavar="TYPE=CODE", help="By document type.")
 @click.option("--on", "on_text", metavar="DAY", help="From when on; default: now.")
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def rule(
-    session: Session,
+    session: CommandSession,
     code: str,
     default: str,
     hold: str,
@@ -123,17 +127,17 @@ def rule(
       axis office rule 01.001.00007 --default 00025
       axis office rule 01.001.00007 --document-type "Báo cáo=00008" --hold "Nguyễn Thị B"
     """
-    from axis.directory.reorganisations import parse_pairs
-    from axis.services.offices.changes import set_rules
+    from axis.directory.reorganisations import parse_name_code_pairs
+    from axis.services.offices.changes import set_successor_rules
 
     try:
-        subunits = parse_pairs(";".join(subunit))
-        document_types = parse_pairs(";".join(document_type))
+        subunits = parse_name_code_pairs(";".join(subunit))
+        document_types = parse_name_code_pairs(";".join(document_type))
     except ValueError as error:
         raise click.BadParameter(f"{error}: expected NAME=CODE") from error
-    start = instant_of(on_text)
-    with showing_problems(session, as_json=as_json):
-        plan, version = set_rules(
+    start = parse_time_option(on_text)
+    with report_import_problems(session, as_json=as_json):
+        plan, version = set_successor_rules(
             session.engine,
             code,
             start=start,
@@ -145,9 +149,9 @@ def rule(
             now=datetime.now(UTC),
         )
     if as_json:
-        show_object({**plan.summary(), "version": version})
+        print_json_object({**plan.summary(), "version": version})
     else:
-        say(
+        print_message(
             "{added} rules recorded; directory version {version}",
             added=len(plan.change.added),
             version=version,

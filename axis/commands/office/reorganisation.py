@@ -12,24 +12,28 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from axis.commands.office.directory import by_option, instant_of
-from axis.commands.support.import_problems import show_remarks, show_table_read, showing_problems
+from axis.commands.office.directory import parse_time_option, recorded_by_option
+from axis.commands.support.import_problems import (
+    print_import_warnings,
+    print_table_preview,
+    report_import_problems,
+)
 from axis.commands.support.language import translate
-from axis.commands.support.output import json_option, say, show_object
-from axis.commands.support.selection import LEVEL
-from axis.commands.support.session import Session
+from axis.commands.support.output import json_option, print_json_object, print_message
+from axis.commands.support.selection import OFFICE_LEVEL_TYPE
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
-    from axis.directory.succession import ActPlan
+    from axis.directory.succession import ReorganisationPlan
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 
-def act_options(command: F) -> F:
+def add_reorganisation_options(command: F) -> F:
     """Add the shared reorganisation options, such as effective date and legal basis."""
     for option in (
         json_option,
-        by_option,
+        recorded_by_option,
         click.option("--dry-run", is_flag=True, help="Check and count, change nothing."),
         click.option("--basis", required=True, help="The legal basis, such as NQ 202/2025/QH15."),
         click.option(
@@ -45,10 +49,16 @@ def act_options(command: F) -> F:
 @click.option("--into", required=True, metavar="CODE[=NAME]", help="The successor; NAME founds it.")
 @click.option("--parent", default="", metavar="CODE", help="Of an office that is founded.")
 @click.option("--system", default="", help="That acts for an office that is founded.")
-@act_options
+@add_reorganisation_options
 @click.pass_obj
 def merge(
-    session: Session, /, codes: tuple[str, ...], into: str, parent: str, system: str, **rest: Any
+    session: CommandSession,
+    /,
+    codes: tuple[str, ...],
+    into: str,
+    parent: str,
+    system: str,
+    **rest: Any,
 ) -> None:
     """Merge offices into one: an office that goes on, or one founded by the same act.
 
@@ -59,7 +69,9 @@ def merge(
       axis office merge H62 H28 --into H44 --on 2025-07-01 --basis "NQ 202/2025/QH15"
       axis office merge H44.1 H44.2 --into "H44.9=Xã A" --on 2025-07-01 --basis "NQ 1676"
     """
-    _record(session, "merge", codes, into=(into,), parent=parent, system=system, **rest)
+    _record_reorganisation(
+        session, "merge", codes, into=(into,), parent=parent, system=system, **rest
+    )
 
 
 @click.command
@@ -71,10 +83,10 @@ def merge(
 @click.option("--document-type", multiple=True, metavar="TYPE=CODE", help="By document type.")
 @click.option("--parent", default="", metavar="CODE", help="Of offices that are founded.")
 @click.option("--system", default="", help="That acts for offices that are founded.")
-@act_options
+@add_reorganisation_options
 @click.pass_obj
 def split(
-    session: Session,
+    session: CommandSession,
     /,
     code: str,
     into: tuple[str, ...],
@@ -93,7 +105,7 @@ def split(
       axis office split H7 --into H8 --into H9 --default H8 --on 2025-07-01 --basis "NQ 1"
       axis office split H7 --into H8 --into H9 --hold "Ông B" --on 2025-07-01 --basis "NQ 1"
     """
-    _record(
+    _record_reorganisation(
         session,
         "split",
         (code,),
@@ -111,9 +123,9 @@ def split(
 @click.command
 @click.argument("code")
 @click.argument("name")
-@act_options
+@add_reorganisation_options
 @click.pass_obj
-def rename(session: Session, /, code: str, name: str, **rest: Any) -> None:
+def rename(session: CommandSession, /, code: str, name: str, **rest: Any) -> None:
     """Give an office another name.
 
     \b
@@ -121,15 +133,15 @@ def rename(session: Session, /, code: str, name: str, **rest: Any) -> None:
       axis office rename H19 "Thành phố Đồng Nai" --on 2026-04-30 --basis "NQ 30/2026/QH16"
       axis office rename H49.1 "Phường A" --on 2026-09-01 --basis "NQ 36/2026/QH16" --dry-run
     """
-    _record(session, "rename", (code,), name=name, **rest)
+    _record_reorganisation(session, "rename", (code,), name=name, **rest)
 
 
 @click.command
 @click.argument("code")
 @click.argument("new_code")
-@act_options
+@add_reorganisation_options
 @click.pass_obj
-def recode(session: Session, /, code: str, new_code: str, **rest: Any) -> None:
+def recode(session: CommandSession, /, code: str, new_code: str, **rest: Any) -> None:
     """Give an office another code; letters to the old one still reach it.
 
     \b
@@ -137,17 +149,17 @@ def recode(session: Session, /, code: str, new_code: str, **rest: Any) -> None:
       axis office recode 000.00.00.H49 H49 --on 2025-10-01 --basis "QĐ 20/2020/QĐ-TTg"
       axis office recode 89 91 --on 2025-07-01 --basis "QĐ 19/2025/QĐ-TTg"
     """
-    _record(session, "recode", (code,), into=(new_code,), **rest)
+    _record_reorganisation(session, "recode", (code,), into=(new_code,), **rest)
 
 
 @click.command
 @click.argument("codes", nargs=-1, required=True)
 @click.option("--to", "parent", default="", metavar="CODE", help="The new parent.")
-@click.option("--level", type=LEVEL, help="The new level.")
-@act_options
+@click.option("--level", type=OFFICE_LEVEL_TYPE, help="The new level.")
+@add_reorganisation_options
 @click.pass_obj
 def move(
-    session: Session, /, codes: tuple[str, ...], parent: str, level: str | None, **rest: Any
+    session: CommandSession, /, codes: tuple[str, ...], parent: str, level: str | None, **rest: Any
 ) -> None:
     """Move offices to another parent or level.
 
@@ -156,14 +168,14 @@ def move(
       axis office move H44.1 H44.2 --to H62 --on 2025-07-01 --basis "NQ 202/2025/QH15"
       axis office move 471 --level commune --on 2025-07-01 --basis "NQ 202/2025/QH15"
     """
-    _record(session, "move", codes, parent=parent, level=level, **rest)
+    _record_reorganisation(session, "move", codes, parent=parent, level=level, **rest)
 
 
 @click.command
 @click.argument("codes", nargs=-1, required=True)
-@act_options
+@add_reorganisation_options
 @click.pass_obj
-def close(session: Session, /, codes: tuple[str, ...], **rest: Any) -> None:
+def close(session: CommandSession, /, codes: tuple[str, ...], **rest: Any) -> None:
     """Close offices without a successor; what is addressed to them later is held and shown.
 
     \b
@@ -171,16 +183,18 @@ def close(session: Session, /, codes: tuple[str, ...], **rest: Any) -> None:
       axis office close G05 --on 2025-03-01 --basis "NQ 176/2025/QH15"
       axis office close G05 G07 --on 2025-03-01 --basis "NQ 176/2025/QH15" --dry-run
     """
-    _record(session, "close", codes, **rest)
+    _record_reorganisation(session, "close", codes, **rest)
 
 
 @click.command
 @click.argument("plan", type=click.Path(exists=True, path_type=Path))
 @click.option("--dry-run", is_flag=True, help="Check and count, change nothing.")
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
-def apply(session: Session, plan: Path, dry_run: bool, recorded_by: str, as_json: bool) -> None:
+def apply(
+    session: CommandSession, plan: Path, dry_run: bool, recorded_by: str, as_json: bool
+) -> None:
     """Record all acts of a plan, in the order of its lines, or with a list of problems none.
 
     \b
@@ -195,30 +209,32 @@ def apply(session: Session, plan: Path, dry_run: bool, recorded_by: str, as_json
       axis office apply plan.csv --dry-run
       axis office apply plan.csv --by "Nguyễn Văn A"
     """
-    from axis.formats.reading import load_list
-    from axis.services.offices.changes import apply_plan
+    from axis.formats.reading import read_table_file
+    from axis.services.offices.changes import apply_reorganisation_plan
 
-    with showing_problems(session, as_json=as_json):
-        planned, version = apply_plan(
+    with report_import_problems(session, as_json=as_json):
+        planned, version = apply_reorganisation_plan(
             session.engine,
-            load_list(plan),
+            read_table_file(plan),
             source=plan.name,
             by=recorded_by,
             now=datetime.now(UTC),
             dry_run=dry_run,
         )
     if planned.table:
-        show_remarks(planned.table.remarks, session.lang)
-    _show_change(planned, version, dry_run=dry_run, as_json=as_json)
+        print_import_warnings(planned.table.remarks, session.lang)
+    _print_change_result(planned, version, dry_run=dry_run, as_json=as_json)
 
 
 @click.command
 @click.argument("version", type=int)
 @click.option("--basis", default="", help="Why it is taken back.")
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
-def revoke(session: Session, version: int, basis: str, recorded_by: str, as_json: bool) -> None:
+def revoke(
+    session: CommandSession, version: int, basis: str, recorded_by: str, as_json: bool
+) -> None:
     """Take back a recorded change by a new one; the history keeps both.
 
     \b
@@ -226,9 +242,9 @@ def revoke(session: Session, version: int, basis: str, recorded_by: str, as_json
       axis office revoke 17 --basis "ghi nhầm ngày"
       axis office revoke 17 --json
     """
-    from axis.services.offices.changes import revoke_change
+    from axis.services.offices.changes import revert_directory_change
 
-    new = revoke_change(
+    new = revert_directory_change(
         session.engine,
         version,
         by=recorded_by,
@@ -236,13 +252,15 @@ def revoke(session: Session, version: int, basis: str, recorded_by: str, as_json
         basis=basis,
     )
     if as_json:
-        show_object({"revoked": version, "version": new})
+        print_json_object({"revoked": version, "version": new})
     else:
-        say("change {version} is taken back; directory version {new}", version=version, new=new)
+        print_message(
+            "change {version} is taken back; directory version {new}", version=version, new=new
+        )
 
 
-def _record(
-    session: Session,
+def _record_reorganisation(
+    session: CommandSession,
     kind: str,
     codes: tuple[str, ...],
     *,
@@ -257,42 +275,48 @@ def _record(
     document_types: str = "",
     **rest: Any,
 ) -> None:
-    from axis.directory.reorganisations import Act, parse_pairs, parse_successor
-    from axis.directory.values import Level, SuccessionKind, micros
-    from axis.services.offices.changes import reorganise
+    from axis.directory.reorganisations import (
+        OfficeReorganisation,
+        parse_name_code_pairs,
+        parse_successor,
+    )
+    from axis.directory.values import OfficeLevel, SuccessionKind, to_micros
+    from axis.services.offices.changes import reorganise_offices
 
     try:
-        reorganisation = Act(
+        reorganisation = OfficeReorganisation(
             kind=SuccessionKind(kind),
             old=codes,
-            at=micros(instant_of(on_text)),
+            at=to_micros(parse_time_option(on_text)),
             legal_basis=basis,
             new=tuple(parse_successor(word) for word in into),
-            level=Level(level) if level else None,
-            subunits=parse_pairs(subunits),
-            document_types=parse_pairs(document_types),
+            level=OfficeLevel(level) if level else None,
+            subunits=parse_name_code_pairs(subunits),
+            document_types=parse_name_code_pairs(document_types),
             **rest,
         )
     except ValueError as error:
         raise click.BadParameter(f"{error}: expected NAME=CODE") from error
-    with showing_problems(session, as_json=as_json):
-        planned, version = reorganise(
+    with report_import_problems(session, as_json=as_json):
+        planned, version = reorganise_offices(
             session.engine, reorganisation, by=recorded_by, now=datetime.now(UTC), dry_run=dry_run
         )
-    _show_change(planned, version, dry_run=dry_run, as_json=as_json)
+    _print_change_result(planned, version, dry_run=dry_run, as_json=as_json)
 
 
-def _show_change(planned: ActPlan, version: int, *, dry_run: bool, as_json: bool) -> None:
+def _print_change_result(
+    planned: ReorganisationPlan, version: int, *, dry_run: bool, as_json: bool
+) -> None:
     summary = planned.summary()
     if as_json:
-        show_object({**summary, "version": version, "dry_run": dry_run})
+        print_json_object({**summary, "version": version, "dry_run": dry_run})
     else:
         counts = ", ".join(f"{value} {translate(key)}" for key, value in summary.items())
-        say(
+        print_message(
             "{how}: {counts}; directory version {version}",
             how=translate("would be") if dry_run else translate("recorded"),
             counts=counts,
             version=version,
         )
         if dry_run and planned.table:
-            show_table_read(planned.table)
+            print_table_preview(planned.table)

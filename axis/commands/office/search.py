@@ -9,27 +9,31 @@ from typing import Any
 import click
 import msgspec
 
-from axis.commands.office.directory import at_option, instant_of, open_directory
-from axis.commands.support.output import (
-    json_option,
-    rows_option,
-    say,
-    show_object,
-    show_rows,
-    vietnam_time,
+from axis.commands.office.directory import (
+    as_of_time_option,
+    load_office_directory,
+    parse_time_option,
 )
-from axis.commands.support.session import Session
+from axis.commands.support.output import (
+    add_output_format_options,
+    format_vietnam_time,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.argument("text", nargs=-1, required=True)
 @click.option("--limit", type=click.IntRange(1, 1000), default=20, help="How many at most.")
 @click.option("--closed", is_flag=True, help="Offices that have ended, too.")
-@at_option
-@rows_option
+@as_of_time_option
+@add_output_format_options
 @click.pass_obj
 def search(
-    session: Session,
+    session: CommandSession,
     text: tuple[str, ...],
     limit: int,
     closed: bool,
@@ -43,31 +47,35 @@ def search(
       axis office search xa hoa tien
       axis office search 000.00.00.H62 --closed --json
     """
-    from axis.directory.search import NameIndex
-    from axis.services.reports.locations import place_of
+    from axis.directory.search import OfficeNameIndex
+    from axis.services.reports.locations import get_office_snapshot
 
-    at, directory = instant_of(at_text), open_directory(session)
+    at, directory = parse_time_option(at_text), load_office_directory(session)
     rows = [
         {
             "code": office.code,
             "name": office.name,
-            "province": place_of(directory, office.office_id, at=at).province_name,
+            "province": get_office_snapshot(directory, office.office_id, at=at).province_name,
             "level": office.level,
             "state": office.state,
             "id": office.office_id,
         }
-        for office in NameIndex(directory).search(" ".join(text), at, limit=limit, closed=closed)
+        for office in OfficeNameIndex(directory).search(
+            " ".join(text), at, limit=limit, closed=closed
+        )
     ]
-    show_rows(rows, as_json=as_json, columns=("code", "name", "province", "level", "state"))
+    print_rows(rows, as_json=as_json, columns=("code", "name", "province", "level", "state"))
 
 
 @click.command
 @click.option("--since", type=int, default=0, help="The version of the last answer; 0: all.")
 @click.option("--after", help="Where the last page ended.")
 @click.option("--limit", type=click.IntRange(1, 10_000), default=1000, help="Offices on a page.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def changes(session: Session, since: int, after: str | None, limit: int, as_json: bool) -> None:
+def changes(
+    session: CommandSession, since: int, after: str | None, limit: int, as_json: bool
+) -> None:
     """List the offices that changed since a version of the directory, oldest change first.
 
     \b
@@ -75,21 +83,21 @@ def changes(session: Session, since: int, after: str | None, limit: int, as_json
       axis office changes --since 17
       axis office changes --since 17 --json
     """
-    from axis.directory.listing import page_of
-    from axis.services.offices.queries import changed_offices
+    from axis.directory.listing import build_listing_page
+    from axis.services.offices.queries import list_changed_offices
 
-    changed = changed_offices(session.engine, since=since)
-    page = page_of(
+    changed = list_changed_offices(session.engine, since=since)
+    page = build_listing_page(
         changed.directory, changed.versions, at=datetime.now(UTC), limit=limit, after=after
     )
     rows: list[dict[str, Any]] = [msgspec.to_builtins(entry) for entry in page.entries]
     if as_json:
-        show_object(
+        print_json_object(
             {"version": page.version, "next": page.next, "etag": page.etag, "offices": rows}
         )
     else:
-        show_rows(rows, as_json=False, columns=("version", "code", "name", "level", "state"))
-        say(
+        print_rows(rows, as_json=False, columns=("version", "code", "name", "level", "state"))
+        print_message(
             f"directory version {page.version}" + (f"; next page: {page.next}" if page.next else "")
         )
 
@@ -98,7 +106,7 @@ def changes(session: Session, since: int, after: str | None, limit: int, as_json
 @click.argument("target", type=click.Path(path_type=Path))
 @json_option
 @click.pass_obj
-def snapshot(session: Session, target: Path, as_json: bool) -> None:
+def snapshot(session: CommandSession, target: Path, as_json: bool) -> None:
     """Write the whole list of offices, signed with the notary's key, for systems to carry away.
 
     \b
@@ -106,19 +114,21 @@ def snapshot(session: Session, target: Path, as_json: bool) -> None:
       axis office snapshot directory.axis
       axis office snapshot directory.axis --json
     """
-    from axis.services.offices.queries import changed_offices
-    from axis.services.offices.signed_list import sign_list
+    from axis.services.offices.queries import list_changed_offices
+    from axis.services.offices.signed_list import sign_office_list
 
-    offices = changed_offices(session.engine)
+    offices = list_changed_offices(session.engine)
     count, version = len(offices.versions), offices.directory.version
-    signed = sign_list(session.settings, offices.directory, offices.versions, now=datetime.now(UTC))
+    signed = sign_office_list(
+        session.settings, offices.directory, offices.versions, now=datetime.now(UTC)
+    )
     target.write_bytes(signed.data)
     if as_json:
-        show_object({"offices": count, "version": version, "size_bytes": len(signed.data)})
+        print_json_object({"offices": count, "version": version, "size_bytes": len(signed.data)})
     else:
-        say(
+        print_message(
             "{entries} offices, version {version}, valid until {isoformat}",
             entries=count,
             version=version,
-            isoformat=vietnam_time(signed.valid_until),
+            isoformat=format_vietnam_time(signed.valid_until),
         )

@@ -9,25 +9,27 @@ from datetime import datetime
 
 import click
 
-from axis.commands.support.dates import DAY
-from axis.commands.support.output import rows_option, show_rows
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.output import add_output_format_options, print_rows
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 
 
 @click.command
-@click.option("--from", "since", type=DAY, help="First day, such as 2026-11-01; default: today.")
+@click.option(
+    "--from", "since", type=DATE_PARAM_TYPE, help="First day, such as 2026-11-01; default: today."
+)
 @click.option(
     "--until",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--to"],
-    type=DAY,
+    type=DATE_PARAM_TYPE,
     help="Last day; default: the first.",
 )
-@rows_option
+@add_output_format_options
 @click.pass_obj
 def deadlines(
-    session: Session, since: datetime | None, until: datetime | None, as_json: bool
+    session: CommandSession, since: datetime | None, until: datetime | None, as_json: bool
 ) -> None:
     """Show for each office what it sent in time, took in time, and finished by DueDate.
 
@@ -39,19 +41,19 @@ def deadlines(
     from dataclasses import asdict
     from datetime import UTC, timedelta
 
-    from axis.delivery.workdays import VIETNAM, Workdays
-    from axis.services.reports.deadlines import deadlines_by_office
+    from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+    from axis.services.reports.deadlines import list_deadline_compliance
 
     now = datetime.now(UTC)
-    offices = deadlines_by_office(
+    offices = list_deadline_compliance(
         session.engine,
-        first=(since or now.astimezone(VIETNAM)).date(),
-        last=(until or since or now.astimezone(VIETNAM)).date(),
+        first=(since or now.astimezone(VIETNAM_TIMEZONE)).date(),
+        last=(until or since or now.astimezone(VIETNAM_TIMEZONE)).date(),
         now=now,
         express=timedelta(minutes=session.settings.clock.late_express_minutes),
-        days=Workdays.of(session.settings.workdays),
+        days=WorkdayCalendar.from_settings(session.settings.workdays),
     )
     rows: list[dict[str, object]] = [
         {"office": code, "name": name, **asdict(counts)} for code, name, counts in offices
     ]
-    show_rows(rows, as_json=as_json, columns=tuple(rows[0]) if rows else ("office",))
+    print_rows(rows, as_json=as_json, columns=tuple(rows[0]) if rows else ("office",))

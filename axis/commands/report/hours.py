@@ -6,30 +6,36 @@ from datetime import timedelta
 
 import click
 
-from axis.commands.office.directory import instant_of, parse_until
-from axis.commands.support.output import rows_option, show_rows
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.selection import known_type
-from axis.commands.support.session import Session
+from axis.commands.office.directory import parse_time_option, parse_until_option
+from axis.commands.support.output import add_output_format_options, print_rows
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.selection import validate_message_type_option
+from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.option(
     "--from",
     "since",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--since"],
     metavar="DAY",
     help="From this day or instant; default: an hour before.",
 )
 @click.option("--until", metavar="DAY", help="Last day, or end as an instant; default: now.")
 @click.option("--by", type=click.Choice(["office", "level"]), default="office", help="Each row is.")
-@click.option("--type", "kind", metavar="TYPE", callback=known_type, help="One message type only.")
+@click.option(
+    "--type",
+    "kind",
+    metavar="TYPE",
+    callback=validate_message_type_option,
+    help="One message type only.",
+)
 @click.option("--office", "code", metavar="CODE", help="One office only.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
 def hours(
-    session: Session,
+    session: CommandSession,
     since: str | None,
     until: str | None,
     by: str,
@@ -48,12 +54,25 @@ def hours(
     """
     from dataclasses import asdict
 
-    from axis.services.reports.statistics.feed import COLUMNS, By, statistics, whole_hours
+    from axis.services.reports.statistics.feed import (
+        FEED_COLUMNS,
+        StatisticsGrouping,
+        extend_to_whole_hours,
+        load_hourly_statistics,
+    )
 
-    end = parse_until(until)
-    begin, end = whole_hours(instant_of(since) if since else end - timedelta(hours=1), end)
-    hours = statistics(
-        session.engine, None, since=begin, until=end, by=By(by), kind=kind, code=code
+    end = parse_until_option(until)
+    begin, end = extend_to_whole_hours(
+        parse_time_option(since) if since else end - timedelta(hours=1), end
+    )
+    hours = load_hourly_statistics(
+        session.engine,
+        None,
+        since=begin,
+        until=end,
+        by=StatisticsGrouping(by),
+        kind=kind,
+        code=code,
     )
     rows: list[dict[str, object]] = [asdict(row) for row in hours]
-    show_rows(rows, as_json=as_json, columns=COLUMNS)
+    print_rows(rows, as_json=as_json, columns=FEED_COLUMNS)

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.office.directory import instant_of, parse_until
-from axis.commands.support.output import instant, rows_option, show_rows
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
+from axis.commands.office.directory import parse_time_option, parse_until_option
+from axis.commands.support.output import add_output_format_options, format_utc_timestamp, print_rows
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -22,15 +22,17 @@ _COLUMNS = ("system_id", "weak", "packages", "last_at", "policy", "leave_until")
 @click.option(
     "--from",
     "since",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--since"],
     metavar="DAY",
     help="From this day or instant; default: 30 days ago.",
 )
 @click.option("--until", metavar="DAY", help="Last day, or end as an instant; default: now.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def weak_signatures(session: Session, since: str | None, until: str | None, as_json: bool) -> None:
+def weak_signatures(
+    session: CommandSession, since: str | None, until: str | None, as_json: bool
+) -> None:
     """Count the weakly signed packages that passed, by system, with the leave of each.
 
     Systems with leave are shown also where they sent none.
@@ -40,19 +42,21 @@ def weak_signatures(session: Session, since: str | None, until: str | None, as_j
       axis report weak-signatures
       axis report weak-signatures --from 2026-01-01 --json
     """
-    from axis.services.reports.signatures import weak_signatures as count
+    from axis.services.reports.signatures import list_weak_signature_usage
 
-    end = parse_until(until)
-    start: datetime = instant_of(since) if since else end - timedelta(days=30)
+    end = parse_until_option(until)
+    start: datetime = parse_time_option(since) if since else end - timedelta(days=30)
     rows: list[dict[str, object]] = [
         {
             "system_id": system_id,
             "weak": found.weak.value if found else None,
             "packages": found.packages if found else 0,
-            "last_at": instant(found.last_at) if found else None,
+            "last_at": format_utc_timestamp(found.last_at) if found else None,
             "policy": policy.policy.value if policy else "strict",
-            "leave_until": instant(policy.until) if policy else None,
+            "leave_until": format_utc_timestamp(policy.until) if policy else None,
         }
-        for system_id, found, policy in count(session.engine, since=start, until=end)
+        for system_id, found, policy in list_weak_signature_usage(
+            session.engine, since=start, until=end
+        )
     ]
-    show_rows(rows, as_json=as_json, columns=_COLUMNS)
+    print_rows(rows, as_json=as_json, columns=_COLUMNS)

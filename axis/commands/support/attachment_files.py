@@ -9,7 +9,9 @@ from pathlib import Path
 import click
 
 
-def named_files(given: Iterable[str], names: Mapping[str, str | None]) -> dict[str, Path]:
+def match_attachment_files(
+    given: Iterable[str], names: Mapping[str, str | None]
+) -> dict[str, Path]:
     """Match file arguments to a package's attachments, and return the paths by ContentId.
 
     An argument is either ``ID=FILE`` or a file with the same name as in the manifest.
@@ -44,7 +46,7 @@ def named_files(given: Iterable[str], names: Mapping[str, str | None]) -> dict[s
     return paths
 
 
-def digest_of_file(path: Path, kind: str = "sha256") -> bytes:
+def compute_file_digest(path: Path, kind: str = "sha256") -> bytes:
     """Compute the digest of a file without loading it into memory."""
     with path.open("rb") as opened:
         return hashlib.file_digest(opened, kind).digest()

@@ -12,26 +12,26 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from axis.formats.bounded import read_file
-from axis.formats.sanitizing import host_of
+from axis.formats.sanitizing import redact_url_to_host
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from axis.commands.support.session import Session
-    from axis.services.accounts.admin_actions import Order
-    from axis.trust.roles import Role
+    from axis.commands.support.session import CommandSession
+    from axis.services.accounts.admin_actions import AdminCommand
+    from axis.trust.roles import AdminRole
 
 
-class _SecretUrl(click.types.StringParamType):
+class _SecretUrlParamType(click.types.StringParamType):
     """A click type for a URL whose path may be secret, so only its host is recorded."""
 
 
-SECRET_URL = _SecretUrl()
+SECRET_URL_TYPE = _SecretUrlParamType()
 
-_WHY = "The reason, for the ledger."
+_WHY_OPTION_HELP = "The reason, for the ledger."
 
 
-def answerable(command: click.Command, words: str, role: Role) -> click.Command:
+def with_authorization(command: click.Command, words: str, role: AdminRole) -> click.Command:
     """Wrap a command so that it first checks the caller's role and records the action.
 
     A command that has ``--yes`` and is called without it only shows a preview. In that case the
@@ -39,13 +39,13 @@ def answerable(command: click.Command, words: str, role: Role) -> click.Command:
     """
 
     def answer(context: click.Context, why: str | None) -> None:
-        order = _order(context, words, role, why)
-        _answer(context.obj, order, only_shows=_only_shows(context.params))
+        order = _build_admin_action(context, words, role, why)
+        _authorize_action(context.obj, order, only_shows=_is_dry_run(context.params))
 
-    return _with_why(command, answer)
+    return _wrap_with_why_option(command, answer)
 
 
-def recorded_reading(command: click.Command, words: str, role: Role) -> click.Command:
+def with_access_logging(command: click.Command, words: str, role: AdminRole) -> click.Command:
     """Wrap a command so that it checks the caller's role and writes an access log entry.
 
     With ``--by``, ``axis stuck`` only prints counts, which requires no role unless they are for one
@@ -54,18 +54,18 @@ def recorded_reading(command: click.Command, words: str, role: Role) -> click.Co
     """
 
     def record(context: click.Context, why: str | None) -> None:
-        from axis.workers.process import keep_files_private
+        from axis.workers.process import restrict_file_permissions
 
-        keep_files_private(0o027)
+        restrict_file_permissions(0o027)
         given = context.params
         only_counts = words == "stuck" and given["by"] is not None and given["document"] is None
         if not only_counts and not given.get("yes"):
-            _record_reading(context, words, role, why)
+            _write_access_log_entry(context, words, role, why)
 
-    return _with_why(command, record)
+    return _wrap_with_why_option(command, record)
 
 
-def _with_why(
+def _wrap_with_why_option(
     command: click.Command, hook: Callable[[click.Context, str | None], None]
 ) -> click.Command:
     """Return a copy of a command with a ``--why`` option and a hook that runs before it."""
@@ -73,7 +73,7 @@ def _with_why(
     wrapped.params = list(command.params)
     adds_why = all(parameter.name != "why" for parameter in wrapped.params)
     if adds_why:
-        wrapped.params.append(click.Option(["--why"], help=_WHY))
+        wrapped.params.append(click.Option(["--why"], help=_WHY_OPTION_HELP))
     original_callback = command.callback
     assert original_callback is not None  # noqa: S101  all of our commands have a callback
 
@@ -87,16 +87,18 @@ def _with_why(
     return wrapped
 
 
-def _record_reading(context: click.Context, command_path: str, role: Role, why: str | None) -> None:
+def _write_access_log_entry(
+    context: click.Context, command_path: str, role: AdminRole, why: str | None
+) -> None:
     from datetime import UTC, datetime
 
-    from axis.commands.ledger.entries import place_of
-    from axis.commands.support.output import filters
-    from axis.services.accounts.access_log import Look, begin_reading
-    from axis.services.accounts.os_account import account
+    from axis.commands.ledger.entries import parse_entry_reference
+    from axis.commands.support.output import iter_filter_parameters
+    from axis.services.accounts.access_log import DocumentAccess, authorize_and_log_access
+    from axis.services.accounts.os_account import get_os_account
     from axis.services.installation.resources import open_sealer_if_readable
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     given = context.params
     document, delivery_id = given.get("document") or given.get("story"), given.get("delivery_id")
     # An argument requests everything about a document. The --document option only filters a list.
@@ -105,53 +107,57 @@ def _record_reading(context: click.Context, command_path: str, role: Role, why: 
         for p in context.command.params
         if p.name in ("document", "story")
     )
-    entry = Look(
-        who=account(),
+    entry = DocumentAccess(
+        who=get_os_account(),
         action=command_path,
         document=document if is_whole else None,
         delivery_ids=given.get("delivery_ids") or ([delivery_id] if delivery_id else ()),
-        entry=place_of(given["entry"]) if "entry" in given else None,
+        entry=parse_entry_reference(given["entry"]) if "entry" in given else None,
         log=given.get("log"),
-        criteria=sorted(str(parameter.name) for parameter in filters(context)),
+        criteria=sorted(str(parameter.name) for parameter in iter_filter_parameters(context)),
         text=" ".join(given.get("words") or ()) or document or "",
         why=why,
     )
     sealer = open_sealer_if_readable(session.settings)
-    begin_reading(session.engine, sealer, entry, role=role, now=datetime.now(UTC))
+    authorize_and_log_access(session.engine, sealer, entry, role=role, now=datetime.now(UTC))
 
 
-def _only_shows(values: Mapping[str, Any]) -> bool:
+def _is_dry_run(values: Mapping[str, Any]) -> bool:
     return values.get("yes") is False or values.get("dry_run") is True
 
 
-def _answer(session: Session, action: Order, *, only_shows: bool) -> None:
+def _authorize_action(session: CommandSession, action: AdminCommand, *, only_shows: bool) -> None:
     from datetime import UTC, datetime
 
-    from axis.services.accounts.admin_actions import begin, demand
-    from axis.trust.roles import asks_for_two
+    from axis.services.accounts.admin_actions import authorize_command, begin_admin_action
+    from axis.trust.roles import requires_second_approval
 
     if only_shows:
-        demand(session.engine, action)
+        authorize_command(session.engine, action)
         return
-    two_persons = asks_for_two(action.command, session.settings.people.two_persons)
-    begin(session.engine, session.sealer, action, two_persons=two_persons, now=datetime.now(UTC))
+    two_persons = requires_second_approval(action.command, session.settings.people.two_persons)
+    begin_admin_action(
+        session.engine, session.sealer, action, two_persons=two_persons, now=datetime.now(UTC)
+    )
 
 
-def _order(context: click.Context, command_path: str, role: Role, why: str | None) -> Order:
-    from axis.services.accounts.admin_actions import Order
-    from axis.services.accounts.os_account import account
+def _build_admin_action(
+    context: click.Context, command_path: str, role: AdminRole, why: str | None
+) -> AdminCommand:
+    from axis.services.accounts.admin_actions import AdminCommand
+    from axis.services.accounts.os_account import get_os_account
 
     given = {
-        parameter.name: _plain(parameter, context.params.get(parameter.name))
+        parameter.name: _serialize_argument(parameter, context.params.get(parameter.name))
         for parameter in context.command.params
         if parameter.name
         and parameter.name not in ("why", "yes", "as_json")
         and (not _is_secret(parameter) or isinstance(parameter.type, click.Path))
     }
     arguments = {name: value for name, value in given.items() if value not in (None, [], False)}
-    hidden = _hidden(context)
-    return Order(
-        who=account(),
+    hidden = _serialize_secret_arguments(context)
+    return AdminCommand(
+        who=get_os_account(),
         role=role,
         command=command_path,
         arguments=arguments,
@@ -160,14 +166,14 @@ def _order(context: click.Context, command_path: str, role: Role, why: str | Non
     )
 
 
-def _hidden(context: click.Context) -> bytes:
+def _serialize_secret_arguments(context: click.Context) -> bytes:
     """Serialise a command's secret options and files, so that an approval can cover them."""
     from pathlib import Path
 
     hidden = []
     for parameter in context.command.params:
         value = context.params.get(parameter.name or "")
-        if value is None or not (_is_secret(parameter) or parameter.type is SECRET_URL):
+        if value is None or not (_is_secret(parameter) or parameter.type is SECRET_URL_TYPE):
             continue
         if not isinstance(parameter.type, click.Path):
             content = str(value).encode()
@@ -182,7 +188,7 @@ def _is_secret(parameter: click.Parameter) -> bool:
     return isinstance(parameter, click.Option) and parameter.hide_input
 
 
-def _plain(parameter: click.Parameter, value: Any) -> Any:
+def _serialize_argument(parameter: click.Parameter, value: Any) -> Any:
     """Convert a command argument to a JSON value, replacing a file by its path and digest.
 
     A folder is treated like a file.
@@ -190,19 +196,19 @@ def _plain(parameter: click.Parameter, value: Any) -> Any:
     from pathlib import Path
 
     if isinstance(value, tuple | list):
-        return [_plain(parameter, item) for item in value]
+        return [_serialize_argument(parameter, item) for item in value]
     if value is None or isinstance(value, bool | int):
         return value
-    if parameter.type is SECRET_URL:
-        return host_of(value)
+    if parameter.type is SECRET_URL_TYPE:
+        return redact_url_to_host(value)
     if isinstance(parameter.type, click.Path) or isinstance(value, Path):
         if _is_secret(parameter):
             return {"path": str(value)}  # a digest would allow guessing the secret
-        return {"path": str(value), "sha256": _digest(Path(value))}
+        return {"path": str(value), "sha256": _compute_path_digest(Path(value))}
     return str(value)
 
 
-def _digest(path: Any) -> str | None:
+def _compute_path_digest(path: Any) -> str | None:
     """Return the SHA-256 of a file or a folder's contents, or None if it does not exist.
 
     A folder's digest covers the names and digests of all files in it.
@@ -217,5 +223,5 @@ def _digest(path: Any) -> str | None:
     whole = hashlib.sha256()
     for below in sorted(path.rglob("*")):
         if below.is_file():
-            whole.update(f"{below.relative_to(path)}\0{_digest(below)}\n".encode())
+            whole.update(f"{below.relative_to(path)}\0{_compute_path_digest(below)}\n".encode())
     return whole.hexdigest()

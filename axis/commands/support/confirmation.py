@@ -14,7 +14,7 @@ from axis.commands.support.language import translate
 
 #: Maps each irreversible command to a warning, which is a template over its arguments. Commands
 #: that show their own preview first (purge, give-up …) have their own --yes.
-IRREVOCABLE: Final[Mapping[str, str]] = {
+CONFIRMATION_WARNINGS: Final[Mapping[str, str]] = {
     "cert revoke": "Certificate {digest} is refused from now on, for good.",
     "system token revoke": "Token {token_id} ends now; its system is shut out.",
     "system secret revoke": "Secret {secret_id} ends now; its system is shut out.",
@@ -32,14 +32,18 @@ def with_confirmation(command: click.Command, words: str) -> click.Command:
     Other commands are returned unchanged. With ``--yes`` the command does not ask. Without a
     terminal it fails, and nothing is changed.
     """
-    warning = IRREVOCABLE.get(words)
+    warning = CONFIRMATION_WARNINGS.get(words)
     if warning is None:
         return command
     wrapped = copy(command)
     wrapped.params = [
         *command.params,
         click.Option(
-            ["--yes"], is_flag=True, expose_value=False, callback=_keep, help="Do not ask first."
+            ["--yes"],
+            is_flag=True,
+            expose_value=False,
+            callback=_store_yes_flag,
+            help="Do not ask first.",
         ),
     ]
     original_callback = command.callback
@@ -48,27 +52,27 @@ def with_confirmation(command: click.Command, words: str) -> click.Command:
     @wraps(original_callback)
     def callback(*arguments: Any, **values: Any) -> Any:
         context = click.get_current_context()
-        if not context.meta.get(_YES):
-            _ask(context, translate(warning).format_map(context.params), words)
+        if not context.meta.get(_YES_META_KEY):
+            _prompt_for_confirmation(context, translate(warning).format_map(context.params), words)
         return original_callback(*arguments, **values)
 
     wrapped.callback = callback
     return wrapped
 
 
-_YES: Final = "axis.yes"
+_YES_META_KEY: Final = "axis.yes"
 
 
-def _keep(context: click.Context, parameter: click.Parameter, value: bool) -> bool:
-    context.meta[_YES] = value
+def _store_yes_flag(context: click.Context, parameter: click.Parameter, value: bool) -> bool:
+    context.meta[_YES_META_KEY] = value
     return value
 
 
-def _ask(context: click.Context, says: str, words: str) -> None:
+def _prompt_for_confirmation(context: click.Context, says: str, words: str) -> None:
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
         message = translate("{says} Nothing was changed; `axis {words} --yes` does it.")
         raise click.UsageError(message.format(says=says, words=words), context)
-    from axis.commands.support.output import show_line
+    from axis.commands.support.output import print_line
 
-    show_line(says, err=True)
+    print_line(says, err=True)
     click.confirm(translate("Do you want to continue?"), abort=True, err=True)

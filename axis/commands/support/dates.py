@@ -10,27 +10,27 @@ import click
 from axis.commands.support.language import translate
 
 
-class Day(click.DateTime):
+class DateParamType(click.DateTime):
     """A click parameter type for a date, such as ``2026-11-01`` or ``1/11/2026``."""
 
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> datetime:
         """Parse a date and return midnight at the start of that day."""
-        from axis.formats.days import add_clamped, read_day
+        from axis.formats.days import add_duration_clamped, normalize_date
 
         try:
-            day = read_day(value) if isinstance(value, str) else value
+            day = normalize_date(value) if isinstance(value, str) else value
             found: datetime = super().convert(day, param, ctx)
         except (ValueError, click.BadParameter):
-            self.fail(no_day(value), param, ctx)
-        return add_clamped(found, timedelta(0))
+            self.fail(format_invalid_date_error(value), param, ctx)
+        return add_duration_clamped(found, timedelta(0))
 
 
-DAY: Final = Day(["%Y-%m-%d"])
+DATE_PARAM_TYPE: Final = DateParamType(["%Y-%m-%d"])
 
 
-def no_day(text: object) -> str:
+def format_invalid_date_error(text: object) -> str:
     """Return the error message for an invalid date."""
     message = translate("'{text}' is no day; write it as 2026-11-01 or 01/11/2026")
     return message.format(text=text)

@@ -12,7 +12,7 @@ from typing import Final
 from axis.errors import AxisError
 
 #: Maps an ``errno`` value to the specific error code.
-_CAUSES: Final = {
+_ERROR_CODES_BY_ERRNO: Final = {
     errno.ENOENT: "file.no-folder",
     errno.ENOTDIR: "file.no-folder",
     errno.EISDIR: "file.is-folder",
@@ -24,7 +24,7 @@ _CAUSES: Final = {
 }
 
 
-def refusal_of(error: OSError, words: Sequence[str]) -> AxisError | None:
+def convert_file_error(error: OSError, words: Sequence[str]) -> AxisError | None:
     """Convert an OSError to a user-facing error if it concerns a file in the arguments.
 
     Return None if no command-line argument names the file and the disk is not full.
@@ -36,7 +36,7 @@ def refusal_of(error: OSError, words: Sequence[str]) -> AxisError | None:
     """
     file = str(error.filename or "")
     named = [word.partition("=")[2] or word for word in words]
-    reason, exact = error.strerror or "–", _CAUSES.get(error.errno or 0)
+    reason, exact = error.strerror or "–", _ERROR_CODES_BY_ERRNO.get(error.errno or 0)
     if exact == "file.no-room":  # a failed write does not name its file
         exact = exact if file else "file.disk-full"
     elif not any(word and file.startswith(word) for word in named):
@@ -44,7 +44,7 @@ def refusal_of(error: OSError, words: Sequence[str]) -> AxisError | None:
     return AxisError("file.unreadable", file=file, reason=reason, problem=exact)
 
 
-def as_on_disk(word: str) -> str:
+def normalize_path_argument(word: str) -> str:
     """Return an argument in the Unicode normalisation form of the existing path it names.
 
     macOS, and archives made on it, store ``á`` as two code points that look the same. An argument

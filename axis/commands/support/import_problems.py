@@ -8,21 +8,27 @@ from contextlib import contextmanager
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
-from axis.commands.support.output import say, show_line, show_object, show_refusal, show_table
-from axis.commands.support.session import Session
+from axis.commands.support.output import (
+    print_json_object,
+    print_line,
+    print_message,
+    print_refusal,
+    print_table,
+)
+from axis.commands.support.session import CommandSession
 from axis.errors import Lang, Refusal
 
 if TYPE_CHECKING:
-    from axis.formats.reading import Table
+    from axis.formats.reading import ParsedTable
 
 #: Maximum number of warnings of one kind that are shown in full.
-_SHOWN: Final = 5
+_MAX_WARNINGS_PER_CODE: Final = 5
 #: Number of sample lines that show how a table was parsed.
-_EXAMPLES: Final = 5
+_PREVIEW_LINES: Final = 5
 
 
 @contextmanager
-def showing_problems(session: Session, *, as_json: bool) -> Iterator[None]:
+def report_import_problems(session: CommandSession, *, as_json: bool) -> Iterator[None]:
     """Print all problems if the enclosed block rejects an import or a directory change.
 
     Each problem has a line and a column. The output is JSON Lines on stdout, or text on stderr.
@@ -35,13 +41,13 @@ def showing_problems(session: Session, *, as_json: bool) -> Iterator[None]:
         lang: Lang = "vi" if session.lang == "vi" else "en"
         if as_json:
             for problem in error.problems:
-                show_object(_object_of(problem, lang))
+                print_json_object(_serialize_problem(problem, lang))
         else:
-            _show_problems(error.problems, lang)
+            _print_problems(error.problems, lang)
         raise
 
 
-def show_remarks(remarks: Sequence[Refusal], lang: str) -> None:
+def print_import_warnings(remarks: Sequence[Refusal], lang: str) -> None:
     """Print warnings about converted or skipped values, up to a limit for each kind.
 
     The remaining warnings of each kind are only counted.
@@ -49,27 +55,29 @@ def show_remarks(remarks: Sequence[Refusal], lang: str) -> None:
     shown: Counter[str] = Counter()
     for remark in remarks:
         shown[remark.code] += 1
-        if shown[remark.code] <= _SHOWN:
-            show_refusal(remark, lang)
+        if shown[remark.code] <= _MAX_WARNINGS_PER_CODE:
+            print_refusal(remark, lang)
     for code, count in shown.items():
-        if count > _SHOWN:
-            say("{code}: {count} more", code=code, count=count - _SHOWN)
+        if count > _MAX_WARNINGS_PER_CODE:
+            print_message("{code}: {count} more", code=code, count=count - _MAX_WARNINGS_PER_CODE)
 
 
-def describe_table(table: Table) -> dict[str, Any]:
+def describe_table(table: ParsedTable) -> dict[str, Any]:
     """Return the encoding, columns and line count of a parsed table, for JSON output."""
     return {"encoding": table.encoding, "columns": dict(table.columns), "lines": len(table.lines)}
 
 
-def show_table_read(table: Table) -> None:
+def print_table_preview(table: ParsedTable) -> None:
     """Print the detected encoding and the first lines of a parsed table."""
-    say("read as {encoding}; this is how the first lines were understood:", encoding=table.encoding)
+    print_message(
+        "read as {encoding}; this is how the first lines were understood:", encoding=table.encoding
+    )
     names = [name for name in table.columns if any(line.cells[name] for line in table.lines)]
-    rows = [[line.cells[name] for name in names] for line in islice(table.lines, _EXAMPLES)]
-    show_table(names, rows)
+    rows = [[line.cells[name] for name in names] for line in islice(table.lines, _PREVIEW_LINES)]
+    print_table(names, rows)
 
 
-def _object_of(problem: Refusal, lang: Lang) -> dict[str, object]:
+def _serialize_problem(problem: Refusal, lang: Lang) -> dict[str, object]:
     place = problem.place
     return {
         "file": problem.facts.get("file"),
@@ -81,12 +89,12 @@ def _object_of(problem: Refusal, lang: Lang) -> dict[str, object]:
     }
 
 
-def _show_problems(problems: Sequence[Refusal], lang: Lang) -> None:
+def _print_problems(problems: Sequence[Refusal], lang: Lang) -> None:
     for problem, next_problem in zip(problems, [*problems[1:], None], strict=True):
         file, place = problem.facts.get("file"), problem.place
         where = f"{file}:" if file else ""
         if place and place.line:  # other problems concern the whole file, or no file
             where += f"{place.line}:{place.column or '–'}:"
-        show_line(f"{where} {problem.code}: {problem.text(lang)}".lstrip(), err=True)
+        print_line(f"{where} {problem.code}: {problem.text(lang)}".lstrip(), err=True)
         if next_problem is None or next_problem.hint(lang) != problem.hint(lang):
-            show_line(f"  → {problem.hint(lang)}", err=True)
+            print_line(f"  → {problem.hint(lang)}", err=True)

@@ -20,16 +20,16 @@ from typing import Final, Literal, TypeVar
 
 import click
 
-DOMAIN: Final = "axis"
-LOCALE: Final = Path(__file__).parents[1] / "locale"
+GETTEXT_DOMAIN: Final = "axis"
+LOCALE_FOLDER: Final = Path(__file__).parents[1] / "locale"
 
 #: The global options of ``axis``. No subcommand has options with these names.
-_COMMON: Final = ("--lang", "--config")
-_EXAMPLES: Final = "Examples:"
+_GLOBAL_OPTIONS: Final = ("--lang", "--config")
+_EXAMPLES_HEADING: Final = "Examples:"
 _C = TypeVar("_C", bound=click.Command)
 
 
-def language_of_locale() -> Literal["vi", "en"]:
+def detect_locale_language() -> Literal["vi", "en"]:
     """Return ``vi`` if ``AXIS_LANG`` or the locale selects Vietnamese, and else ``en``."""
     for name in ("AXIS_LANG", "LC_ALL", "LC_MESSAGES", "LANG"):
         if value := os.environ.get(name):
@@ -37,7 +37,7 @@ def language_of_locale() -> Literal["vi", "en"]:
     return "en"
 
 
-def with_common_options_first(words: Sequence[str]) -> list[str]:
+def move_global_options_first(words: Sequence[str]) -> list[str]:
     """Move ``--lang`` and ``--config`` to the front of the command-line arguments.
 
     Users also write these options after the command.
@@ -48,37 +48,39 @@ def with_common_options_first(words: Sequence[str]) -> list[str]:
     for argument in remaining:
         if argument == "--":
             rest += [argument, *remaining]
-        elif argument in _COMMON:
+        elif argument in _GLOBAL_OPTIONS:
             first += [argument, *islice(remaining, 1)]
-        elif argument.startswith(tuple(f"{option}=" for option in _COMMON)):
+        elif argument.startswith(tuple(f"{option}=" for option in _GLOBAL_OPTIONS)):
             first.append(argument)
         else:
             rest.append(argument)
     return first + rest
 
 
-def language_of_call(words: Sequence[str]) -> Literal["vi", "en"]:
+def detect_requested_language(words: Sequence[str]) -> Literal["vi", "en"]:
     """Return the language that the arguments select, before click has parsed them."""
     for at, argument in enumerate(words):
         given = words[at + 1] if argument == "--lang" and at + 1 < len(words) else ""
-        given = given or (argument.removeprefix("--lang=") if argument.startswith("--lang=") else "")
+        given = given or (
+            argument.removeprefix("--lang=") if argument.startswith("--lang=") else ""
+        )
         if given in ("vi", "en"):
             return "vi" if given == "vi" else "en"
         if not argument.startswith("-") and words[at - 1 : at] != ["--config"]:
             break  # the rest are arguments of a command
-    return language_of_locale()
+    return detect_locale_language()
 
 
 @contextmanager
-def speaking(lang: str) -> Iterator[None]:
+def activate_language(lang: str) -> Iterator[None]:
     """Activate a language for all texts inside the block, including click's messages.
 
     gettext reads the language from ``LANGUAGE``, as do processes that a command starts.
     """
     before, domain = os.environ.get("LANGUAGE"), gettext.textdomain()
     os.environ["LANGUAGE"] = lang
-    gettext.bindtextdomain(DOMAIN, LOCALE)
-    gettext.textdomain(DOMAIN)
+    gettext.bindtextdomain(GETTEXT_DOMAIN, LOCALE_FOLDER)
+    gettext.textdomain(GETTEXT_DOMAIN)
     try:
         yield
     finally:
@@ -89,7 +91,7 @@ def speaking(lang: str) -> Iterator[None]:
             os.environ["LANGUAGE"] = before
 
 
-def current_language() -> Literal["vi", "en"]:
+def get_current_language() -> Literal["vi", "en"]:
     """Return the currently active language of the command line."""
     return "vi" if os.environ.get("LANGUAGE") == "vi" else "en"
 
@@ -99,12 +101,12 @@ def translate(text: str) -> str:
     return gettext.gettext(text) if text.strip() else text
 
 
-def in_language(command: _C) -> _C:
+def translate_command(command: _C) -> _C:
     """Return a copy of a command with its help translated into the active language."""
     translated = copy(command)
     translated.help = command.help and translate_help(command.help)
     translated.short_help = command.short_help and translate(command.short_help)
-    translated.params = [_parameter(parameter) for parameter in command.params]
+    translated.params = [_translate_parameter(parameter) for parameter in command.params]
     return translated
 
 
@@ -113,58 +115,58 @@ def translate_help(text: str) -> str:
 
     In the examples, only the comments are translated.
     """
-    return "\n\n".join(_put(paragraph) for paragraph in paragraphs(text))
+    return "\n\n".join(_translate_paragraph(paragraph) for paragraph in split_paragraphs(text))
 
 
-def texts_of(command: click.Command) -> Iterator[str]:
+def iter_help_texts(command: click.Command) -> Iterator[str]:
     """Yield every help text of a command as a key of the translation catalogue."""
-    for paragraph in paragraphs(command.help or ""):
-        yield from _keys(paragraph)
+    for paragraph in split_paragraphs(command.help or ""):
+        yield from _iter_message_keys(paragraph)
     for parameter in command.params:
         for text in (getattr(parameter, "help", None), getattr(parameter, "show_default", None)):
             if isinstance(text, str):
-                yield _joined(text)
+                yield _collapse_whitespace(text)
 
 
-def paragraphs(text: str) -> list[str]:
+def split_paragraphs(text: str) -> list[str]:
     """Split a help text into paragraphs."""
     return re.split(r"\n{2,}", inspect.cleandoc(text))
 
 
-def _keys(paragraph: str) -> Iterator[str]:
+def _iter_message_keys(paragraph: str) -> Iterator[str]:
     if not paragraph.startswith("\b\n"):
-        yield _joined(paragraph)
-    elif not paragraph.startswith(f"\b\n{_EXAMPLES}"):
+        yield _collapse_whitespace(paragraph)
+    elif not paragraph.startswith(f"\b\n{_EXAMPLES_HEADING}"):
         yield paragraph.removeprefix("\b\n")
     else:
-        yield _EXAMPLES
+        yield _EXAMPLES_HEADING
         for line in paragraph.splitlines():
             _, found, comment = line.partition("  # ")
             if found:
                 yield comment
 
 
-def _put(paragraph: str) -> str:
+def _translate_paragraph(paragraph: str) -> str:
     if not paragraph.startswith("\b\n"):
-        return translate(_joined(paragraph))
-    if not paragraph.startswith(f"\b\n{_EXAMPLES}"):
+        return translate(_collapse_whitespace(paragraph))
+    if not paragraph.startswith(f"\b\n{_EXAMPLES_HEADING}"):
         return "\b\n" + translate(paragraph.removeprefix("\b\n"))
     lines = []
     for line in paragraph.splitlines()[2:]:
         call, found, comment = line.partition("  # ")
         lines.append(call + found + translate(comment))
-    return "\n".join(["\b", translate(_EXAMPLES), *lines])
+    return "\n".join(["\b", translate(_EXAMPLES_HEADING), *lines])
 
 
-def _parameter(parameter: click.Parameter) -> click.Parameter:
+def _translate_parameter(parameter: click.Parameter) -> click.Parameter:
     if not isinstance(parameter, click.Option):
         return parameter
     translated = copy(parameter)
-    translated.help = parameter.help and translate(_joined(parameter.help))
+    translated.help = parameter.help and translate(_collapse_whitespace(parameter.help))
     if isinstance(parameter.show_default, str):
         translated.show_default = translate(parameter.show_default)
     return translated
 
 
-def _joined(text: str) -> str:
+def _collapse_whitespace(text: str) -> str:
     return " ".join(text.split())

@@ -11,33 +11,33 @@ import click
 from click.exceptions import NoSuchCommand
 from click.shell_completion import CompletionItem
 
-from axis.commands.support.authorization import answerable, recorded_reading
+from axis.commands.support.authorization import with_access_logging, with_authorization
 from axis.commands.support.confirmation import with_confirmation
-from axis.commands.support.files import as_on_disk
+from axis.commands.support.files import normalize_path_argument
 from axis.commands.support.language import (
-    in_language,
-    language_of_call,
-    speaking,
+    activate_language,
+    detect_requested_language,
+    move_global_options_first,
     translate,
-    with_common_options_first,
+    translate_command,
 )
-from axis.commands.support.suggestions import say_alike
+from axis.commands.support.suggestions import print_suggestions
 from axis.errors import AxisError
-from axis.trust.roles import DUTIES, READS
+from axis.trust.roles import REQUIRED_READ_ROLES, REQUIRED_ROLES
 
 #: A command as ``module:attribute``, or the table of a subgroup.
-Table = str | Mapping[str, str | Mapping[str, str]]
+CommandTableEntry = str | Mapping[str, str | Mapping[str, str]]
 
-_MOST = 5  #: maximum number of suggestions for an unknown command
+_MAX_SUGGESTIONS = 5  #: maximum number of suggestions for an unknown command
 
 
-class LazyGroup(click.Group):
+class LazyCommandGroup(click.Group):
     """A click group that imports its commands on demand from a table of module paths."""
 
     def __init__(
         self,
         name: str,
-        table: Mapping[str, Table],
+        table: Mapping[str, CommandTableEntry],
         *,
         summaries: Mapping[str, str],
         sections: Mapping[str, Collection[str]] | None = None,
@@ -55,8 +55,8 @@ class LazyGroup(click.Group):
         import sys
 
         given = sys.argv[1:] if args is None else args
-        words = with_common_options_first([as_on_disk(word) for word in given])
-        with speaking(language_of_call(words)):
+        words = move_global_options_first([normalize_path_argument(word) for word in given])
+        with activate_language(detect_requested_language(words)):
             return super().main(words, *rest, **named)
 
     def invoke(self, ctx: click.Context) -> Any:
@@ -65,7 +65,7 @@ class LazyGroup(click.Group):
             return super().invoke(ctx)
         except AxisError as error:
             if not self._path:
-                say_alike(ctx.obj, error)
+                print_suggestions(ctx.obj, error)
             raise
 
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -79,7 +79,7 @@ class LazyGroup(click.Group):
             return None
         words = f"{self._path}{cmd_name}"
         if not isinstance(target, str):
-            return LazyGroup(
+            return LazyCommandGroup(
                 cmd_name,
                 target,
                 summaries=self._summaries,
@@ -89,11 +89,11 @@ class LazyGroup(click.Group):
             )
         module, _, attribute = target.partition(":")
         command: click.Command = getattr(import_module(module), attribute)
-        if words in READS:
-            command = recorded_reading(command, words, READS[words])
-        if words in DUTIES:
-            command = answerable(command, words, DUTIES[words])
-        return in_language(with_confirmation(command, words))
+        if words in REQUIRED_READ_ROLES:
+            command = with_access_logging(command, words, REQUIRED_READ_ROLES[words])
+        if words in REQUIRED_ROLES:
+            command = with_authorization(command, words, REQUIRED_ROLES[words])
+        return translate_command(with_confirmation(command, words))
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -102,18 +102,20 @@ class LazyGroup(click.Group):
         try:
             return super().resolve_command(ctx, args)
         except NoSuchCommand as error:
-            near = ", ".join(f"{ctx.command_path} {words}" for words in self._near(args[0]))
+            near = ", ".join(
+                f"{ctx.command_path} {words}" for words in self._find_similar_commands(args[0])
+            )
             message = translate("No such command {name!r}.").format(name=error.command_name)
             hint = translate("Near it: {commands}.").format(commands=near) if near else ""
             raise click.UsageError(f"{message} {hint}".strip(), ctx) from None
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write the help in the current language."""
-        click.Group.format_help(in_language(self), ctx, formatter)
+        click.Group.format_help(translate_command(self), ctx, formatter)
 
     def get_short_help_str(self, limit: int = 45) -> str:
         """Return the translated one-line summary for the list of commands."""
-        return click.Group.get_short_help_str(in_language(self), limit)
+        return click.Group.get_short_help_str(translate_command(self), limit)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write the list of commands into the help text.
@@ -125,7 +127,7 @@ class LazyGroup(click.Group):
         width = max((len(word) for word in self._table), default=0)
         for title, words in self._sections.items():
             with formatter.section(translate(title)):
-                formatter.write_dl([(word.ljust(width), self._summary(word)) for word in words])
+                formatter.write_dl([(word.ljust(width), self._get_summary(word)) for word in words])
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         """Return shell completions for a partial command name.
@@ -135,29 +137,29 @@ class LazyGroup(click.Group):
         if self._path or (not incomplete[:1].isalpha() and incomplete):
             return super().shell_complete(ctx, incomplete)
         return [
-            CompletionItem(word, help=self._summary(word))
+            CompletionItem(word, help=self._get_summary(word))
             for word in self._table
             if word.startswith(incomplete)
         ]
 
-    def _summary(self, word: str) -> str:
+    def _get_summary(self, word: str) -> str:
         return translate(self._summaries[f"{self._path}{word}"])
 
-    def _near(self, word: str) -> list[str]:
+    def _find_similar_commands(self, word: str) -> list[str]:
         """Return the commands in this group or its subgroups that resemble a given name."""
-        if matches := get_close_matches(word, self._table, n=_MOST):
+        if matches := get_close_matches(word, self._table, n=_MAX_SUGGESTIONS):
             return matches
-        below = _paths(self._table)
+        below = _list_command_paths(self._table)
         also = get_close_matches(word, {part for path in below for part in path.split()}, n=1)
-        return [path for path in below if set(path.split()) & {word, *also}][:_MOST]
+        return [path for path in below if set(path.split()) & {word, *also}][:_MAX_SUGGESTIONS]
 
 
-def _paths(table: Mapping[str, Table], prefix: str = "") -> list[str]:
+def _list_command_paths(table: Mapping[str, CommandTableEntry], prefix: str = "") -> list[str]:
     """Return the full name of every command in a command table."""
     paths = []
     for word, target in table.items():
         if isinstance(target, str):
             paths.append(f"{prefix}{word}")
         else:
-            paths += _paths(target, f"{prefix}{word} ")
+            paths += _list_command_paths(target, f"{prefix}{word} ")
     return paths

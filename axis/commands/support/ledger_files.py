@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.output import show_object, show_table, shown_cell
-from axis.commands.support.session import Session
+from axis.commands.support.output import format_table_cell, print_json_object, print_table
+from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
@@ -21,60 +21,64 @@ if TYPE_CHECKING:
     from axis.ledger.note import VerifierKey
     from axis.services.ledger.tilesource import TileSource
 
-log_option = click.option("--log", type=int, help="Year of the log; default: the newest.")
-key_option = click.option("--key", help="Verifier key or a file that holds it; default: our own.")
-why_option = click.option("--why", required=True, help="The reason, for the ledger.")
-source_option = click.option("--source", help="Folder or URL of the log; default: our own folder.")
+log_year_option = click.option("--log", type=int, help="Year of the log; default: the newest.")
+verifier_key_option = click.option(
+    "--key", help="Verifier key or a file that holds it; default: our own."
+)
+required_reason_option = click.option("--why", required=True, help="The reason, for the ledger.")
+log_source_option = click.option(
+    "--source", help="Folder or URL of the log; default: our own folder."
+)
 
 
-def open_log(
-    session: Session, log: int | None, tiles: str | None, key: str | None
+def open_ledger_log(
+    session: CommandSession, log: int | None, tiles: str | None, key: str | None
 ) -> tuple[TileSource, VerifierKey, str, Checkpoint]:
     """Open a ledger log and verify its latest checkpoint.
 
     Return the tile source, the verifier key, the signed note and the verified checkpoint.
     """
     from axis.ledger.checkpoint import verify_checkpoint
-    from axis.services.ledger.signing import folder_of
-    from axis.services.ledger.tilesource import open_source
+    from axis.services.ledger.signing import get_tile_folder
+    from axis.services.ledger.tilesource import open_tile_source
 
     if tiles is not None and key is None:
         raise click.UsageError("a log of others needs --key")
     year = log or 0
     if tiles is None:
-        year = newest_log(session.engine, log)
+        year = resolve_log_year(session.engine, log)
     source: TileSource = (
-        open_source(tiles) if tiles is not None else folder_of(session.settings, year)
+        open_tile_source(tiles) if tiles is not None else get_tile_folder(session.settings, year)
     )
-    vkey = read_key(key) if key is not None else own_key(session, year)
+    vkey = load_verifier_key(key) if key is not None else get_local_verifier_key(session, year)
     note = source.read_checkpoint()
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=year)
     return source, vkey, note, verify_checkpoint(note, vkey).checkpoint
 
 
-def newest_log(engine: Engine, log: int | None) -> int:
+def resolve_log_year(engine: Engine, log: int | None) -> int:
     """Return the year of the requested ledger log, defaulting to the latest log."""
     from axis.services.ledger import checkpoints
 
-    return checkpoints.newest_log(engine) if log is None else log
+    return checkpoints.get_latest_log(engine) if log is None else log
 
 
-def own_key(session: Session, log: int) -> VerifierKey:
+def get_local_verifier_key(session: CommandSession, log: int) -> VerifierKey:
     """Return the verifier key of this installation's ledger log."""
-    from axis.services.ledger.signing import signer_of
+    from axis.services.ledger.signing import load_log_signer
 
-    return signer_of(session.settings, log).verifier
+    return load_log_signer(session.settings, log).verifier
 
 
-def read_key(key: str) -> VerifierKey:
+def load_verifier_key(key: str) -> VerifierKey:
     """Return a verifier key from its text or from the file that holds it."""
     from axis.ledger.note import parse_verifier_key
 
     return parse_verifier_key(_read_key_text(key))
 
 
-def read_keys(keys: str) -> list[VerifierKey]:
+def load_verifier_keys(keys: str) -> list[VerifierKey]:
     """Parse a single verifier key, or read one key from each line of a file."""
     from axis.ledger.note import parse_verifier_key
 
@@ -93,22 +97,22 @@ def _read_key_text(key: str) -> str:
         return key  # not a text file, so the parse error will name it
 
 
-def show_fields(row: dict[str, object], *, as_json: bool) -> None:
+def print_fields(row: dict[str, object], *, as_json: bool) -> None:
     """Print one object, as JSON or as a table of its fields."""
     if as_json:
-        show_object(row)
+        print_json_object(row)
     else:
-        show_table(
+        print_table(
             ("", ""),
             [
-                (translate(name.replace("_", " ")), shown_cell(name, value).rstrip("\n"))
+                (translate(name.replace("_", " ")), format_table_cell(name, value).rstrip("\n"))
                 for name, value in row.items()
             ],
         )
 
 
 @contextmanager
-def progress_bar(title: str) -> Iterator[Callable[[int, int], None]]:
+def show_progress_bar(title: str) -> Iterator[Callable[[int, int], None]]:
     """Show a progress bar on stderr while the block runs, if stderr is a terminal."""
     from rich.console import Console
     from rich.progress import Progress

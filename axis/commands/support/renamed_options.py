@@ -9,10 +9,10 @@ import click
 
 #: The former name of ``--why``. A call written for an earlier release may pass both, with different
 #: texts.
-reason_option = click.option("--reason", hidden=True, help="Former name of --why.")
+legacy_reason_option = click.option("--reason", hidden=True, help="Former name of --why.")
 
 
-class Renamed(click.Option):
+class RenamedOption(click.Option):
     """A click option that still accepts its former names.
 
     Help and error messages show only the new name.

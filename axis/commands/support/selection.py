@@ -12,17 +12,17 @@ import click
 from click.core import ParameterSource
 
 from axis.commands.support.language import translate
-from axis.delivery.causes import CAUSES, WAITING
+from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
-    from axis.commands.support.session import Session
-    from axis.services.deliveries.stuck import Filter
+    from axis.commands.support.session import CommandSession
+    from axis.services.deliveries.stuck import DeliveryFilter
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
-STATES = ("held", "routed", "offered", "fetched", "parked")
-UNITS = {
+FILTERABLE_STATES = ("held", "routed", "offered", "fetched", "parked")
+DURATION_UNIT_NAMES = {
     "m": "minutes",
     "phút": "minutes",
     "h": "hours",
@@ -30,10 +30,10 @@ UNITS = {
     "d": "days",
     "ngày": "days",
 }
-_AGE = re.compile(rf"(\d{{1,6}})\s*({'|'.join(UNITS)})")
+_DURATION_PATTERN = re.compile(rf"(\d{{1,6}})\s*({'|'.join(DURATION_UNIT_NAMES)})")
 
 
-class Age(click.ParamType[timedelta]):
+class DurationParamType(click.ParamType[timedelta]):
     """A click parameter type for a duration, such as 30m, 2h or 3d."""
 
     name = "age"
@@ -44,14 +44,14 @@ class Age(click.ParamType[timedelta]):
         """Parse a duration argument."""
         if isinstance(value, timedelta):
             return value
-        found = _AGE.fullmatch(str(value).strip().lower())
+        found = _DURATION_PATTERN.fullmatch(str(value).strip().lower())
         if found is None:
             message = translate("'{text}' is no length of time; write 30m, 2h or 3d")
             self.fail(message.format(text=value), param, ctx)
-        return timedelta(**{UNITS[found[2]]: int(found[1])})
+        return timedelta(**{DURATION_UNIT_NAMES[found[2]]: int(found[1])})
 
 
-class LevelName(click.ParamType[str]):
+class OfficeLevelParamType(click.ParamType[str]):
     """A click parameter type for an administrative level, in English or Vietnamese.
 
     Examples are ``commune``, ``xã`` and ``Cấp xã``.
@@ -61,16 +61,16 @@ class LevelName(click.ParamType[str]):
 
     def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
         """Return the canonical name of an administrative level."""
-        from axis.directory.column_names import expected, meant
-        from axis.directory.values import Level
+        from axis.directory.column_names import find_enum_value, format_allowed_values
+        from axis.directory.values import OfficeLevel
 
-        level = meant(Level, value)
+        level = find_enum_value(OfficeLevel, value)
         if level is None:
-            self.fail(f"{value}: {expected(Level)}", param, ctx)
+            self.fail(f"{value}: {format_allowed_values(OfficeLevel)}", param, ctx)
         return level.value
 
 
-class Id(click.ParamType[UUID]):
+class UuidParamType(click.ParamType[UUID]):
     """A click parameter type for a UUID that reports malformed values as not found."""
 
     name = "id"
@@ -94,7 +94,7 @@ class Id(click.ParamType[UUID]):
             raise AxisError(self._code, **{self._fact: value}) from error
 
 
-class CredentialId(click.ParamType[str]):
+class CredentialIdParamType(click.ParamType[str]):
     """A click parameter type for the id of a token, secret or enrollment.
 
     If a whole token or code is given, only its id is kept. Any other value may be a secret, and is
@@ -114,24 +114,24 @@ class CredentialId(click.ParamType[str]):
         Raises:
             AxisError: the value contains no credential id.
         """
-        found = _CREDENTIAL.fullmatch(value.strip())
+        found = _CREDENTIAL_PATTERN.fullmatch(value.strip())
         if found is None:
             raise AxisError(self._code, kind=self._kind, credential=f"{value[:4]}…")
         return found[1]
 
 
-_CREDENTIAL = re.compile(r"(?:ax[a-z]_)?([0-9a-f]{12}|[0-9a-f]{16})(?:_[\w-]+)?", re.ASCII)
+_CREDENTIAL_PATTERN = re.compile(r"(?:ax[a-z]_)?([0-9a-f]{12}|[0-9a-f]{16})(?:_[\w-]+)?", re.ASCII)
 
-LEVEL = LevelName()
-DELIVERY = Id("delivery.no-id", "given")
-TOKEN = CredentialId("access.unknown", "token")
-SECRET = CredentialId("access.unknown", "secret")
-ENROLLMENT = CredentialId("enrollment.unknown", "enrollment")
-REQUEST = Id("admin.request-unknown", "request")
-SILENCE = Id("alert.silence-unknown", "id")
+OFFICE_LEVEL_TYPE = OfficeLevelParamType()
+DELIVERY_ID_TYPE = UuidParamType("delivery.no-id", "given")
+TOKEN_ID_TYPE = CredentialIdParamType("access.unknown", "token")
+SECRET_ID_TYPE = CredentialIdParamType("access.unknown", "secret")
+ENROLLMENT_ID_TYPE = CredentialIdParamType("enrollment.unknown", "enrollment")
+APPROVAL_REQUEST_ID_TYPE = UuidParamType("admin.request-unknown", "request")
+SILENCE_ID_TYPE = UuidParamType("alert.silence-unknown", "id")
 
 
-def known_system(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+def validate_system_option(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
     """Check that a system exists, and return its id (a click callback).
 
     Spaces are ignored. Without this check, a listing for a misspelt system would be empty, as if
@@ -140,72 +140,81 @@ def known_system(context: click.Context, parameter: click.Parameter, value: Any)
     Raises:
         AxisError: ``system.unknown``: there is no such system.
     """
-    session: Session | None = context.obj  #: None if the arguments are only parsed
+    session: CommandSession | None = context.obj  #: None if the arguments are only parsed
     if value and session is not None and not context.resilient_parsing:
-        from axis.services.systems.registry import known_id
+        from axis.services.systems.registry import resolve_system_id
 
-        return known_id(session.engine, value)
+        return resolve_system_id(session.engine, value)
     return value
 
 
-def known_address(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+def validate_office_option(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
     """Check that an office has or once had the given code (a click callback).
 
     Raises:
         RecipientUnknownError: no office has or ever had the code.
     """
-    session: Session | None = context.obj
+    session: CommandSession | None = context.obj
     if value and session is not None and not context.resilient_parsing:
-        from axis.services.deliveries.stuck import demand_address
+        from axis.services.deliveries.stuck import require_known_address
 
-        demand_address(session.engine, value)
+        require_known_address(session.engine, value)
     return value
 
 
-def known_type(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+def validate_message_type_option(
+    context: click.Context, parameter: click.Parameter, value: Any
+) -> Any:
     """Check that a message type exists, unless it is the default (a click callback).
 
     Raises:
         TypeUnknownError: there is no such message type.
     """
-    session: Session | None = context.obj
+    session: CommandSession | None = context.obj
     source = context.get_parameter_source(str(parameter.name))
     given = value and source is not ParameterSource.DEFAULT
     if given and session is not None and not context.resilient_parsing:
-        from axis.services.message_types.registry import show_type
+        from axis.services.message_types.registry import describe_message_type
 
-        show_type(session.engine, value)
+        describe_message_type(session.engine, value)
     return value
 
 
-def filter_options(function: _F) -> _F:
+def add_delivery_filter_options(function: _F) -> _F:
     """Add the options that select deliveries to a command."""
     for option in reversed(
         (
             click.option(
-                "--system", "system_id", callback=known_system, help="Only of this system."
+                "--system",
+                "system_id",
+                callback=validate_system_option,
+                help="Only of this system.",
             ),
             click.option(
                 "--office",
                 "address",
-                callback=known_address,
+                callback=validate_office_option,
                 help="Only to the office with this code.",
             ),
             click.option(
                 "--state",
                 "states",
                 multiple=True,
-                type=click.Choice(STATES),
+                type=click.Choice(FILTERABLE_STATES),
                 help="Only in this state; may be given several times.",
             ),
             click.option(
                 "--cause",
                 metavar="CAUSE",
-                type=click.Choice([*CAUSES, *WAITING]),
+                type=click.Choice([*DELIVERY_CAUSES, *WAITING_CAUSES]),
                 help="Only with this cause, such as no-system.",
             ),
             click.option("--document", help="Only of this DocumentId or number/notation."),
-            click.option("--older", type=Age(), help="Only what has waited longer: 30m, 2h, 3d."),
+            click.option(
+                "--older",
+                type=DurationParamType(),
+                help="Only what has waited longer: 30m, 2h, 3d.",
+            ),
             click.option(
                 "--limit",
                 default=10_000,
@@ -219,7 +228,9 @@ def filter_options(function: _F) -> _F:
     return function
 
 
-def filter_of(session: Session, words: dict[str, Any], ids: tuple[Any, ...] = ()) -> Filter:
+def build_delivery_filter(
+    session: CommandSession, words: dict[str, Any], ids: tuple[Any, ...] = ()
+) -> DeliveryFilter:
     """Build a delivery filter from a command's options.
 
     The document's existence is checked here, after the caller's role, and not while the options are
@@ -230,17 +241,17 @@ def filter_of(session: Session, words: dict[str, Any], ids: tuple[Any, ...] = ()
     """
     from datetime import UTC, datetime
 
-    from axis.delivery.states import State
-    from axis.services.deliveries.stuck import Filter, demand_document
+    from axis.delivery.states import DeliveryState
+    from axis.services.deliveries.stuck import DeliveryFilter, require_document
 
     if words["document"]:
-        demand_document(session.engine, words["document"])
+        require_document(session.engine, words["document"])
     older = words["older"]
-    return Filter(
+    return DeliveryFilter(
         ids=ids,
         system_id=words["system_id"],
         address=words["address"],
-        states=tuple(State(state) for state in words["states"]),
+        states=tuple(DeliveryState(state) for state in words["states"]),
         cause=words["cause"],
         document=words["document"],
         before=datetime.now(UTC) - older if older is not None else None,

@@ -10,12 +10,12 @@ if TYPE_CHECKING:
     from sqlalchemy import Engine
 
     from axis.errors import Lang
-    from axis.ledger.entry import Sealer
+    from axis.ledger.entry import EntrySealer
     from axis.settings import Settings
     from axis.workers.serve.processes import AdapterProcesses
 
 
-class Session:
+class CommandSession:
     """The context of one command-line invocation."""
 
     def __init__(self, *, lang: str, config: str | None, adapters: AdapterProcesses) -> None:
@@ -34,7 +34,7 @@ class Session:
 
         return load_settings(self._config)
 
-    def settings_anew(self) -> Settings:
+    def load_configured_settings(self) -> Settings:
         """Load the settings as configured, without the values that a running server added.
 
         Raises:
@@ -52,18 +52,18 @@ class Session:
         return open_database(self.settings.database_url)
 
     @cached_property
-    def sealer(self) -> Sealer:
+    def sealer(self) -> EntrySealer:
         """The sealer for ledger entries, whose key is created if it does not exist yet.
 
         Raises:
             AxisError: the key cannot be used.
         """
-        from axis.services.installation.key_files import make_salt_key
+        from axis.services.installation.key_files import create_salt_key
         from axis.services.installation.resources import open_sealer
 
         path = self.settings.path(self.settings.notary.salt_key)
         if not path.exists():
-            make_salt_key(path)
+            create_salt_key(path)
         return open_sealer(self.settings)
 
     @cached_property

@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.renamed_options import Renamed
+from axis.commands.support.renamed_options import RenamedOption
 from axis.formats.bounded import read_file
 
 if TYPE_CHECKING:
     from axis.trust.sign import Signer
 
-Command = TypeVar("Command", bound=Callable[..., Any])
+CommandT = TypeVar("CommandT", bound=Callable[..., Any])
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
-class _Key(click.Path):
+class _SigningKeyParamType(click.Path):
     """A click parameter type for a key file, or a PKCS#11 URI that is kept as a string."""
 
     def convert(self, value: Any, param: Any, ctx: Any) -> Any:
@@ -30,7 +30,7 @@ class _Key(click.Path):
         return super().convert(value, param, ctx)
 
 
-_PASSWORD = (
+_PASSWORD_OPTIONS = (
     click.option(
         "--password",
         prompt=True,
@@ -38,16 +38,21 @@ _PASSWORD = (
         hide_input=True,
         help="Of a P12 file; without a value it is asked for, so that nobody else sees it.",
     ),
-    click.option("--password-file", type=_FILE, hide_input=True, help="File with that password."),
+    click.option(
+        "--password-file",
+        type=_EXISTING_FILE_TYPE,
+        hide_input=True,
+        help="File with that password.",
+    ),
 )
 
 
-def password_options(command: Command) -> Command:
+def add_password_options(command: CommandT) -> CommandT:
     """Add the ``--password`` and ``--password-file`` options to a command."""
-    return reduce(lambda made, option: option(made), reversed(_PASSWORD), command)
+    return reduce(lambda made, option: option(made), reversed(_PASSWORD_OPTIONS), command)
 
 
-def password_of(password: str | None, password_file: Path | None) -> bytes | None:
+def resolve_password(password: str | None, password_file: Path | None) -> bytes | None:
     """Return the password of a P12 file from the options, or None if none is given."""
     if password_file is not None:
         from axis.formats.decoding import read_secret
@@ -56,12 +61,12 @@ def password_of(password: str | None, password_file: Path | None) -> bytes | Non
     return password.encode() if password is not None else None
 
 
-def key_options(*, required: bool) -> Callable[[Command], Command]:
+def add_signing_key_options(*, required: bool) -> Callable[[CommandT], CommandT]:
     """Return a decorator that adds the key, certificate and password options to a command."""
     options = (
         click.option(
             "--key",
-            type=_Key(exists=True, dir_okay=False, path_type=Path),
+            type=_SigningKeyParamType(exists=True, dir_okay=False, path_type=Path),
             required=required,
             help="The office's private key (PEM or P12, readable by its owner), or the pkcs11: URI"
             " of a key in a token.",
@@ -69,18 +74,18 @@ def key_options(*, required: bool) -> Callable[[Command], Command]:
         click.option(
             "--certificate",
             "cert",
-            cls=Renamed,
+            cls=RenamedOption,
             formerly=["--cert"],
-            type=_FILE,
+            type=_EXISTING_FILE_TYPE,
             help="Its certificate (PEM, DER or P7B); a P12 file has it.",
         ),
     )
     return lambda command: reduce(
-        lambda made, option: option(made), reversed(options), password_options(command)
+        lambda made, option: option(made), reversed(options), add_password_options(command)
     )
 
 
-def open_signer(
+def create_signer_from_options(
     key: Path | str, cert: Path | None, password: bytes | None, *, pss: bool = False
 ) -> Signer:
     """Create a package signer from the key and certificate given in the options.
@@ -90,10 +95,10 @@ def open_signer(
         TokenUnavailableError: the token is not available now.
     """
     from axis.ledger.tokenuri import parse_token_uri
-    from axis.trust.certificates import read_one
+    from axis.trust.certificates import parse_leaf_certificate
     from axis.trust.keys import has_certificate, load_key
-    from axis.trust.sign import signer_of
-    from axis.trust.token import open_token_key, signer_of_token
+    from axis.trust.sign import create_signer
+    from axis.trust.token import create_token_signer, open_token_key
 
     source = cert
     if source is None and isinstance(key, Path) and has_certificate(key):
@@ -101,11 +106,11 @@ def open_signer(
     if source is None:
         message = translate("the certificate of this key is missing: give --certificate")
         raise click.UsageError(message)
-    certificate = read_one(read_file(source), source=str(source), password=password)
+    certificate = parse_leaf_certificate(read_file(source), source=str(source), password=password)
     if isinstance(key, Path):
-        return signer_of(load_key(key, password=password), certificate, pss=pss)
+        return create_signer(load_key(key, password=password), certificate, pss=pss)
     if pss:
         raise click.UsageError("--pss needs a key in a file")
     uri = parse_token_uri(key)
     opened = open_token_key(uri.module, token=uri.token, label=uri.label, pin_file=uri.pin_file)
-    return signer_of_token(opened, certificate)
+    return create_token_signer(opened, certificate)

@@ -10,37 +10,43 @@ from typing import TYPE_CHECKING, Final
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
-    from axis.commands.support.session import Session
+    from axis.commands.support.session import CommandSession
 
 #: Maps an error code to the error field that holds the user's input.
-_OFFICES: Final[Mapping[str, str]] = {
+_OFFICE_ERROR_FIELDS: Final[Mapping[str, str]] = {
     "office.unknown": "code",
     "recipient.unknown": "code",
     "report.office-unknown": "office",
 }
-_SYSTEMS: Final[Mapping[str, str]] = {"system.unknown": "system_id"}
-_MOST: Final = 5
+_SYSTEM_ERROR_FIELDS: Final[Mapping[str, str]] = {"system.unknown": "system_id"}
+_MAX_SUGGESTIONS: Final = 5
 
 
-def say_alike(session: Session, error: AxisError) -> None:
+def print_suggestions(session: CommandSession, error: AxisError) -> None:
     """Suggest the offices or systems whose names contain the unknown input."""
-    is_system = error.code in _SYSTEMS
-    fact = (_SYSTEMS if is_system else _OFFICES).get(error.code)
+    is_system = error.code in _SYSTEM_ERROR_FIELDS
+    fact = (_SYSTEM_ERROR_FIELDS if is_system else _OFFICE_ERROR_FIELDS).get(error.code)
     text = str(error.facts.get(fact) or "") if fact else ""
     if not text:
         return
-    from axis.commands.support.output import say
-    from axis.directory.search import NameIndex
-    from axis.formats.spelling import fold
-    from axis.services.offices.queries import current_directory
+    from axis.commands.support.output import print_message
+    from axis.directory.search import OfficeNameIndex
+    from axis.formats.spelling import fold_diacritics
+    from axis.services.offices.queries import load_current_directory
 
     with suppress(AxisError):  # do not hide the original error
-        directory = current_directory(session.engine)
+        directory = load_current_directory(session.engine)
         if is_system:
-            names = {key: system.name for key, system in directory.systems().items()}
-            found = [(key, name) for key, name in names.items() if fold(text) in fold(name)]
+            names = {key: system.name for key, system in directory.get_systems().items()}
+            found = [
+                (key, name)
+                for key, name in names.items()
+                if fold_diacritics(text) in fold_diacritics(name)
+            ]
         else:
-            offices = NameIndex(directory).search(text, datetime.now(UTC), limit=_MOST)
+            offices = OfficeNameIndex(directory).search(
+                text, datetime.now(UTC), limit=_MAX_SUGGESTIONS
+            )
             found = [(office.code, office.name) for office in offices]
-        for key, name in found[:_MOST]:
-            say("did you mean {key} ({name})?", key=key, name=name)
+        for key, name in found[:_MAX_SUGGESTIONS]:
+            print_message("did you mean {key} ({name})?", key=key, name=name)

@@ -4,12 +4,23 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.office.directory import by_option
+from axis.commands.office.directory import recorded_by_option
 from axis.commands.support.language import translate
-from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.support.selection import known_system
-from axis.commands.support.session import Session
-from axis.commands.system.credentials import instant_now, scope_option, scopes_of, term_row
+from axis.commands.support.output import (
+    add_output_format_options,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.selection import validate_system_option
+from axis.commands.support.session import CommandSession
+from axis.commands.system.credentials import (
+    build_validity_columns,
+    get_utc_now,
+    parse_scopes,
+    scope_option,
+)
 
 
 @click.command
@@ -17,11 +28,11 @@ from axis.commands.system.credentials import instant_now, scope_option, scopes_o
 @click.argument("digest", metavar="SHA256")
 @scope_option
 @click.option("--days", type=click.IntRange(min=1), help="How long; default: as it is valid.")
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def bind(
-    session: Session,
+    session: CommandSession,
     system_id: str,
     digest: str,
     scope_words: tuple[str, ...],
@@ -44,23 +55,23 @@ def bind(
         session.engine,
         system_id,
         digest,
-        scopes=scopes_of(scope_words),
+        scopes=parse_scopes(scope_words),
         days=days,
         by=recorded_by,
-        now=instant_now(),
+        now=get_utc_now(),
     )
     if as_json:
-        show_object({"sha256": sha256, "system_id": system_id, "changed": changed})
+        print_json_object({"sha256": sha256, "system_id": system_id, "changed": changed})
     else:
         done = translate("is bound to") if changed else translate("was bound before to")
-        say(f"{sha256.hex()[:12]} {done} {system_id}")
+        print_message(f"{sha256.hex()[:12]} {done} {system_id}")
 
 
 @click.command("list")
-@click.argument("system_id", metavar="SYSTEM", required=False, callback=known_system)
-@rows_option
+@click.argument("system_id", metavar="SYSTEM", required=False, callback=validate_system_option)
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, system_id: str | None, as_json: bool) -> None:
+def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None:
     """List the certificates that speak for systems.
 
     \b
@@ -75,13 +86,13 @@ def list_(session: Session, system_id: str | None, as_json: bool) -> None:
             "sha256": certificate.sha256,
             "system_id": certificate.system_id,
             "scopes": " ".join(sorted(certificate.scopes)),
-            **term_row(certificate.term),
+            **build_validity_columns(certificate.term),
             "created_by": certificate.created_by,
         }
         for certificate in list_client_certificates(session.engine, system_id)
     ]
     columns = ("sha256", "system_id", "scopes", "state", "expires_at")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
 
 
 @click.command
@@ -89,7 +100,7 @@ def list_(session: Session, system_id: str | None, as_json: bool) -> None:
 @click.argument("digest", metavar="SHA256")
 @json_option
 @click.pass_obj
-def release(session: Session, system_id: str, digest: str, as_json: bool) -> None:
+def release(session: CommandSession, system_id: str, digest: str, as_json: bool) -> None:
     """End what a certificate says for SYSTEM; its offices may still sign with it.
 
     \b
@@ -99,11 +110,11 @@ def release(session: Session, system_id: str, digest: str, as_json: bool) -> Non
     """
     from axis.services.systems.credentials import release_client_certificate
 
-    sha256, changed = release_client_certificate(session.engine, system_id, digest, instant_now())
+    sha256, changed = release_client_certificate(session.engine, system_id, digest, get_utc_now())
     if as_json:
-        show_object({"sha256": sha256, "system_id": system_id, "changed": changed})
+        print_json_object({"sha256": sha256, "system_id": system_id, "changed": changed})
     else:
-        say(
+        print_message(
             "{sha256}: {how}",
             sha256=sha256.hex()[:12],
             how=translate("released") if changed else translate("was not bound"),

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 if TYPE_CHECKING:
-    from axis.trust.access.values import Scope, Term
+    from axis.trust.access.values import AccessScope, CredentialValidity
 
 scope_option = click.option(
     "--scope",
@@ -26,24 +26,24 @@ rotate_option = click.option(
 note_option = click.option("--note", default="", help="What it is for, for people.")
 
 
-def scopes_of(words: Sequence[str]) -> frozenset[Scope]:
+def parse_scopes(words: Sequence[str]) -> frozenset[AccessScope]:
     """Parse scope names, or return the default scopes if none is given."""
-    from axis.trust.access.values import ALL_SCOPES, Scope
+    from axis.trust.access.values import DEFAULT_SCOPES, AccessScope
 
-    return frozenset(Scope(word) for word in words) or ALL_SCOPES
+    return frozenset(AccessScope(word) for word in words) or DEFAULT_SCOPES
 
 
-def instant_now() -> datetime:
+def get_utc_now() -> datetime:
     """Return the current time in UTC."""
     return datetime.now(UTC)
 
 
-def term_row(term: Term) -> dict[str, object]:
+def build_validity_columns(term: CredentialValidity) -> dict[str, object]:
     """Return the validity period and state of a credential as table columns.
 
     The state is active, expired or revoked.
     """
-    now = instant_now()
+    now = get_utc_now()
     state = "active"
     if not term.holds(now):
         state = "revoked" if term.revoked_at is not None and term.revoked_at <= now else "expired"

@@ -6,15 +6,15 @@ from datetime import UTC, datetime
 
 import click
 
-from axis.commands.support.ledger_files import show_fields
-from axis.commands.support.output import json_option, rows_option, show_rows
-from axis.commands.support.session import Session
+from axis.commands.support.ledger_files import print_fields
+from axis.commands.support.output import add_output_format_options, json_option, print_rows
+from axis.commands.support.session import CommandSession
 
 
 @click.command("list")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, as_json: bool) -> None:
+def list_(session: CommandSession, as_json: bool) -> None:
     """List the systems, how many offices each acts for now, and when each called last.
 
     \b
@@ -24,7 +24,7 @@ def list_(session: Session, as_json: bool) -> None:
     """
     from axis.services.systems.registry import list_systems
 
-    show_rows(
+    print_rows(
         [
             {
                 "system_id": status.system.system_id,
@@ -46,7 +46,7 @@ def list_(session: Session, as_json: bool) -> None:
 @click.argument("system_id")
 @json_option
 @click.pass_obj
-def show(session: Session, system_id: str, as_json: bool) -> None:
+def show(session: CommandSession, system_id: str, as_json: bool) -> None:
     """Show a system: for whom it acts, when it called last, what waits for it.
 
     \b
@@ -59,7 +59,7 @@ def show(session: Session, system_id: str, as_json: bool) -> None:
     status, offices = describe_system(session.engine, system_id, datetime.now(UTC))
     system, call = status.system, status.called
     names = [f"{office.code} {office.name}".strip() for office in offices]
-    show_fields(
+    print_fields(
         {
             "system_id": system.system_id,
             "name": system.name,

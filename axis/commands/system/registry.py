@@ -7,27 +7,29 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.office.directory import by_option, instant_of
+from axis.commands.office.directory import parse_time_option, recorded_by_option
 from axis.commands.support.language import translate
-from axis.commands.support.output import json_option, say, show_object
-from axis.commands.support.session import Session
+from axis.commands.support.output import json_option, print_json_object, print_message
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
-    from axis.directory.systems import SystemPlan
+    from axis.directory.systems import SystemChangePlan
 
-_RECEIVES_BY = click.Choice(["poll", "amqp", "webhook"])
+_DELIVERY_METHOD_CHOICES = click.Choice(["poll", "amqp", "webhook"])
 
 
 @click.command
 @click.argument("system_id")
 @click.option("--name", default="", help="What people call it.")
-@click.option("--receives-by", type=_RECEIVES_BY, default="poll", help="How it gets deliveries.")
+@click.option(
+    "--receives-by", type=_DELIVERY_METHOD_CHOICES, default="poll", help="How it gets deliveries."
+)
 @click.option("--not-connected", is_flag=True, help="Hold its deliveries until it connects.")
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def add(
-    session: Session,
+    session: CommandSession,
     system_id: str,
     name: str,
     receives_by: str,
@@ -42,34 +44,34 @@ def add(
       axis system add vpubnd-h49 --name "eOffice tỉnh Quảng Ninh" --receives-by amqp
       axis system add vpcp --json
     """
-    from axis.directory.values import ReceivesBy
+    from axis.directory.values import ReceiveMethod
     from axis.services.systems.registry import add_system
 
     planned, version = add_system(
         session.engine,
         system_id,
         name=name,
-        receives_by=ReceivesBy(receives_by),
+        receives_by=ReceiveMethod(receives_by),
         connected=not not_connected,
         by=recorded_by,
         now=datetime.now(UTC),
     )
-    _show_change(planned, version, as_json=as_json)
+    _print_change_result(planned, version, as_json=as_json)
 
 
 @click.command("set")
 @click.argument("system_id")
 @click.option("--name", help="What people call it.")
-@click.option("--receives-by", type=_RECEIVES_BY, help="How it gets deliveries.")
+@click.option("--receives-by", type=_DELIVERY_METHOD_CHOICES, help="How it gets deliveries.")
 @click.option(
     "--state", type=click.Choice(["active", "suspended", "closed"]), help="May it send and receive?"
 )
 @click.option("--connected/--not-connected", default=None, help="Whether deliveries are offered.")
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def set_(
-    session: Session,
+    session: CommandSession,
     system_id: str,
     name: str | None,
     receives_by: str | None,
@@ -85,20 +87,20 @@ def set_(
       axis system set vpubnd-h49 --connected
       axis system set vpubnd-h49 --state suspended
     """
-    from axis.directory.values import ReceivesBy, SystemState
-    from axis.services.systems.registry import set_system
+    from axis.directory.values import ReceiveMethod, SystemState
+    from axis.services.systems.registry import update_system
 
-    planned, version = set_system(
+    planned, version = update_system(
         session.engine,
         system_id,
         name=name,
-        receives_by=ReceivesBy(receives_by) if receives_by else None,
+        receives_by=ReceiveMethod(receives_by) if receives_by else None,
         state=SystemState(state) if state else None,
         connected=connected,
         by=recorded_by,
         now=datetime.now(UTC),
     )
-    _show_change(planned, version, as_json=as_json)
+    _print_change_result(planned, version, as_json=as_json)
 
 
 @click.command
@@ -106,11 +108,11 @@ def set_(
 @click.argument("codes", nargs=-1, required=True)
 @click.option("--below", is_flag=True, help="And for all offices under the named ones.")
 @click.option("--from", "from_text", metavar="DAY", help="From when on; default: since ever.")
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def assign(
-    session: Session,
+    session: CommandSession,
     system_id: str,
     codes: tuple[str, ...],
     below: bool,
@@ -134,25 +136,25 @@ def assign(
         session.engine,
         system_id,
         codes,
-        start=instant_of(from_text) if from_text else None,
+        start=parse_time_option(from_text) if from_text else None,
         below=below,
         by=recorded_by,
         now=datetime.now(UTC),
     )
-    _show_change(planned, version, as_json=as_json)
+    _print_change_result(planned, version, as_json=as_json)
     if not as_json:
-        say("offices assigned: {count}", count=planned.facts["offices"])
+        print_message("offices assigned: {count}", count=planned.facts["offices"])
     for code in planned.childless:
-        say(
+        print_message(
             "no office is recorded below {code}; name the offices by their codes, "
             "or set their parent with: axis office move",
             code=code,
         )
 
 
-def _show_change(planned: SystemPlan, version: int, *, as_json: bool) -> None:
+def _print_change_result(planned: SystemChangePlan, version: int, *, as_json: bool) -> None:
     if as_json:
-        show_object({**planned.facts, "changed": bool(planned.change), "version": version})
+        print_json_object({**planned.facts, "changed": bool(planned.change), "version": version})
     else:
         done = translate("recorded") if planned.change else translate("no change")
-        say("{done}; directory version {version}", done=done, version=version)
+        print_message("{done}; directory version {version}", done=done, version=version)

@@ -6,12 +6,23 @@ from pathlib import Path
 
 import click
 
-from axis.commands.office.directory import by_option
+from axis.commands.office.directory import recorded_by_option
 from axis.commands.support.language import translate
-from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.support.selection import SECRET, known_system
-from axis.commands.support.session import Session
-from axis.commands.system.credentials import instant_now, note_option, rotate_option, term_row
+from axis.commands.support.output import (
+    add_output_format_options,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.selection import SECRET_ID_TYPE, validate_system_option
+from axis.commands.support.session import CommandSession
+from axis.commands.system.credentials import (
+    build_validity_columns,
+    get_utc_now,
+    note_option,
+    rotate_option,
+)
 
 
 @click.command
@@ -26,11 +37,11 @@ from axis.commands.system.credentials import instant_now, note_option, rotate_op
 @click.option("--days", type=click.IntRange(min=1), help="How long it counts; default: no end.")
 @rotate_option
 @note_option
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def new(
-    session: Session,
+    session: CommandSession,
     system_id: str,
     source: Path | None,
     days: int | None,
@@ -51,10 +62,10 @@ def new(
     import secrets
 
     from axis.formats.decoding import read_secret
-    from axis.services.systems.credentials import add_secret
+    from axis.services.systems.credentials import add_shared_secret
 
     secret = read_secret(source) if source else secrets.token_hex(32).encode()
-    record = add_secret(
+    record = add_shared_secret(
         session.engine,
         session.settings,
         system_id,
@@ -63,11 +74,11 @@ def new(
         rotate=rotate,
         note=note,
         by=recorded_by,
-        now=instant_now(),
+        now=get_utc_now(),
     )
     shown = None if source else secret.decode()
     if as_json:
-        show_object(
+        print_json_object(
             {
                 "id": record.id,
                 "system_id": system_id,
@@ -78,14 +89,16 @@ def new(
         return
     if shown is not None:
         click.echo(shown)
-    say("secret {secret_id} is recorded, encrypted; it is not shown again", secret_id=record.id)
+    print_message(
+        "secret {secret_id} is recorded, encrypted; it is not shown again", secret_id=record.id
+    )
 
 
 @click.command("list")
-@click.argument("system_id", metavar="SYSTEM", required=False, callback=known_system)
-@rows_option
+@click.argument("system_id", metavar="SYSTEM", required=False, callback=validate_system_option)
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, system_id: str | None, as_json: bool) -> None:
+def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None:
     """List shared secrets and how long they count; never the secrets themselves.
 
     \b
@@ -99,20 +112,20 @@ def list_(session: Session, system_id: str | None, as_json: bool) -> None:
         {
             "id": secret.id,
             "system_id": secret.system_id,
-            **term_row(secret.term),
+            **build_validity_columns(secret.term),
             "note": secret.note,
             "created_by": secret.created_by,
         }
         for secret in list_secrets(session.engine, system_id)
     ]
-    show_rows(rows, as_json=as_json, columns=("id", "system_id", "state", "expires_at", "note"))
+    print_rows(rows, as_json=as_json, columns=("id", "system_id", "state", "expires_at", "note"))
 
 
 @click.command
-@click.argument("secret_id", metavar="SECRET", type=SECRET)
+@click.argument("secret_id", metavar="SECRET", type=SECRET_ID_TYPE)
 @json_option
 @click.pass_obj
-def revoke(session: Session, secret_id: str, as_json: bool) -> None:
+def revoke(session: CommandSession, secret_id: str, as_json: bool) -> None:
     """End a shared secret now, by the id that ``list`` shows; the doors know within a second.
 
     \b
@@ -122,11 +135,11 @@ def revoke(session: Session, secret_id: str, as_json: bool) -> None:
     """
     from axis.services.systems.credentials import revoke_secret
 
-    changed = revoke_secret(session.engine, secret_id, instant_now())
+    changed = revoke_secret(session.engine, secret_id, get_utc_now())
     if as_json:
-        show_object({"id": secret_id, "changed": changed})
+        print_json_object({"id": secret_id, "changed": changed})
     else:
-        say(
+        print_message(
             "{secret_id}: {how}",
             secret_id=secret_id,
             how=translate("revoked") if changed else translate("had ended before"),

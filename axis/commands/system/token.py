@@ -4,18 +4,24 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.office.directory import by_option
+from axis.commands.office.directory import recorded_by_option
 from axis.commands.support.language import translate
-from axis.commands.support.output import json_option, rows_option, say, show_object, show_rows
-from axis.commands.support.selection import TOKEN, known_system
-from axis.commands.support.session import Session
+from axis.commands.support.output import (
+    add_output_format_options,
+    json_option,
+    print_json_object,
+    print_message,
+    print_rows,
+)
+from axis.commands.support.selection import TOKEN_ID_TYPE, validate_system_option
+from axis.commands.support.session import CommandSession
 from axis.commands.system.credentials import (
-    instant_now,
+    build_validity_columns,
+    get_utc_now,
     note_option,
+    parse_scopes,
     rotate_option,
     scope_option,
-    scopes_of,
-    term_row,
 )
 
 
@@ -27,11 +33,11 @@ from axis.commands.system.credentials import (
 )
 @rotate_option
 @note_option
-@by_option
+@recorded_by_option
 @json_option
 @click.pass_obj
 def new(
-    session: Session,
+    session: CommandSession,
     system_id: str,
     scope_words: tuple[str, ...],
     days: int | None,
@@ -53,15 +59,15 @@ def new(
         session.engine,
         session.settings,
         system_id,
-        scopes=scopes_of(scope_words),
+        scopes=parse_scopes(scope_words),
         days=days,
         rotate=rotate,
         note=note,
         by=recorded_by,
-        now=instant_now(),
+        now=get_utc_now(),
     )
     if as_json:
-        show_object(
+        print_json_object(
             {
                 "id": token.id,
                 "system_id": system_id,
@@ -72,23 +78,23 @@ def new(
         )
         return
     click.echo(text)
-    say(
+    print_message(
         "token {id} counts until {expires_at}; it is not shown again",
         id=token.id,
         expires_at=token.term.expires_at,
     )
     if rotate:
-        say(
+        print_message(
             "the tokens before end in {overlap_days} days at the latest",
             overlap_days=session.settings.access.overlap_days,
         )
 
 
 @click.command("list")
-@click.argument("system_id", metavar="SYSTEM", required=False, callback=known_system)
-@rows_option
+@click.argument("system_id", metavar="SYSTEM", required=False, callback=validate_system_option)
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, system_id: str | None, as_json: bool) -> None:
+def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None:
     """List tokens with what they are for and how long they count; never the tokens themselves.
 
     \b
@@ -103,21 +109,21 @@ def list_(session: Session, system_id: str | None, as_json: bool) -> None:
             "id": token.id,
             "system_id": token.system_id,
             "scopes": " ".join(sorted(token.scopes)),
-            **term_row(token.term),
+            **build_validity_columns(token.term),
             "note": token.note,
             "created_by": token.created_by,
         }
         for token in list_tokens(session.engine, system_id)
     ]
     columns = ("id", "system_id", "scopes", "state", "expires_at", "note")
-    show_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns)
 
 
 @click.command
-@click.argument("token_id", metavar="TOKEN", type=TOKEN)
+@click.argument("token_id", metavar="TOKEN", type=TOKEN_ID_TYPE)
 @json_option
 @click.pass_obj
-def revoke(session: Session, token_id: str, as_json: bool) -> None:
+def revoke(session: CommandSession, token_id: str, as_json: bool) -> None:
     """End a token now, by the id that ``list`` shows; the doors know within a second.
 
     \b
@@ -127,11 +133,11 @@ def revoke(session: Session, token_id: str, as_json: bool) -> None:
     """
     from axis.services.systems.credentials import revoke_token
 
-    changed = revoke_token(session.engine, token_id, instant_now())
+    changed = revoke_token(session.engine, token_id, get_utc_now())
     if as_json:
-        show_object({"id": token_id, "changed": changed})
+        print_json_object({"id": token_id, "changed": changed})
     else:
-        say(
+        print_message(
             "{token_id}: {how}",
             token_id=token_id,
             how=translate("revoked") if changed else translate("had ended before"),

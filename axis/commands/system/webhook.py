@@ -6,23 +6,25 @@ from uuid import UUID
 
 import click
 
-from axis.commands.office.directory import by_option, instant_of
-from axis.commands.support.authorization import SECRET_URL
+from axis.commands.office.directory import parse_time_option, recorded_by_option
+from axis.commands.support.authorization import SECRET_URL_TYPE
 from axis.commands.support.language import translate
-from axis.commands.support.output import json_option, say, show_line, show_object
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.selection import DELIVERY, known_system
-from axis.commands.support.session import Session
-from axis.commands.system.credentials import instant_now
+from axis.commands.support.output import json_option, print_json_object, print_line, print_message
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.selection import DELIVERY_ID_TYPE, validate_system_option
+from axis.commands.support.session import CommandSession
+from axis.commands.system.credentials import get_utc_now
 
 
 @click.command("set")
-@click.argument("system_id", metavar="SYSTEM", callback=known_system)
-@click.argument("url", type=SECRET_URL)
-@by_option
+@click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
+@click.argument("url", type=SECRET_URL_TYPE)
+@recorded_by_option
 @json_option
 @click.pass_obj
-def set_(session: Session, system_id: str, url: str, recorded_by: str, as_json: bool) -> None:
+def set_(
+    session: CommandSession, system_id: str, url: str, recorded_by: str, as_json: bool
+) -> None:
     """Tell SYSTEM at this https address of what waits for it; the courier begins within a second.
 
     \b
@@ -31,17 +33,21 @@ def set_(session: Session, system_id: str, url: str, recorded_by: str, as_json: 
       axis system webhook set vpubnd-h49 https://eoffice.h49.example/axis --json
     """
     from axis.services.systems.webhooks.endpoints import set_webhook
-    from axis.services.systems.webhooks.keys import make_courier_key, public_pem, read_courier_key
+    from axis.services.systems.webhooks.keys import (
+        create_webhook_key,
+        encode_public_key_pem,
+        read_webhook_key,
+    )
 
-    set_webhook(session.engine, system_id, url, by=recorded_by, now=instant_now())
+    set_webhook(session.engine, system_id, url, by=recorded_by, now=get_utc_now())
     path = session.settings.path(session.settings.courier.key)
     if not path.exists():
-        make_courier_key(path)
-    public = public_pem(read_courier_key(path).public_key())
+        create_webhook_key(path)
+    public = encode_public_key_pem(read_webhook_key(path).public_key())
     if as_json:
-        show_object({"system_id": system_id, "url": url, "public_key": public})
+        print_json_object({"system_id": system_id, "url": url, "public_key": public})
     else:
-        say(
+        print_message(
             "{system_id}: {url}; give the system this key to verify notices with:",
             system_id=system_id,
             url=url,
@@ -50,10 +56,10 @@ def set_(session: Session, system_id: str, url: str, recorded_by: str, as_json: 
 
 
 @click.command
-@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
 @json_option
 @click.pass_obj
-def show(session: Session, system_id: str, as_json: bool) -> None:
+def show(session: CommandSession, system_id: str, as_json: bool) -> None:
     """Show a webhook, the key that its notices are signed with, and how the endpoint takes them.
 
     \b
@@ -61,13 +67,13 @@ def show(session: Session, system_id: str, as_json: bool) -> None:
       axis system webhook show vpubnd-h49
       axis system webhook show vpubnd-h49 --json
     """
-    from axis.services.systems.webhooks.endpoints import show_webhook
-    from axis.services.systems.webhooks.keys import public_pem, read_courier_key
-    from axis.services.systems.webhooks.notice import key_id_of
+    from axis.services.systems.webhooks.endpoints import get_webhook_status
+    from axis.services.systems.webhooks.keys import encode_public_key_pem, read_webhook_key
+    from axis.services.systems.webhooks.notice import compute_webhook_key_id
 
     settings = session.settings
-    key = read_courier_key(settings.path(settings.courier.key)).public_key()
-    webhook, pushes, health = show_webhook(session.engine, system_id)
+    key = read_webhook_key(settings.path(settings.courier.key)).public_key()
+    webhook, pushes, health = get_webhook_status(session.engine, system_id)
     row = {
         "system_id": system_id,
         "url": webhook.url,
@@ -79,21 +85,21 @@ def show(session: Session, system_id: str, as_json: bool) -> None:
         "answer": pushes.answer,
         "failures": health.failures if health else 0,
         "next_try_at": health.next_try_at if health else None,
-        "key_id": key_id_of(key.public_bytes_raw()),
-        "public_key": public_pem(key),
+        "key_id": compute_webhook_key_id(key.public_bytes_raw()),
+        "public_key": encode_public_key_pem(key),
     }
     if as_json:
-        show_object(row)
+        print_json_object(row)
         return
     for name, value in row.items():
-        show_line(f"{name}: {value if value is not None else ''}")
+        print_line(f"{name}: {value if value is not None else ''}")
 
 
 @click.command
-@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
 @json_option
 @click.pass_obj
-def test(session: Session, system_id: str, as_json: bool) -> None:
+def test(session: CommandSession, system_id: str, as_json: bool) -> None:
     """Push a notice without deliveries, signed like all others, and show what comes back.
 
     \b
@@ -104,31 +110,33 @@ def test(session: Session, system_id: str, as_json: bool) -> None:
     import asyncio
 
     from axis.services.systems.webhooks.endpoints import find_webhook
-    from axis.workers.webhooks.process import push_test
+    from axis.workers.webhooks.process import send_test_notification
 
     webhook = find_webhook(session.engine, system_id)
-    status = asyncio.run(push_test(session.engine, session.settings, webhook))
+    status = asyncio.run(send_test_notification(session.engine, session.settings, webhook))
     if as_json:
-        show_object({"system_id": system_id, "url": webhook.url, "status": status})
+        print_json_object({"system_id": system_id, "url": webhook.url, "status": status})
     else:
-        say("{url}: HTTP {status}", url=webhook.url, status=status)
+        print_message("{url}: HTTP {status}", url=webhook.url, status=status)
 
 
 @click.command
-@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
 @click.option(
     "--from",
     "since",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--since"],
     metavar="TIME",
     help="Only what was routed from then on.",
 )
-@click.option("--delivery", "ids", type=DELIVERY, multiple=True, help="Only this; again for more.")
+@click.option(
+    "--delivery", "ids", type=DELIVERY_ID_TYPE, multiple=True, help="Only this; again for more."
+)
 @json_option
 @click.pass_obj
 def replay(
-    session: Session, system_id: str, since: str | None, ids: tuple[UUID, ...], as_json: bool
+    session: CommandSession, system_id: str, since: str | None, ids: tuple[UUID, ...], as_json: bool
 ) -> None:
     """Tell SYSTEM again of everything that it has not confirmed.
 
@@ -142,21 +150,23 @@ def replay(
     count = repeat_notifications(
         session.engine,
         system_id,
-        since=instant_of(since) if since else None,
+        since=parse_time_option(since) if since else None,
         delivery_ids=ids,
-        now=instant_now(),
+        now=get_utc_now(),
     )
     if as_json:
-        show_object({"system_id": system_id, "deliveries": count})
+        print_json_object({"system_id": system_id, "deliveries": count})
     else:
-        say("{system_id} is told again of {count} deliveries", system_id=system_id, count=count)
+        print_message(
+            "{system_id} is told again of {count} deliveries", system_id=system_id, count=count
+        )
 
 
 @click.command
-@click.argument("system_id", metavar="SYSTEM", callback=known_system)
+@click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
 @json_option
 @click.pass_obj
-def remove(session: Session, system_id: str, as_json: bool) -> None:
+def remove(session: CommandSession, system_id: str, as_json: bool) -> None:
     """Tell SYSTEM no more; its deliveries wait in its mailbox as ever.
 
     \b
@@ -168,9 +178,9 @@ def remove(session: Session, system_id: str, as_json: bool) -> None:
 
     removed = remove_webhook(session.engine, system_id)
     if as_json:
-        show_object({"system_id": system_id, "removed": removed})
+        print_json_object({"system_id": system_id, "removed": removed})
     else:
-        say(
+        print_message(
             "{system_id}: {how}",
             system_id=system_id,
             how=translate("removed") if removed else translate("there was no webhook"),

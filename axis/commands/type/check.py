@@ -9,8 +9,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from axis.commands.support.output import instant, json_option, say, show_object
-from axis.commands.support.session import Session
+from axis.commands.support.output import (
+    format_utc_timestamp,
+    json_option,
+    print_json_object,
+    print_message,
+)
+from axis.commands.support.session import CommandSession
 from axis.formats.bounded import read_package
 
 if TYPE_CHECKING:
@@ -18,12 +23,12 @@ if TYPE_CHECKING:
 
     from axis.errors import Refusal
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 @click.command
 @click.argument("what", metavar="FOLDER|TYPE/VERSION")
-@click.argument("payloads", metavar="[PAYLOAD]…", nargs=-1, type=_FILE)
+@click.argument("payloads", metavar="[PAYLOAD]…", nargs=-1, type=_EXISTING_FILE_TYPE)
 @json_option
 @click.pass_context
 def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json: bool) -> None:
@@ -37,23 +42,23 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
       axis type test xsd/dossier/1
       axis type test dossier/1 submission.xml --json
     """
-    from axis.commands.support.ledger_files import progress_bar
-    from axis.envelope.limits import DEFAULT
-    from axis.envelope.types.check import diagnose, read_payload
-    from axis.envelope.types.folder import files_of
+    from axis.commands.support.ledger_files import show_progress_bar
+    from axis.envelope.limits import DEFAULT_LIMITS
+    from axis.envelope.types.check import diagnose_payload, read_payload
+    from axis.envelope.types.folder import read_type_files
     from axis.errors import AxisError
-    from axis.services.message_types.registry import check_type, find_type
+    from axis.services.message_types.registry import check_message_type, find_message_type
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     folder = Path(what)
     if folder.is_dir():
         name, version = folder.resolve().parent.name, folder.resolve().name
-        files: Mapping[str, bytes] = files_of(folder)
+        files: Mapping[str, bytes] = read_type_files(folder)
     else:
-        added = find_type(session.engine, what)
+        added = find_message_type(session.engine, what)
         name, version, files = added.rules.type, added.rules.version, added.files
-    with problems_shown(session.lang, as_json=as_json), progress_bar("type") as progress:
-        type_rules = check_type(
+    with report_type_problems(session.lang, as_json=as_json), show_progress_bar("type") as progress:
+        type_rules = check_message_type(
             session.engine,
             session.settings,
             files,
@@ -62,19 +67,19 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
             progress=progress,
         )
     if not payloads:
-        say("{type} has no problem", type=f"{name}/{version}")
+        print_message("{type} has no problem", type=f"{name}/{version}")
     bad = False
     for path in payloads:
         try:
-            payload = read_package(path, DEFAULT.package_bytes)
+            payload = read_package(path, DEFAULT_LIMITS.package_bytes)
             message = read_payload(type_rules, payload)
         except AxisError as error:
             bad = True
-            show_problems([error.refusal], session.lang, as_json=as_json)
+            print_type_problems([error.refusal], session.lang, as_json=as_json)
             continue
-        faults = diagnose(type_rules, payload)
+        faults = diagnose_payload(type_rules, payload)
         bad = bad or bool(faults)
-        show_object(
+        print_json_object(
             {
                 "file": path.name,
                 "sender": message.sender.organ_id,
@@ -84,7 +89,7 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
                 "subject": message.title,
                 "step": message.step,
                 "revision": message.revision,
-                "due_at": instant(message.due_at) if message.due_at else None,
+                "due_at": format_utc_timestamp(message.due_at) if message.due_at else None,
                 "stories": [f"{kind} {key}" for kind, key in sorted(message.stories)],
                 "facts": dict(message.facts),
                 "diagnosis": faults,
@@ -95,7 +100,7 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
 
 
 @contextmanager
-def problems_shown(lang: str, *, as_json: bool) -> Iterator[None]:
+def report_type_problems(lang: str, *, as_json: bool) -> Iterator[None]:
     """Print all problems if the enclosed block rejects a message type.
 
     Raises:
@@ -106,16 +111,16 @@ def problems_shown(lang: str, *, as_json: bool) -> Iterator[None]:
     try:
         yield
     except TypeRefusedError as error:
-        show_problems(error.problems, lang, as_json=as_json)
+        print_type_problems(error.problems, lang, as_json=as_json)
         raise
 
 
-def show_problems(problems: Sequence[Refusal], lang: str, *, as_json: bool) -> None:
+def print_type_problems(problems: Sequence[Refusal], lang: str, *, as_json: bool) -> None:
     """Print a message type's problems as JSON Lines on stdout, or as text on stderr."""
     chosen: Any = "vi" if lang == "vi" else "en"
     for problem in problems:
         text = problem.text(chosen)
         if as_json:
-            show_object({"code": problem.code, "text": text, "facts": dict(problem.facts)})
+            print_json_object({"code": problem.code, "text": text, "facts": dict(problem.facts)})
         else:
-            say("{code}: {text}", code=problem.code, text=text)
+            print_message("{code}: {text}", code=problem.code, text=text)

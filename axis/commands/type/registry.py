@@ -8,31 +8,31 @@ from typing import TYPE_CHECKING
 import click
 
 from axis.commands.support.output import (
-    instant,
+    add_output_format_options,
+    format_utc_timestamp,
     json_option,
-    rows_option,
-    say,
-    show_object,
-    show_rows,
-    tell,
+    print_json_object,
+    print_message,
+    print_result,
+    print_rows,
 )
-from axis.commands.support.session import Session
+from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from axis.envelope.types.rules import Rules
-    from axis.services.message_types.registry import ListedType
+    from axis.envelope.types.rules import MessageTypeRules
+    from axis.services.message_types.registry import MessageTypeSummary
 
-_FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_EXISTING_FOLDER_TYPE = click.Path(exists=True, file_okay=False, path_type=Path)
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 _COLUMNS = ("type", "version", "state", "name", "messages", "takers")
 
 
 @click.command("list")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def list_(session: Session, as_json: bool) -> None:
+def list_(session: CommandSession, as_json: bool) -> None:
     """List the message types with their versions, states and takers.
 
     \b
@@ -40,26 +40,26 @@ def list_(session: Session, as_json: bool) -> None:
       axis type list
       axis type list --json
     """
-    from axis.services.message_types.registry import list_types
+    from axis.services.message_types.registry import list_message_types
 
     rows = [
-        _row(listed.rules, session.lang)
+        _build_type_row(listed.rules, session.lang)
         | {
             "state": listed.state,
             "messages": listed.messages,
             "takers": "all" if listed.takers is None else len(listed.takers),
         }
-        | _instants(listed)
-        for listed in list_types(session.engine)
+        | _format_timestamps(listed)
+        for listed in list_message_types(session.engine)
     ]
-    show_rows(rows, as_json=as_json, columns=_COLUMNS)
+    print_rows(rows, as_json=as_json, columns=_COLUMNS)
 
 
 @click.command
 @click.argument("type_id", metavar="TYPE[/VERSION]")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def show(session: Session, type_id: str, as_json: bool) -> None:
+def show(session: CommandSession, type_id: str, as_json: bool) -> None:
     """Show what a type says: where things stand, who sends and takes it, limits and deadline.
 
     Without a version, the newest that was added.
@@ -71,14 +71,14 @@ def show(session: Session, type_id: str, as_json: bool) -> None:
     """
     import msgspec
 
-    from axis.services.message_types.registry import show_type
+    from axis.services.message_types.registry import describe_message_type
 
-    shown = show_type(session.engine, type_id)
+    shown = describe_message_type(session.engine, type_id)
     rules = shown.rules
     lang = "vi" if session.lang == "vi" else "en"
     deadline = rules.deadline
     facts: dict[str, object] = {
-        **_row(rules, session.lang),
+        **_build_type_row(rules, session.lang),
         "about": getattr(rules.about, lang),
         "state": shown.state,
         "namespace": rules.namespace,
@@ -103,17 +103,17 @@ def show(session: Session, type_id: str, as_json: bool) -> None:
         "league": msgspec.to_builtins(rules.league) if rules.league else None,
     }
     if as_json:
-        show_object(facts)
+        print_json_object(facts)
         return
-    show_rows(
-        [{"what": name, "value": _told(value)} for name, value in facts.items()],
+    print_rows(
+        [{"what": name, "value": _format_field_value(value)} for name, value in facts.items()],
         as_json=False,
         columns=("what", "value"),
     )
 
 
 @click.command
-@click.argument("folder", type=_FOLDER)
+@click.argument("folder", type=_EXISTING_FOLDER_TYPE)
 @click.option("--dry-run", is_flag=True, help="Check, change nothing.")
 @json_option
 @click.pass_context
@@ -130,17 +130,17 @@ def add(context: click.Context, folder: Path, dry_run: bool, as_json: bool) -> N
     """
     from datetime import UTC, datetime
 
-    from axis.commands.support.ledger_files import progress_bar
-    from axis.commands.type.check import problems_shown
-    from axis.envelope.types.folder import files_of
-    from axis.services.message_types.registry import add_type
+    from axis.commands.support.ledger_files import show_progress_bar
+    from axis.commands.type.check import report_type_problems
+    from axis.envelope.types.folder import read_type_files
+    from axis.services.message_types.registry import add_message_type
 
-    session: Session = context.obj
+    session: CommandSession = context.obj
     name, version = folder.resolve().parent.name, folder.resolve().name
     type_id = f"{name}/{version}"
-    files = files_of(folder)
-    with problems_shown(session.lang, as_json=as_json), progress_bar("type") as progress:
-        fresh = add_type(
+    files = read_type_files(folder)
+    with report_type_problems(session.lang, as_json=as_json), show_progress_bar("type") as progress:
+        fresh = add_message_type(
             session.engine,
             session.settings,
             files,
@@ -151,20 +151,20 @@ def add(context: click.Context, folder: Path, dry_run: bool, as_json: bool) -> N
             progress=progress,
         )
     if as_json:
-        show_object({"type": name, "version": version, "new": fresh, "dry_run": dry_run})
+        print_json_object({"type": name, "version": version, "new": fresh, "dry_run": dry_run})
     elif dry_run:
-        say("{type} has no problem; nothing was changed", type=type_id)
+        print_message("{type} has no problem; nothing was changed", type=type_id)
     elif fresh:
-        say("{type} is added; axis type activate {type} lets it be carried", type=type_id)
+        print_message("{type} is added; axis type activate {type} lets it be carried", type=type_id)
     else:
-        say("the files of {type} are replaced", type=type_id)
+        print_message("the files of {type} are replaced", type=type_id)
 
 
 @click.command
 @click.argument("type_id", metavar="TYPE/VERSION")
 @json_option
 @click.pass_obj
-def activate(session: Session, type_id: str, as_json: bool) -> None:
+def activate(session: CommandSession, type_id: str, as_json: bool) -> None:
     """Let messages of a version be carried from now on.
 
     \b
@@ -172,14 +172,14 @@ def activate(session: Session, type_id: str, as_json: bool) -> None:
       axis type activate dossier/1
       axis type activate dossier/2 --json
     """
-    _change(session, type_id, "active", as_json=as_json)
+    _change_type_state(session, type_id, "active", as_json=as_json)
 
 
 @click.command
 @click.argument("type_id", metavar="TYPE/VERSION")
 @json_option
 @click.pass_obj
-def retire(session: Session, type_id: str, as_json: bool) -> None:
+def retire(session: CommandSession, type_id: str, as_json: bool) -> None:
     """Carry no more messages of a version; what was carried can be read for ever.
 
     \b
@@ -187,28 +187,32 @@ def retire(session: Session, type_id: str, as_json: bool) -> None:
       axis type retire dossier/1
       axis type retire dossier/1 --json
     """
-    _change(session, type_id, "retired", as_json=as_json)
+    _change_type_state(session, type_id, "retired", as_json=as_json)
 
 
-def _change(session: Session, type_id: str, wanted: str, *, as_json: bool) -> None:
+def _change_type_state(
+    session: CommandSession, type_id: str, wanted: str, *, as_json: bool
+) -> None:
     from datetime import UTC, datetime
 
-    from axis.envelope.types.registry import State
-    from axis.services.message_types.registry import change_state
+    from axis.envelope.types.registry import TypeVersionState
+    from axis.services.message_types.registry import change_type_state
 
-    rules = change_state(session.engine, type_id, State(wanted), now=datetime.now(UTC))
+    rules = change_type_state(
+        session.engine, type_id, TypeVersionState(wanted), now=datetime.now(UTC)
+    )
     if as_json:
-        show_object({"type": rules.type, "version": rules.version, "state": wanted})
+        print_json_object({"type": rules.type, "version": rules.version, "state": wanted})
     else:
-        tell("{type} is {state} now", type=rules.id, state=wanted)
+        print_result("{type} is {state} now", type=rules.id, state=wanted)
 
 
-def _row(rules: Rules, lang: str) -> dict[str, object]:
+def _build_type_row(rules: MessageTypeRules, lang: str) -> dict[str, object]:
     name = rules.name.vi if lang == "vi" else rules.name.en
     return {"type": rules.type, "version": rules.version, "name": name}
 
 
-def _instants(listed: ListedType) -> dict[str, object]:
+def _format_timestamps(listed: MessageTypeSummary) -> dict[str, object]:
     record = listed.record
     if record is None:
         return {}
@@ -217,10 +221,10 @@ def _instants(listed: ListedType) -> dict[str, object]:
         "activated_at": record.activated_at,
         "retired_at": record.retired_at,
     }
-    return {name: instant(at) if at else None for name, at in moments.items()}
+    return {name: format_utc_timestamp(at) if at else None for name, at in moments.items()}
 
 
-def _told(value: object) -> object:
+def _format_field_value(value: object) -> object:
     if isinstance(value, dict):
         return "; ".join(f"{name}: {item}" for name, item in value.items())
     if isinstance(value, list):

@@ -6,22 +6,57 @@ from datetime import UTC, datetime, timedelta
 
 import click
 
-from axis.commands.support.output import instant, is_table, rows_option, show_rows
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.selection import known_type
-from axis.commands.support.session import Session
+from axis.commands.support.output import (
+    add_output_format_options,
+    format_utc_timestamp,
+    is_table_output,
+    print_rows,
+)
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.selection import validate_message_type_option
+from axis.commands.support.session import CommandSession
 
-_UNSYNCED = ("type", "number", "revision", "step", "sender", "recipient", "since", "why", "owner")
-_DAY = ("type", "arose", "delivered", "left", "backlog", "refused", "due", "in_time", "late", "why")
-_LEAGUE = ("place", "story", "office", "standing", "answered_at", "due_at", "revision", "documents")
+_UNSYNCED_COLUMNS = (
+    "type",
+    "number",
+    "revision",
+    "step",
+    "sender",
+    "recipient",
+    "since",
+    "why",
+    "owner",
+)
+_DAILY_COLUMNS = (
+    "type",
+    "arose",
+    "delivered",
+    "left",
+    "backlog",
+    "refused",
+    "due",
+    "in_time",
+    "late",
+    "why",
+)
+_RANKING_COLUMNS = (
+    "place",
+    "story",
+    "office",
+    "standing",
+    "answered_at",
+    "due_at",
+    "revision",
+    "documents",
+)
 
 
 @click.command
-@click.argument("name", metavar="[TYPE]", default="dossier", callback=known_type)
+@click.argument("name", metavar="[TYPE]", default="dossier", callback=validate_message_type_option)
 @click.option("--days", type=click.IntRange(1, 366), default=1, help="Refused within; default: 1.")
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def unsynced(session: Session, name: str, days: int, as_json: bool) -> None:
+def unsynced(session: CommandSession, name: str, days: int, as_json: bool) -> None:
     """List what of a type is not where it belongs, since when, why, and who must act.
 
     By the rule of 17:00 this list is empty at the end of the day. What was refused stays in it
@@ -32,32 +67,36 @@ def unsynced(session: Session, name: str, days: int, as_json: bool) -> None:
       axis type unsynced
       axis type unsynced report --days 7 --json
     """
-    from axis.services.message_types.progress import open_messages
-    from axis.services.reports.messages import row_of_open
+    from axis.services.message_types.progress import list_open_messages
+    from axis.services.reports.messages import build_open_message_row
 
     now = datetime.now(UTC)
     refused_since = now - timedelta(days=days)
-    messages, names = open_messages(session.engine, name, refused_since=refused_since, now=now)
+    messages, names = list_open_messages(session.engine, name, refused_since=refused_since, now=now)
     rows = [
-        row_of_open(message, lang=session.lang, name_of=lambda code: _named(code, names.get(code)))
-        | {"since": instant(message.since)}
+        build_open_message_row(
+            message,
+            lang=session.lang,
+            name_of=lambda code: _format_office_label(code, names.get(code)),
+        )
+        | {"since": format_utc_timestamp(message.since)}
         for message in messages
     ]
-    show_rows(rows, as_json=as_json, columns=_UNSYNCED)
+    print_rows(rows, as_json=as_json, columns=_UNSYNCED_COLUMNS)
 
 
 @click.command
 @click.option(
     "--at",
     "day_text",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--day"],
     metavar="DAY",
     help="In Vietnam; default: today.",
 )
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def day(session: Session, day_text: str | None, as_json: bool) -> None:
+def day(session: CommandSession, day_text: str | None, as_json: bool) -> None:
     """Show a day by message type: what arose until 17:00, arrived, was in time, is left and why.
 
     The figures of axis report daily --by type. What arises after 17:00 belongs to the next day.
@@ -67,29 +106,33 @@ def day(session: Session, day_text: str | None, as_json: bool) -> None:
       axis type day
       axis type day --at 2026-11-20 --json
     """
-    from axis.commands.office.directory import instant_of
-    from axis.delivery.workdays import VIETNAM
-    from axis.services.reports.days import take_day
-    from axis.services.reports.periods import Kind, period_of
-    from axis.services.reports.rendering import objects_of
-    from axis.services.reports.scope import By, Scope
-    from axis.services.reports.sheets import day_sheet_of
+    from axis.commands.office.directory import parse_time_option
+    from axis.delivery.workdays import VIETNAM_TIMEZONE
+    from axis.services.reports.days import get_daily_report
+    from axis.services.reports.periods import PeriodKind, get_period_containing
+    from axis.services.reports.rendering import sheet_to_dicts
+    from axis.services.reports.scope import ReportGrouping, ReportScope
+    from axis.services.reports.sheets import build_daily_sheet
 
-    period = period_of(Kind.DAILY, instant_of(day_text).astimezone(VIETNAM).date())
-    report = take_day(session.engine, period, now=datetime.now(UTC))
-    sheet = day_sheet_of(report, period, scope=Scope(), by=By.TYPE, lang=session.lang)
-    rows = [{"day": period.key, **statistics} for statistics in objects_of(sheet)]
-    if is_table():  # tables show the reasons as text
+    period = get_period_containing(
+        PeriodKind.DAILY, parse_time_option(day_text).astimezone(VIETNAM_TIMEZONE).date()
+    )
+    report = get_daily_report(session.engine, period, now=datetime.now(UTC))
+    sheet = build_daily_sheet(
+        report, period, scope=ReportScope(), by=ReportGrouping.TYPE, lang=session.lang
+    )
+    rows = [{"day": period.key, **statistics} for statistics in sheet_to_dicts(sheet)]
+    if is_table_output():  # tables show the reasons as text
         rows = [row | sheet_row.values for row, sheet_row in zip(rows, sheet.rows, strict=True)]
-    show_rows(rows, as_json=as_json, columns=_DAY)
+    print_rows(rows, as_json=as_json, columns=_DAILY_COLUMNS)
 
 
 @click.command
 @click.argument("name", metavar="[TYPE]", default="report")
 @click.argument("story", required=False)
-@rows_option
+@add_output_format_options
 @click.pass_obj
-def league(session: Session, name: str, story: str | None, as_json: bool) -> None:
+def league(session: CommandSession, name: str, story: str | None, as_json: bool) -> None:
     """Rank the offices that were asked for something by when they answered.
 
     STORY is a template and period, or the code of a task; without it, the newest are shown. More
@@ -108,19 +151,23 @@ def league(session: Session, name: str, story: str | None, as_json: bool) -> Non
         {
             "place": place,
             "story": request.story,
-            "office": _named(request.address, names.get(request.address)),
+            "office": _format_office_label(request.address, names.get(request.address)),
             "code": request.address,
             "standing": status.value,
-            "answered_at": instant(request.answered_at) if request.answered_at else None,
-            "due_at": instant(request.due_at) if request.due_at else None,
-            "asked_due_at": instant(request.asked_due_at) if request.asked_due_at else None,
+            "answered_at": format_utc_timestamp(request.answered_at)
+            if request.answered_at
+            else None,
+            "due_at": format_utc_timestamp(request.due_at) if request.due_at else None,
+            "asked_due_at": format_utc_timestamp(request.asked_due_at)
+            if request.asked_due_at
+            else None,
             "revision": request.revision,
             "documents": request.documents,
         }
         for place, request, status in ranked
     ]
-    show_rows(rows, as_json=as_json, columns=_LEAGUE)
+    print_rows(rows, as_json=as_json, columns=_RANKING_COLUMNS)
 
 
-def _named(code: str, name: str | None) -> str:
+def _format_office_label(code: str, name: str | None) -> str:
     return f"{code} {name}" if name else code

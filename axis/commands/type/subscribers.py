@@ -11,27 +11,29 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.support.output import json_option, say, show_object, tell
-from axis.commands.support.renamed_options import Renamed
-from axis.commands.support.session import Session
-from axis.formats.bounded import LARGEST_PACKAGE_BYTES, read_files
+from axis.commands.support.output import json_option, print_json_object, print_message, print_result
+from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.session import CommandSession
+from axis.formats.bounded import MAX_PACKAGE_FILE_BYTES, read_files
 
 if TYPE_CHECKING:
-    from axis.envelope.types.compose import File
+    from axis.envelope.types.compose import MessageAttachmentFile
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
-_office = click.option("--office", metavar="CODE", help="One office.")
-_system = click.option("--system", "system_id", metavar="SYSTEM", help="All offices of a system.")
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_office_option = click.option("--office", metavar="CODE", help="One office.")
+_system_option = click.option(
+    "--system", "system_id", metavar="SYSTEM", help="All offices of a system."
+)
 
 
 @click.command
 @click.argument("type_id", metavar="TYPE/VERSION")
-@_office
-@_system
+@_office_option
+@_system_option
 @json_option
 @click.pass_obj
 def accept(
-    session: Session, type_id: str, office: str | None, system_id: str | None, as_json: bool
+    session: CommandSession, type_id: str, office: str | None, system_id: str | None, as_json: bool
 ) -> None:
     """Record that an office, or all offices of a system, take messages of a version.
 
@@ -40,17 +42,17 @@ def accept(
       axis type accept dossier/1 --system cong-dvc
       axis type accept report/1 --office G22
     """
-    _record(session, type_id, office, system_id, takes=True, as_json=as_json)
+    _record_subscription(session, type_id, office, system_id, takes=True, as_json=as_json)
 
 
 @click.command
 @click.argument("type_id", metavar="TYPE/VERSION")
-@_office
-@_system
+@_office_option
+@_system_option
 @json_option
 @click.pass_obj
 def decline(
-    session: Session, type_id: str, office: str | None, system_id: str | None, as_json: bool
+    session: CommandSession, type_id: str, office: str | None, system_id: str | None, as_json: bool
 ) -> None:
     """Record that an office or a system takes messages of a version no more.
 
@@ -61,18 +63,18 @@ def decline(
       axis type decline dossier/1 --system cong-dvc
       axis type decline report/1 --office G22
     """
-    _record(session, type_id, office, system_id, takes=False, as_json=as_json)
+    _record_subscription(session, type_id, office, system_id, takes=False, as_json=as_json)
 
 
 @click.command
-@click.argument("payload", type=_FILE)
+@click.argument("payload", type=_EXISTING_FILE_TYPE)
 @click.option("--type", "type_id", metavar="TYPE/VERSION", required=True, help="What it is.")
 @click.option(
     "--attachment",
     "paths",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--attach"],
-    type=_FILE,
+    type=_EXISTING_FILE_TYPE,
     multiple=True,
     help="A file to attach.",
 )
@@ -80,7 +82,7 @@ def decline(
     "--output",
     "-o",
     "out",
-    cls=Renamed,
+    cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(path_type=Path),
     help="Write here; default: stdout.",
@@ -93,31 +95,31 @@ def frame(payload: Path, type_id: str, paths: tuple[Path, ...], out: Path | None
       axis type frame submission.xml --type dossier/1 --output submission.edxml
       axis type frame result.xml --type dossier/1 --attachment result.pdf --output result.edxml
     """
-    from axis.envelope.types.compose import frame_around
+    from axis.envelope.types.compose import wrap_payload
 
     name, slash, version = type_id.partition("/")
     if not slash:
         raise click.BadParameter(f"{type_id}: expected TYPE/VERSION, such as dossier/1")
-    content, *attached = read_files([payload, *paths], LARGEST_PACKAGE_BYTES)
-    files = [_file(path, data) for path, data in zip(paths, attached, strict=True)]
-    package = frame_around(content, name, version, files)
+    content, *attached = read_files([payload, *paths], MAX_PACKAGE_FILE_BYTES)
+    files = [_build_attachment_file(path, data) for path, data in zip(paths, attached, strict=True)]
+    package = wrap_payload(content, name, version, files)
     if out is None:
         sys.stdout.buffer.write(package)
     else:
         out.write_bytes(package)
 
 
-def _file(path: Path, data: bytes) -> File:
+def _build_attachment_file(path: Path, data: bytes) -> MessageAttachmentFile:
     import mimetypes
 
-    from axis.envelope.types.compose import File
+    from axis.envelope.types.compose import MessageAttachmentFile
 
     kind = mimetypes.guess_type(path.name)[0] or "application/octet-stream"
-    return File(content_id=path.stem, name=path.name, content_type=kind, data=data)
+    return MessageAttachmentFile(content_id=path.stem, name=path.name, content_type=kind, data=data)
 
 
-def _record(
-    session: Session,
+def _record_subscription(
+    session: CommandSession,
     type_id: str,
     office: str | None,
     system_id: str | None,
@@ -127,21 +129,21 @@ def _record(
 ) -> None:
     from datetime import UTC, datetime
 
-    from axis.services.message_types.subscribers import declare_for
+    from axis.services.message_types.subscribers import set_subscription_as_operator
 
     codes = {"office": office, "system": system_id}
     given = [(kind, code) for kind, code in codes.items() if code is not None]
     if len(given) != 1:
         raise click.UsageError("give either --office or --system")
     [(kind, who)] = given
-    version, changed = declare_for(
+    version, changed = set_subscription_as_operator(
         session.engine, type_id, kind, who, takes=takes, now=datetime.now(UTC)
     )
     if as_json:
-        show_object({"type": version, kind: who, "takes": takes, "changed": changed})
+        print_json_object({"type": version, kind: who, "takes": takes, "changed": changed})
     elif takes:
-        tell("{who} takes {type} now", who=who, type=version)
+        print_result("{who} takes {type} now", who=who, type=version)
     elif changed:
-        tell("{who} takes {type} no more", who=who, type=version)
+        print_result("{who} takes {type} no more", who=who, type=version)
     else:
-        say("{who} did not take {type}", who=who, type=version)
+        print_message("{who} did not take {type}", who=who, type=version)

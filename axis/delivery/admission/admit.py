@@ -12,35 +12,35 @@ from datetime import datetime, timedelta
 from types import MappingProxyType
 from typing import Final
 
-from axis.delivery.admission.policy import OPEN, Policy, enforce
-from axis.delivery.admission.types import hold_to_type
-from axis.delivery.lanes import Lane, lane_of
-from axis.delivery.statuses import FROM_SENDER
+from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy, enforce_policy
+from axis.delivery.admission.types import enforce_type_rules
+from axis.delivery.lanes import PriorityLane, get_priority_lane
+from axis.delivery.statuses import SENDER_STATUSES
 from axis.directory.errors import (
     GroupUnknownError,
     OfficeUnknownError,
     RecipientNotYetError,
     RecipientUnknownError,
 )
-from axis.directory.grace import signatories
-from axis.directory.groups import NO_GROUPS, Groups, expand
-from axis.directory.inheritance import receiving_office
+from axis.directory.grace import list_signing_offices
+from axis.directory.groups import NO_GROUPS, OfficeGroups, expand_group
+from axis.directory.inheritance import find_receiving_successor
 from axis.directory.snapshot import Directory
-from axis.directory.values import Held
+from axis.directory.values import HeldAddress
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.screening import ScreenedAttachment
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
 from axis.errors import AxisError
-from axis.trust.errors import NotForOfficeError
-from axis.trust.inspection.inspect import Inspection
-from axis.trust.path import ValidPath
-from axis.trust.registry import Registry
-from axis.trust.values import VerifiedSignature, Weakness
+from axis.trust.errors import CertificateNotBoundError
+from axis.trust.inspection.inspect import PackageInspection
+from axis.trust.path import ValidCertificatePath
+from axis.trust.registry import CertificateRegistry
+from axis.trust.values import SignatureWeakness, VerifiedSignature
 
 EDXML_TYPES: Final = TypeRegistry()  #: edXML's own types only
 #: The errors for addresses that this axis does not know.
-_NOT_OURS: Final = (
+_UNKNOWN_ADDRESS_ERRORS: Final = (
     GroupUnknownError,
     OfficeUnknownError,
     RecipientNotYetError,
@@ -50,7 +50,7 @@ NO_SYSTEM = "no-system"  #: the office is known, but no system receives its docu
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Route:
+class DeliveryRoute:
     """The route of a package to one addressee: the receiving office and its system."""
 
     address: OrganId  #: as the sender wrote it
@@ -64,7 +64,7 @@ class Route:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Brought:
+class UploadedAttachmentInfo:
     """The digest and size of an attachment that the calling system uploaded separately."""
 
     sha256: bytes  #: SHA-256 of the exact bytes (32 bytes)
@@ -72,12 +72,12 @@ class Brought:
 
 
 #: Attachments that a system uploaded, by (digest name, digest).
-Parts = Mapping[tuple[str, bytes], Brought]
-NO_PARTS: Final[Parts] = MappingProxyType({})
+UploadIndex = Mapping[tuple[str, bytes], UploadedAttachmentInfo]
+NO_UPLOADS: Final[UploadIndex] = MappingProxyType({})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Part:
+class AdmittedAttachment:
     """An attachment of the package that was uploaded separately."""
 
     content_id: str  #: without ``cid:``
@@ -89,35 +89,35 @@ class Part:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Admission:
+class AdmissionResult:
     """An admitted package's sender, signature details, routes and attachments."""
 
     envelope: Envelope
     sender_office: str
-    lane: Lane
-    routes: tuple[Route, ...]
+    lane: PriorityLane
+    routes: tuple[DeliveryRoute, ...]
     certificate: bytes | None  #: SHA-256 of the signer's certificate; None if unsigned
     weak: str | None
     lists: tuple[str, ...]  #: SHA-256 (hex) of the CRLs and OCSP responses that the check used
-    parts: tuple[Part, ...] = ()  #: attachments that were uploaded separately
-    added: tuple[Route, ...] = ()  #: for an update, the routes to the added receivers
+    parts: tuple[AdmittedAttachment, ...] = ()  #: attachments that were uploaded separately
+    added: tuple[DeliveryRoute, ...] = ()  #: for an update, the routes to the added receivers
     from_peer: bool = False  #: whether another axis forwarded it
     attachments: tuple[ScreenedAttachment, ...] = ()  #: with the results of their screening
 
 
-def admit(
-    inspection: Inspection,
+def admit_package(
+    inspection: PackageInspection,
     *,
     system_id: str,
     directory: Directory,
-    registry: Registry,
+    registry: CertificateRegistry,
     now: datetime,
     types: TypeRegistry = EDXML_TYPES,
-    policy: Policy = OPEN,
+    policy: SendingPolicy = ALLOW_ALL_POLICY,
     grace: timedelta = timedelta(0),
-    groups: Groups = NO_GROUPS,
-    parts: Parts = NO_PARTS,
-) -> Admission:
+    groups: OfficeGroups = NO_GROUPS,
+    parts: UploadIndex = NO_UPLOADS,
+) -> AdmissionResult:
     """Decide whether an inspected package is admitted, and return its routes.
 
     ``parts`` are the attachments that this system uploaded separately. They are indexed by the
@@ -130,11 +130,11 @@ def admit(
     # 1. The signature, before any content is trusted.
     signature = registry.accept(inspection.signature, inspection.weak, system_id=system_id, at=now)
     # 2. All signed attachments are here, inside the package or uploaded before it.
-    detached = _parts(envelope, signature, parts)
+    detached = _match_detached_attachments(envelope, signature, parts)
     # 3. The sender: system, certificate and From must belong to the same office.
     #    A merged office may sign under its old code during the grace period. Whoever receives its
     #    documents may always report on them under the code that is written in them.
-    sender_office, path = _sender(
+    sender_office, path = _authorize_sender(
         envelope.sender.organ_id,
         signature,
         system_id=system_id,
@@ -142,23 +142,23 @@ def admit(
         registry=registry,
         grace=grace,
         now=now,
-        successor=_successor(envelope, directory, now),
+        successor=_find_reporting_successor(envelope, directory, now),
     )
     # 4. The addressees.
-    router = _Router(
+    router = _AddressRouter(
         directory=directory,
         now=now,
-        document_type=document_type_of(envelope),
+        document_type=get_document_type(envelope),
         sender_office=sender_office,
     )
     from_peer = directory.is_peer(system_id)
     if from_peer:
-        routes, added = _routes_from_peer(envelope, way=router, groups=groups, system_id=system_id)
+        routes, added = _build_peer_routes(envelope, way=router, groups=groups, system_id=system_id)
     else:
-        routes = _routes(envelope.addresses, way=router, groups=groups)
-        added = _routes(envelope.added, way=router, groups=groups) if envelope.added else ()
+        routes = _build_routes(envelope.addresses, way=router, groups=groups)
+        added = _build_routes(envelope.added, way=router, groups=groups) if envelope.added else ()
     # 5. The message type: this office may send it, and each addressee accepts it.
-    hold_to_type(
+    enforce_type_rules(
         types,
         envelope,
         sender_office,
@@ -169,7 +169,7 @@ def admit(
     # 6. The policy: this office may send such a message to each addressee.
     if policy.rules:
         for route in (*routes, *added):
-            enforce(
+            enforce_policy(
                 policy,
                 sender_office,
                 route.office_id,
@@ -177,32 +177,32 @@ def admit(
                 directory=directory,
                 at=now,
             )
-    return Admission(
+    return AdmissionResult(
         envelope=envelope,
         from_peer=from_peer,
         sender_office=sender_office,
         lists=path.sources if path else (),
         parts=detached,
-        lane=_lane(envelope),
+        lane=_choose_lane(envelope),
         routes=routes,
         certificate=signature.certificate_sha256 or None,
-        weak=signature.weak or (Weakness.AUTHORITY if path and path.weak else None),
+        weak=signature.weak or (SignatureWeakness.AUTHORITY if path and path.weak else None),
         added=added,
         attachments=inspection.attachments,
     )
 
 
-def _sender(
+def _authorize_sender(
     code: OrganId,
     signature: VerifiedSignature,
     *,
     system_id: str,
     directory: Directory,
-    registry: Registry,
+    registry: CertificateRegistry,
     grace: timedelta,
     now: datetime,
     successor: str | None,
-) -> tuple[str, ValidPath | None]:
+) -> tuple[str, ValidCertificatePath | None]:
     """Return the sending office and, for a signed package, its certificate path (R3).
 
     ``successor`` may also sign, and is the sending office if the system acts for it.
@@ -210,7 +210,7 @@ def _sender(
     signing_offices = [successor] if successor else []
     try:
         signing_offices += [
-            signatory.office_id for signatory in signatories(directory, code, now, grace)
+            signatory.office_id for signatory in list_signing_offices(directory, code, now, grace)
         ]
     except AxisError:  # the office was closed too long ago
         if successor is None:
@@ -218,20 +218,22 @@ def _sender(
     if not signing_offices:
         raise AxisError("sender.unknown-office", sender=code)
     acting = [
-        office_id for office_id in signing_offices if directory.may_act(system_id, office_id, now)
+        office_id
+        for office_id in signing_offices
+        if directory.can_act_for(system_id, office_id, now)
     ]
     if not acting:
         raise AxisError("sender.not-of-system", system_id=system_id, sender=code)
     # The successor is the sender only if the calling system also acts for the successor.
     if successor not in acting:
         successor = None
-    if signature.weak is Weakness.UNSIGNED:  # an unsigned package names no certificate
+    if signature.weak is SignatureWeakness.UNSIGNED:  # an unsigned package names no certificate
         return successor or acting[0], None
-    refusal: NotForOfficeError | None = None
+    refusal: CertificateNotBoundError | None = None
     for office_id in acting:
         try:
             path = registry.admit(signature.certificate_sha256, office_id=office_id, at=now)
-        except NotForOfficeError as error:
+        except CertificateNotBoundError as error:
             refusal = refusal or error
             continue
         return successor or office_id, path
@@ -239,14 +241,18 @@ def _sender(
     raise refusal
 
 
-def _successor(envelope: Envelope, directory: Directory, now: datetime) -> str | None:
+def _find_reporting_successor(
+    envelope: Envelope, directory: Directory, now: datetime
+) -> str | None:
     """Return the office that receives a closed office's documents and reports their status."""
-    if not isinstance(envelope, StatusEnvelope) or envelope.status_code.value in FROM_SENDER:
+    if not isinstance(envelope, StatusEnvelope) or envelope.status_code.value in SENDER_STATUSES:
         return None
-    return receiving_office(directory, envelope.sender.organ_id, now)
+    return find_receiving_successor(directory, envelope.sender.organ_id, now)
 
 
-def _parts(envelope: Envelope, signature: VerifiedSignature, uploaded: Parts) -> tuple[Part, ...]:
+def _match_detached_attachments(
+    envelope: Envelope, signature: VerifiedSignature, uploaded: UploadIndex
+) -> tuple[AdmittedAttachment, ...]:
     """Return the signed attachments that were uploaded separately, in the manifest's order.
 
     Raises:
@@ -267,7 +273,7 @@ def _parts(envelope: Envelope, signature: VerifiedSignature, uploaded: Parts) ->
                 "attachment.missing", expected=f"cid:{attachment.content_id}", got="–", apart=1
             )
         parts.append(
-            Part(
+            AdmittedAttachment(
                 content_id=attachment.content_id,
                 position=position,
                 name=reference.attachment_name if reference else None,
@@ -279,20 +285,24 @@ def _parts(envelope: Envelope, signature: VerifiedSignature, uploaded: Parts) ->
     return tuple(sorted(parts, key=lambda part: part.position))
 
 
-def _lane(envelope: Envelope) -> Lane:
+def _choose_lane(envelope: Envelope) -> PriorityLane:
     """Return a package's priority lane; types with ordered revisions use the normal lane."""
     if isinstance(envelope, StatusEnvelope):
-        return Lane.EXPRESS
-    return Lane.NORMAL if envelope.order_key is not None else lane_of(envelope.priority)
+        return PriorityLane.EXPRESS
+    return (
+        PriorityLane.NORMAL
+        if envelope.order_key is not None
+        else get_priority_lane(envelope.priority)
+    )
 
 
-def document_type_of(envelope: Envelope) -> str | None:
+def get_document_type(envelope: Envelope) -> str | None:
     """Return the document type, such as ``Công văn``, for the rules of split offices."""
     return envelope.document_type.type_name if isinstance(envelope, DocumentEnvelope) else None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Router:
+class _AddressRouter:
     """A resolver of addresses to routes, for one point in time and one document type."""
 
     directory: Directory
@@ -300,7 +310,7 @@ class _Router:
     document_type: str | None
     sender_office: str
 
-    def to(self, address: OrganId) -> Route:
+    def find_route(self, address: OrganId) -> DeliveryRoute:
         """Return the route to an address.
 
         Raises:
@@ -308,19 +318,19 @@ class _Router:
         """
         directory, now = self.directory, self.now
         resolution = directory.resolve(address, now, document_type=self.document_type)
-        if isinstance(resolution, Held):
-            return Route(
+        if isinstance(resolution, HeldAddress):
+            return DeliveryRoute(
                 address=address,
                 office_id=resolution.office_id,
                 served=None,
                 system_id=None,
                 held_reason=resolution.reason.value,
             )
-        system = directory.system_of(resolution.office_id, now)
+        system = directory.get_office_system(resolution.office_id, now)
         if system is not None and not system.connected:
             system = None
         redirected = resolution.office_id != resolution.written_office_id
-        return Route(
+        return DeliveryRoute(
             address=address,
             office_id=resolution.office_id,
             served=resolution.code if redirected else None,
@@ -330,7 +340,9 @@ class _Router:
         )
 
 
-def _routes(addresses: Iterable[OrganId], *, way: _Router, groups: Groups) -> tuple[Route, ...]:
+def _build_routes(
+    addresses: Iterable[OrganId], *, way: _AddressRouter, groups: OfficeGroups
+) -> tuple[DeliveryRoute, ...]:
     """Return one route per addressed office, expanding groups to their current members.
 
     An office that is addressed both directly and through a group gets one delivery, the direct one.
@@ -338,28 +350,32 @@ def _routes(addresses: Iterable[OrganId], *, way: _Router, groups: Groups) -> tu
     """
     all_addresses = tuple(addresses)
     in_groups = {
-        address for address in all_addresses if not way.directory.holders(address) and groups.has(address)
+        address
+        for address in all_addresses
+        if not way.directory.get_code_holders(address) and groups.has_group(address)
     }
-    direct = {address: way.to(address) for address in all_addresses if address not in in_groups}
+    direct = {
+        address: way.find_route(address) for address in all_addresses if address not in in_groups
+    }
     # An office may be addressed by a different code than the one that the group lists.
     offices = {route.office_id for route in direct.values() if route.served is None}
     offices.add(way.sender_office)
-    routes: dict[str, Route] = {}
+    routes: dict[str, DeliveryRoute] = {}
     for address in all_addresses:
         if address in direct:
             routes[address] = direct[address]
             continue
-        for office in expand(way.directory, groups, address, way.now):
+        for office in expand_group(way.directory, groups, address, way.now):
             if office.code not in routes and office.office_id not in offices:
-                routes[office.code] = replace(way.to(OrganId(office.code)), group=address)
+                routes[office.code] = replace(way.find_route(OrganId(office.code)), group=address)
     if not routes:
         raise RecipientUnknownError(code=", ".join(all_addresses))
     return tuple(routes.values())
 
 
-def _routes_from_peer(
-    envelope: Envelope, *, way: _Router, groups: Groups, system_id: str
-) -> tuple[tuple[Route, ...], tuple[Route, ...]]:
+def _build_peer_routes(
+    envelope: Envelope, *, way: _AddressRouter, groups: OfficeGroups, system_id: str
+) -> tuple[tuple[DeliveryRoute, ...], tuple[DeliveryRoute, ...]]:
     """Return the routes to local offices for a package that a peer axis forwarded.
 
     Packages from another axis are never forwarded to a third one, nor back: the sender's axis sends
@@ -374,28 +390,28 @@ def _routes_from_peer(
     Raises:
         AxisError: ``recipient.not-here``: this axis serves none of them.
     """
-    routes = _routes_here(envelope.addresses, way=way, groups=groups)
-    added = _routes_here(envelope.added, way=way, groups=groups)
+    routes = _build_local_routes(envelope.addresses, way=way, groups=groups)
+    added = _build_local_routes(envelope.added, way=way, groups=groups)
     if not routes and not envelope.is_change:
-        raise not_here(envelope, system_id)
+        raise build_no_local_recipient_error(envelope, system_id)
     return (routes, added) if routes else (added, ())
 
 
-def not_here(envelope: Envelope, system_id: str) -> AxisError:
+def build_no_local_recipient_error(envelope: Envelope, system_id: str) -> AxisError:
     """Return the error for a forwarded package that addresses no local office."""
     addresses = ", ".join(envelope.addresses[:5])
     return AxisError("recipient.not-here", system_id=system_id, addresses=addresses)
 
 
-def _routes_here(
-    addresses: Iterable[OrganId], *, way: _Router, groups: Groups
-) -> tuple[Route, ...]:
+def _build_local_routes(
+    addresses: Iterable[OrganId], *, way: _AddressRouter, groups: OfficeGroups
+) -> tuple[DeliveryRoute, ...]:
     """Return the routes to the addresses that this axis serves, ignoring all others."""
-    local: dict[str, Route] = {}
+    local: dict[str, DeliveryRoute] = {}
     for address in addresses:
         try:
-            routes = _routes([address], way=way, groups=groups)
-        except _NOT_OURS:
+            routes = _build_routes([address], way=way, groups=groups)
+        except _UNKNOWN_ADDRESS_ERRORS:
             continue
         local |= {route.address: route for route in routes if not route.to_peer}
     return tuple(local.values())

@@ -23,15 +23,15 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from axis.directory.column_names import meant
+from axis.directory.column_names import find_enum_value
 from axis.directory.snapshot import Directory
-from axis.directory.values import Level
+from axis.directory.values import OfficeLevel
 from axis.errors import AxisError
 
-_DEPTH: Final = 32  #: maximum depth of the office hierarchy
+_MAX_DEPTH: Final = 32  #: maximum depth of the office hierarchy
 
 
-class MessageType(StrEnum):
+class PolicyAction(StrEnum):
     """The action of an edXML package as named in policy rules, such as ``new``.
 
     Other messages use ``type=NAME``.
@@ -44,11 +44,11 @@ class MessageType(StrEnum):
     STATUS = "status"
 
 
-_TYPE: Final = re.compile(r"type=[a-z][a-z0-9-]{0,15}")
+_TYPE_PATTERN: Final = re.compile(r"type=[a-z][a-z0-9-]{0,15}")
 
 
 @dataclass(frozen=True, slots=True)
-class Term:
+class PolicyCondition:
     """A condition on the sending or receiving office in a policy rule."""
 
     kind: str  #: ``any``, ``level``, ``office`` or ``under``
@@ -57,56 +57,56 @@ class Term:
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class PolicyRule:
     """A rule of the sending policy that allows or denies matching messages."""
 
     text: str  #: the line as written
     allows: bool
     types: frozenset[str]  #: empty for all message types
-    sender: tuple[Term, ...]
-    recipient: tuple[Term, ...]
+    sender: tuple[PolicyCondition, ...]
+    recipient: tuple[PolicyCondition, ...]
     reason: str
 
 
 @dataclass(frozen=True, slots=True)
-class Policy:
+class SendingPolicy:
     """An ordered list of rules that determine which offices may send to which."""
 
-    rules: tuple[Rule, ...] = ()
+    rules: tuple[PolicyRule, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
-class Decision:
+class PolicyDecision:
     """Whether the sending policy allows a message, and the rule that matched.
 
     If no rule matched, ``rule`` is None and the message is allowed.
     """
 
     is_allowed: bool
-    rule: Rule | None
+    rule: PolicyRule | None
 
 
-OPEN: Final = Policy()  #: an office may send to any office
+ALLOW_ALL_POLICY: Final = SendingPolicy()  #: an office may send to any office
 
 
-def parse_policy(lines: Sequence[str]) -> Policy:
+def parse_policy(lines: Sequence[str]) -> SendingPolicy:
     """Parse the lines of a sending policy.
 
     Raises:
         AxisError: ``policy.syntax``: a line is not a valid rule. The error has its number and text.
     """
-    return Policy(tuple(_rule(number, line) for number, line in enumerate(lines, 1)))
+    return SendingPolicy(tuple(_parse_rule(number, line) for number, line in enumerate(lines, 1)))
 
 
-def decide(
-    policy: Policy,
+def evaluate_policy(
+    policy: SendingPolicy,
     sender_id: str,
     recipient_id: str,
     message: str,
     *,
     directory: Directory,
     at: datetime,
-) -> Decision:
+) -> PolicyDecision:
     """Return the decision of the first policy rule that matches a message.
 
     Offices are given by their directory keys.
@@ -117,12 +117,12 @@ def decide(
         if _matches_all(rule.sender, sender_id, directory, at) and _matches_all(
             rule.recipient, recipient_id, directory, at
         ):
-            return Decision(rule.allows, rule)
-    return Decision(True, None)
+            return PolicyDecision(rule.allows, rule)
+    return PolicyDecision(True, None)
 
 
-def enforce(
-    policy: Policy,
+def enforce_policy(
+    policy: SendingPolicy,
     sender_id: str,
     recipient_id: str,
     message: str,
@@ -135,25 +135,27 @@ def enforce(
     Raises:
         AxisError: ``policy.denied``: a rule denies it.
     """
-    decision = decide(policy, sender_id, recipient_id, message, directory=directory, at=at)
+    decision = evaluate_policy(policy, sender_id, recipient_id, message, directory=directory, at=at)
     if not decision.is_allowed and decision.rule is not None:
         raise AxisError(
             "policy.denied",
-            sender=_code(directory, sender_id, at),
-            recipient=_code(directory, recipient_id, at),
+            sender=_get_office_code(directory, sender_id, at),
+            recipient=_get_office_code(directory, recipient_id, at),
             type=message,
             rule=decision.rule.text,
         )
 
 
 def _matches_all(
-    terms: tuple[Term, ...], office_id: str, directory: Directory, at: datetime
+    terms: tuple[PolicyCondition, ...], office_id: str, directory: Directory, at: datetime
 ) -> bool:
-    return all(_matches(term, office_id, directory, at) is term.holds for term in terms)
+    return all(_matches_condition(term, office_id, directory, at) is term.holds for term in terms)
 
 
-def _matches(term: Term, office_id: str, directory: Directory, at: datetime) -> bool:
-    office = directory.office(office_id, at)
+def _matches_condition(
+    term: PolicyCondition, office_id: str, directory: Directory, at: datetime
+) -> bool:
+    office = directory.get_office(office_id, at)
     match term.kind:
         case "any":
             return True
@@ -165,21 +167,21 @@ def _matches(term: Term, office_id: str, directory: Directory, at: datetime) -> 
                 return False
             if term.kind == "office":
                 return office_id == named.office_id
-            return named.office_id in _with_parents(office_id, directory, at)
+            return named.office_id in _list_with_ancestors(office_id, directory, at)
 
 
-def _with_parents(office_id: str, directory: Directory, at: datetime) -> list[str]:
+def _list_with_ancestors(office_id: str, directory: Directory, at: datetime) -> list[str]:
     """Return an office and all its ancestors."""
     lineage: list[str] = []
     current: str | None = office_id
-    while current is not None and current not in lineage and len(lineage) < _DEPTH:
+    while current is not None and current not in lineage and len(lineage) < _MAX_DEPTH:
         lineage.append(current)
-        office = directory.office(current, at)
+        office = directory.get_office(current, at)
         current = office.parent_id if office else None
     return lineage
 
 
-def _rule(number: int, line: str) -> Rule:
+def _parse_rule(number: int, line: str) -> PolicyRule:
     words, _, reason = line.partition(" because ")
     parts = re.sub(r"\s*=\s*", "=", words).split()
     try:
@@ -188,35 +190,35 @@ def _rule(number: int, line: str) -> Rule:
         sender, recipient = parts[start + 1 : to], parts[to + 1 :]
         if effect not in ("allow", "deny") or start != 2 or not sender or not recipient:
             raise ValueError(words)
-        chosen = [] if types == "any" else [_type(name) for name in types.split(",")]
-        return Rule(
+        chosen = [] if types == "any" else [_parse_message_type(name) for name in types.split(",")]
+        return PolicyRule(
             text=line,
             allows=effect == "allow",
             types=frozenset(chosen),
-            sender=tuple(map(_term, sender)),
-            recipient=tuple(map(_term, recipient)),
+            sender=tuple(map(_parse_condition, sender)),
+            recipient=tuple(map(_parse_condition, recipient)),
             reason=reason.strip(),
         )
     except (ValueError, IndexError) as error:
         raise AxisError("policy.syntax", number=number, rule=line) from error
 
 
-def _type(text: str) -> str:
-    return text if _TYPE.fullmatch(text) else MessageType(text)
+def _parse_message_type(text: str) -> str:
+    return text if _TYPE_PATTERN.fullmatch(text) else PolicyAction(text)
 
 
-def _term(text: str) -> Term:
+def _parse_condition(text: str) -> PolicyCondition:
     holds = not text.startswith("!")
     kind, equals, value = text.removeprefix("!").partition("=")
     if kind == "any" and not equals:
-        return Term(kind, "", holds)
+        return PolicyCondition(kind, "", holds)
     if kind not in ("level", "office", "under") or not value:
         raise ValueError(text)
     if kind == "level":
-        value = str(meant(Level, value) or Level(value))
-    return Term(kind, value, holds)
+        value = str(find_enum_value(OfficeLevel, value) or OfficeLevel(value))
+    return PolicyCondition(kind, value, holds)
 
 
-def _code(directory: Directory, office_id: str, at: datetime) -> str:
-    office = directory.office(office_id, at)
+def _get_office_code(directory: Directory, office_id: str, at: datetime) -> str:
+    office = directory.get_office(office_id, at)
     return office.code if office is not None else office_id

@@ -7,11 +7,11 @@ from datetime import datetime
 
 from axis.directory.snapshot import Directory
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.values import Envelope, Message
+from axis.envelope.values import CustomMessage, Envelope
 from axis.errors import AxisError
 
 
-def hold_to_type(
+def enforce_type_rules(
     registry: TypeRegistry,
     envelope: Envelope,
     sender_office: str,
@@ -34,10 +34,10 @@ def hold_to_type(
         AxisError: the rules do not allow it.
     """
     rules = registry.rules_of(envelope)
-    step = envelope.step if isinstance(envelope, Message) else None
+    step = envelope.step if isinstance(envelope, CustomMessage) else None
     may_send = rules.send.steps.get(step or "", rules.send.levels)
     if may_send:
-        office = directory.office(sender_office, at)
+        office = directory.get_office(sender_office, at)
         if office is None or office.level not in may_send:
             raise AxisError(
                 "type.sender-level",
@@ -56,7 +56,7 @@ def hold_to_type(
                 type=rules.id,
                 accepts=", ".join(registry.accepts(office_id, system_id)),
             )
-        office = directory.office(office_id, at)
+        office = directory.get_office(office_id, at)
         if rules.receive.levels and (office is None or office.level not in rules.receive.levels):
             raise AxisError(
                 "type.receiver-level",

@@ -10,23 +10,27 @@ from typing import Final
 import xmlschema
 from lxml import etree
 
-from axis.envelope.limits import DEFAULT
-from axis.envelope.prescan import prescan
+from axis.envelope.limits import DEFAULT_LIMITS
+from axis.envelope.prescan import prescan_package
 from axis.envelope.tree import parse_tree
-from axis.envelope.types.compose import frame_around
+from axis.envelope.types.compose import wrap_payload
 from axis.envelope.types.errors import TypeNameError
 from axis.envelope.types.reader import MessageType
-from axis.envelope.types.rules import FILE, Rules, parse_rules
-from axis.envelope.types.schema_lookup import Spot, Survey
-from axis.envelope.values import Message
+from axis.envelope.types.rules import RULES_FILENAME, MessageTypeRules, parse_type_rules
+from axis.envelope.types.schema_lookup import SchemaInspector, SchemaPathInfo
+from axis.envelope.values import CustomMessage
 from axis.errors import AxisError, Refusal
 
-EXAMPLES: Final = "examples/"
-REFUSED: Final = "examples/refused/"
-MOST_BYTES: Final = 2 * 1024 * 1024  #: limit for all files of a folder together
+EXAMPLES_FOLDER: Final = "examples/"
+REFUSED_EXAMPLES_FOLDER: Final = "examples/refused/"
+MAX_TYPE_FOLDER_BYTES: Final = 2 * 1024 * 1024  #: limit for all files of a folder together
 
-_ONCE: Final = ("read.sender", "order.revision", "order.key[")  # required, exactly once
-_FORMS: Final[Mapping[str, tuple[str, ...]]] = {
+_SINGLE_VALUE_KEYS: Final = (
+    "read.sender",
+    "order.revision",
+    "order.key[",
+)  # required, exactly once
+_ALLOWED_XSD_TYPES: Final[Mapping[str, tuple[str, ...]]] = {
     "read.due": ("date", "dateTime"),
     "read.urgency": ("decimal",),
     "order.revision": ("decimal",),
@@ -34,21 +38,21 @@ _FORMS: Final[Mapping[str, tuple[str, ...]]] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Stored:
+class AcceptedMessageSample:
     """A previously accepted message, with its parsed values and its exact bytes."""
 
     package_id: str
     body: bytes
-    said: Message
+    said: CustomMessage
 
 
-def check(
+def check_message_type(
     files: Mapping[str, bytes],
     *,
     name: str,
     version: str,
-    others: Iterable[Rules] = (),
-    stored: Iterable[Stored] = (),
+    others: Iterable[MessageTypeRules] = (),
+    stored: Iterable[AcceptedMessageSample] = (),
     progress: Callable[[], None] | None = None,
 ) -> tuple[MessageType | None, list[Refusal]]:
     """Check a message type's files, and return the type and all problems found.
@@ -65,49 +69,49 @@ def check(
     """
     problems: list[AxisError] = []
     # 1. The rule file, without which nothing else can be checked.
-    if FILE not in files:
-        return None, [AxisError("type.file-missing", file=FILE).refusal]
+    if RULES_FILENAME not in files:
+        return None, [AxisError("type.file-missing", file=RULES_FILENAME).refusal]
     try:
-        rules = parse_rules(files[FILE])
+        rules = parse_type_rules(files[RULES_FILENAME])
     except AxisError as error:
         return None, [error.refusal]
     message_type = MessageType(files)
     # 2. Names.
-    problems += _names(rules, files, name, version, others)
+    problems += _check_names(rules, files, name, version, others)
     # 3. The schemas, with both libraries that will read them.
     survey = None
     if rules.schema not in files:
         problems.append(AxisError("type.file-missing", file=rules.schema))
     else:
-        survey, broken = _schemas(message_type)
+        survey, broken = _check_schemas(message_type)
         problems += broken
     # 4. The rules against the schema.
     if survey is not None:
-        problems += _rules(rules, survey)
+        problems += _check_rules(rules, survey)
     # 5. The examples and the stored messages, with the reader that the relay uses.
     if survey is not None and not problems:
-        problems += _examples(message_type)
-        problems += _stored(message_type, stored, progress)
+        problems += _check_examples(message_type)
+        problems += _check_stored_messages(message_type, stored, progress)
     return message_type, [problem.refusal for problem in problems]
 
 
-def read_payload(message_type: MessageType, payload: bytes) -> Message:
+def read_payload(message_type: MessageType, payload: bytes) -> CustomMessage:
     """Wrap a payload in an unsigned package and read it as a message of the given type.
 
     Raises:
         AxisError: the reason why the relay would refuse this payload.
     """
-    body = frame_around(payload, message_type.rules.type, message_type.rules.version)
-    scan = prescan(body)
-    return message_type.read(parse_tree(body), None, scan, DEFAULT)
+    body = wrap_payload(payload, message_type.rules.type, message_type.rules.version)
+    scan = prescan_package(body)
+    return message_type.read(parse_tree(body), None, scan, DEFAULT_LIMITS)
 
 
-def _names(
-    rules: Rules,
+def _check_names(
+    rules: MessageTypeRules,
     files: Mapping[str, bytes],
     name: str,
     version: str,
-    others: Iterable[Rules],
+    others: Iterable[MessageTypeRules],
 ) -> Iterator[AxisError]:
     for key, expected, got in (("type", name, rules.type), ("version", version, rules.version)):
         if expected != got:
@@ -116,19 +120,21 @@ def _names(
         if other.id != rules.id and other.namespace == rules.namespace:
             yield TypeNameError(key="namespace", expected=f"≠ {other.id}", got=rules.namespace)
     size = sum(map(len, files.values()))
-    if size > MOST_BYTES:
-        yield AxisError("type.rules-invalid", file=".", reason=f"{size} > {MOST_BYTES} bytes")
+    if size > MAX_TYPE_FOLDER_BYTES:
+        yield AxisError(
+            "type.rules-invalid", file=".", reason=f"{size} > {MAX_TYPE_FOLDER_BYTES} bytes"
+        )
     for file in sorted(files):
         if ".." in PurePosixPath(file).parts or file.startswith("/"):
             yield AxisError("type.rules-invalid", file=file, reason="..")
 
 
-def _schemas(message_type: MessageType) -> tuple[Survey | None, list[AxisError]]:
+def _check_schemas(message_type: MessageType) -> tuple[SchemaInspector | None, list[AxisError]]:
     rules, problems = message_type.rules, list[AxisError]()
     survey = None
     try:
         message_type.gate.compile()
-        survey = Survey(message_type.files, rules.schema)
+        survey = SchemaInspector(message_type.files, rules.schema)
         if not survey.root(rules.namespace, rules.root):
             raise TypeNameError(
                 key="root", expected=f"{{{rules.namespace}}}{rules.root}", got=rules.schema
@@ -137,23 +143,25 @@ def _schemas(message_type: MessageType) -> tuple[Survey | None, list[AxisError]]
         return None, [error]
     except (etree.LxmlError, xmlschema.XMLSchemaException, OSError) as error:
         problems.append(
-            AxisError("type.schema-broken", file=rules.schema, reason=_first_line(error))
+            AxisError("type.schema-broken", file=rules.schema, reason=_get_first_line(error))
         )
     if rules.diagnosis is not None:
         if rules.diagnosis not in message_type.files:
             problems.append(AxisError("type.file-missing", file=rules.diagnosis))
         else:
             try:
-                Survey(message_type.files, rules.diagnosis, newest=True)
+                SchemaInspector(message_type.files, rules.diagnosis, newest=True)
             except (xmlschema.XMLSchemaException, etree.LxmlError, OSError) as error:
                 problems.append(
-                    AxisError("type.schema-broken", file=rules.diagnosis, reason=_first_line(error))
+                    AxisError(
+                        "type.schema-broken", file=rules.diagnosis, reason=_get_first_line(error)
+                    )
                 )
     return survey, problems
 
 
-def _rules(rules: Rules, survey: Survey) -> Iterator[AxisError]:
-    spots: dict[str, Spot] = {}
+def _check_rules(rules: MessageTypeRules, survey: SchemaInspector) -> Iterator[AxisError]:
+    spots: dict[str, SchemaPathInfo] = {}
     for key, path in rules.paths().items():
         try:
             spot = spots[key] = survey.spot(rules.namespace, rules.root, key, path)
@@ -162,22 +170,30 @@ def _rules(rules: Rules, survey: Survey) -> Iterator[AxisError]:
             continue
         if not spot.form:
             yield AxisError("type.path-form", key=key, path=path, got="elements", expected="text")
-        elif key in _FORMS and spot.form not in _FORMS[key]:
+        elif key in _ALLOWED_XSD_TYPES and spot.form not in _ALLOWED_XSD_TYPES[key]:
             yield AxisError(
                 "type.path-form",
                 key=key,
                 path=path,
                 got=spot.form,
-                expected=" | ".join(_FORMS[key]),
+                expected=" | ".join(_ALLOWED_XSD_TYPES[key]),
             )
-        if key.startswith(_ONCE) and (not spot.required or spot.repeats):
-            yield AxisError("type.path-count", key=key, path=path, expected="1", got=_count(spot))
+        if key.startswith(_SINGLE_VALUE_KEYS) and (not spot.required or spot.repeats):
+            yield AxisError(
+                "type.path-count", key=key, path=path, expected="1", got=_format_cardinality(spot)
+            )
         elif key == "read.recipients" and not spot.required:
-            yield AxisError("type.path-count", key=key, path=path, expected="≥ 1", got=_count(spot))
+            yield AxisError(
+                "type.path-count", key=key, path=path, expected="≥ 1", got=_format_cardinality(spot)
+            )
         elif key == "read.id" and rules.order is None and not spot.required:
-            yield AxisError("type.path-count", key=key, path=path, expected="1", got=_count(spot))
+            yield AxisError(
+                "type.path-count", key=key, path=path, expected="1", got=_format_cardinality(spot)
+            )
         elif spot.repeats and key not in ("read.recipients", "read.reply_to"):
-            yield AxisError("type.path-count", key=key, path=path, expected="≤ 1", got=_count(spot))
+            yield AxisError(
+                "type.path-count", key=key, path=path, expected="≤ 1", got=_format_cardinality(spot)
+            )
     if rules.read.id is None and rules.order is None:
         yield AxisError(
             "type.path-count", key="read.id", path="–", expected="read.id | order", got="–"
@@ -189,19 +205,23 @@ def _rules(rules: Rules, survey: Survey) -> Iterator[AxisError]:
     if rules.deadline is not None and rules.deadline.done != "confirmed":
         if rules.deadline.by != "due":
             reason = f"deadline.done = {rules.deadline.done}: deadline.by = due"
-            yield AxisError("type.rules-invalid", file=FILE, reason=reason)
+            yield AxisError("type.rules-invalid", file=RULES_FILENAME, reason=reason)
         elif rules.deadline.done == "answered" and rules.league is None:
             yield AxisError(
-                "type.rules-invalid", file=FILE, reason="deadline.done = answered: [league]"
+                "type.rules-invalid",
+                file=RULES_FILENAME,
+                reason="deadline.done = answered: [league]",
             )
-    yield from _steps(rules, spots.get("read.step"))
+    yield from _check_steps(rules, spots.get("read.step"))
     labelled = {*rules.read.facts, *rules.read.__struct_fields__, "revision"}
     for name in rules.labels:
         if name not in labelled:
-            yield AxisError("type.rules-invalid", file=FILE, reason=f"labels.{name}: no such fact")
+            yield AxisError(
+                "type.rules-invalid", file=RULES_FILENAME, reason=f"labels.{name}: no such fact"
+            )
 
 
-def _steps(rules: Rules, spot: Spot | None) -> Iterator[AxisError]:
+def _check_steps(rules: MessageTypeRules, spot: SchemaPathInfo | None) -> Iterator[AxisError]:
     listed = spot.listed if spot is not None else ()
     if listed and set(listed) != set(rules.steps):
         yield AxisError(
@@ -227,20 +247,24 @@ def _steps(rules: Rules, spot: Spot | None) -> Iterator[AxisError]:
             yield AxisError("type.steps", key="league", expected="[story]", got="–")
 
 
-def _examples(message_type: MessageType) -> Iterator[AxisError]:
+def _check_examples(message_type: MessageType) -> Iterator[AxisError]:
     good = [
-        name for name in message_type.files if name.startswith(EXAMPLES) and name.endswith(".xml")
+        name
+        for name in message_type.files
+        if name.startswith(EXAMPLES_FOLDER) and name.endswith(".xml")
     ]
-    good = [name for name in good if not name.startswith(REFUSED)]
+    good = [name for name in good if not name.startswith(REFUSED_EXAMPLES_FOLDER)]
     if not good:
-        yield AxisError("type.file-missing", file=f"{EXAMPLES}*.xml")
+        yield AxisError("type.file-missing", file=f"{EXAMPLES_FOLDER}*.xml")
     for name in good:
         try:
             read_payload(message_type, message_type.files[name])
         except AxisError as error:
-            yield AxisError("type.example", file=name, expected="passes", got=_said(error.refusal))
+            yield AxisError(
+                "type.example", file=name, expected="passes", got=_format_refusal(error.refusal)
+            )
     for name in message_type.files:
-        if name.startswith(REFUSED) and name.endswith(".xml"):
+        if name.startswith(REFUSED_EXAMPLES_FOLDER) and name.endswith(".xml"):
             try:
                 read_payload(message_type, message_type.files[name])
             except AxisError:
@@ -248,21 +272,23 @@ def _examples(message_type: MessageType) -> Iterator[AxisError]:
             yield AxisError("type.example", file=name, expected="is refused", got="–")
 
 
-def _stored(
-    message_type: MessageType, stored: Iterable[Stored], progress: Callable[[], None] | None
+def _check_stored_messages(
+    message_type: MessageType,
+    stored: Iterable[AcceptedMessageSample],
+    progress: Callable[[], None] | None,
 ) -> Iterator[AxisError]:
     for message in stored:
         if progress is not None:
             progress()
         try:
             tree = parse_tree(message.body)
-            reread = message_type.read(tree, None, prescan(message.body), DEFAULT)
+            reread = message_type.read(tree, None, prescan_package(message.body), DEFAULT_LIMITS)
         except AxisError as error:
             yield AxisError(
                 "type.breaks-stored",
                 package_id=message.package_id,
                 expected=message.said.document_id,
-                got=_said(error.refusal),
+                got=_format_refusal(error.refusal),
             )
             continue
         for name in ("document_id", "sender", "recipients", "stories", "order_key", "revision"):
@@ -270,33 +296,33 @@ def _stored(
                 yield AxisError(
                     "type.breaks-stored",
                     package_id=message.package_id,
-                    expected=f"{name} {_text(getattr(message.said, name))}",
-                    got=f"{name} {_text(getattr(reread, name))}",
+                    expected=f"{name} {_format_value(getattr(message.said, name))}",
+                    got=f"{name} {_format_value(getattr(reread, name))}",
                 )
                 break
 
 
-def diagnose(message_type: MessageType, payload: bytes) -> list[str]:
+def diagnose_payload(message_type: MessageType, payload: bytes) -> list[str]:
     """Return a payload's errors under its type's XSD 1.1 schema, if the type has one."""
     rules = message_type.rules
     if rules.diagnosis is None:
         return []
-    survey = Survey(message_type.files, rules.diagnosis, newest=True)
+    survey = SchemaInspector(message_type.files, rules.diagnosis, newest=True)
     return survey.faults(parse_tree(payload))
 
 
-def _said(refusal: Refusal) -> str:
+def _format_refusal(refusal: Refusal) -> str:
     place = refusal.place.xpath if refusal.place and refusal.place.xpath else ""
     return f"{refusal.code}: {refusal.text('en')}{' @ ' + place if place else ''}"
 
 
-def _count(spot: Spot) -> str:
+def _format_cardinality(spot: SchemaPathInfo) -> str:
     return f"{'1' if spot.required else '0'} … {'n' if spot.repeats else '1'}"
 
 
-def _text(value: object) -> str:
+def _format_value(value: object) -> str:
     return str(value)[:120]
 
 
-def _first_line(error: BaseException) -> str:
+def _get_first_line(error: BaseException) -> str:
     return (str(error).strip().splitlines() or [type(error).__name__])[0][:300]

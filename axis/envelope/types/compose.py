@@ -9,13 +9,13 @@ from dataclasses import dataclass
 from typing import Final
 from xml.sax.saxutils import escape, quoteattr
 
-from axis.envelope.tree import EDXML, MESSAGE
+from axis.envelope.tree import EDXML_NAMESPACE, MESSAGE_NAMESPACE
 
 _DECLARATION: Final = re.compile(rb"^(?:\xef\xbb\xbf)?\s*<\?xml[^>]*\?>\s*")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class File:
+class MessageAttachmentFile:
     """A file to attach to a custom-type message."""
 
     content_id: str  #: without ``cid:``; the payload may name it
@@ -24,7 +24,9 @@ class File:
     data: bytes | None = None  #: None for a detached attachment, whose digest the signature covers
 
 
-def frame_around(payload: bytes, name: str, version: str, files: Sequence[File] = ()) -> bytes:
+def wrap_payload(
+    payload: bytes, name: str, version: str, files: Sequence[MessageAttachmentFile] = ()
+) -> bytes:
     """Return an unsigned package that contains the payload unchanged.
 
     Args:
@@ -50,9 +52,9 @@ def frame_around(payload: bytes, name: str, version: str, files: Sequence[File] 
     )
     attached = f"<AttachmentEncoded>{inside}</AttachmentEncoded>" if inside else ""
     head = (
-        f'<?xml version="1.0" encoding="UTF-8"?>\n<edXML xmlns={quoteattr(EDXML)}>'
+        f'<?xml version="1.0" encoding="UTF-8"?>\n<edXML xmlns={quoteattr(EDXML_NAMESPACE)}>'
         f"<edXMLEnvelope><edXMLHeader/><edXMLBody>{manifest}"
-        f"<m:Payload xmlns:m={quoteattr(MESSAGE)} type={quoteattr(name)}"
+        f"<m:Payload xmlns:m={quoteattr(MESSAGE_NAMESPACE)} type={quoteattr(name)}"
         f" version={quoteattr(version)}>"
     )
     tail = f"</m:Payload></edXMLBody></edXMLEnvelope>{attached}</edXML>\n"

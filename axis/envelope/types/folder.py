@@ -5,11 +5,11 @@ from __future__ import annotations
 from importlib.resources import files
 from pathlib import Path
 
-from axis.envelope.types.rules import FILE
+from axis.envelope.types.rules import RULES_FILENAME
 from axis.formats.bounded import read_file
 
 
-def files_of(folder: Path) -> dict[str, bytes]:
+def read_type_files(folder: Path) -> dict[str, bytes]:
     """Read a message type's files by relative path, skipping hidden and system files.
 
     A rule file that Notepad saved as ``type.toml.txt`` is returned as ``type.toml``.
@@ -21,11 +21,11 @@ def files_of(folder: Path) -> dict[str, bytes]:
         if not path.name.startswith((".", "__", "~$"))
         and path.name.lower() not in ("thumbs.db", "desktop.ini")
     }
-    if FILE not in files and f"{FILE}.txt" in files:
-        files[FILE] = files.pop(f"{FILE}.txt")
+    if RULES_FILENAME not in files and f"{RULES_FILENAME}.txt" in files:
+        files[RULES_FILENAME] = files.pop(f"{RULES_FILENAME}.txt")
     return files
 
 
-def folder_of(*parts: str) -> Path:
+def get_bundled_type_folder(*parts: str) -> Path:
     """Return the path of a folder among the message types that are bundled with axis."""
     return Path(str(files("xsd").joinpath(*parts)))

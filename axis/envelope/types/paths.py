@@ -9,7 +9,7 @@ from lxml import etree
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class PathMatch:
     """A text found in a payload, and the element that it belongs to."""
 
     text: str
@@ -17,39 +17,39 @@ class Found:
 
 
 @dataclass(frozen=True, slots=True)
-class Way:
+class PayloadPath:
     """A parsed path from a rule file that selects texts in an XML payload."""
 
     path: str
     tags: tuple[str, ...]
     attribute: str | None
 
-    def find(self, payload: etree._Element) -> Iterator[Found]:
+    def find(self, payload: etree._Element) -> Iterator[PathMatch]:
         """Yield the stripped, non-empty texts that the path selects, in document order."""
-        yield from self._below(payload, 0)
+        yield from self._iter_matches(payload, 0)
 
-    def first(self, payload: etree._Element) -> Found | None:
+    def first(self, payload: etree._Element) -> PathMatch | None:
         """Return the first non-empty text that the path selects, or None."""
-        return next(self._below(payload, 0), None)
+        return next(self._iter_matches(payload, 0), None)
 
-    def _below(self, element: etree._Element, at: int) -> Iterator[Found]:
+    def _iter_matches(self, element: etree._Element, at: int) -> Iterator[PathMatch]:
         if at < len(self.tags):
             tag = self.tags[at]
             for child in element:
                 if child.tag == tag:
-                    yield from self._below(child, at + 1)
+                    yield from self._iter_matches(child, at + 1)
             return
         text = element.text if self.attribute is None else element.get(self.attribute)
         text = (text or "").strip(" \t\r\n")
         if text:
-            yield Found(text, element)
+            yield PathMatch(text, element)
 
 
-def way_of(path: str, namespace: str) -> Way:
+def parse_payload_path(path: str, namespace: str) -> PayloadPath:
     """Parse a field path whose elements are in the given namespace.
 
     A final attribute has no namespace.
     """
     steps = path.split("/")
     attribute = steps.pop()[1:] if steps[-1].startswith("@") else None
-    return Way(path, tuple(f"{{{namespace}}}{step}" for step in steps), attribute)
+    return PayloadPath(path, tuple(f"{{{namespace}}}{step}" for step in steps), attribute)

@@ -13,17 +13,19 @@ from typing import Any, Final
 from lxml import etree
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.quoting import shown
-from axis.envelope.tree import local_name, path_of, place_of
-from axis.errors import Place
+from axis.envelope.quoting import quote_untrusted
+from axis.envelope.tree import get_element_path, get_element_position, get_local_name
+from axis.errors import ErrorLocation
 
-_BASE: Final = "type:///"
-_LISTED: Final = re.compile(r"\( (.*) \)")  # the expected element names in libxml2's message
-_BRACED: Final = re.compile(r"\{[^{}]*\}")
-_QUOTED: Final = re.compile(r"'((?:[^'\\]|\\.)*)'")
-_SET: Final = re.compile(r"set \{(.*)\}")
+_BASE_URL: Final = "type:///"
+_EXPECTED_NAMES_PATTERN: Final = re.compile(
+    r"\( (.*) \)"
+)  # the expected element names in libxml2's message
+_NAMESPACE_PATTERN: Final = re.compile(r"\{[^{}]*\}")
+_QUOTED_PATTERN: Final = re.compile(r"'((?:[^'\\]|\\.)*)'")
+_VALUE_SET_PATTERN: Final = re.compile(r"set \{(.*)\}")
 
-_CODES: Final[Mapping[str, str]] = {
+_ERROR_CODES: Final[Mapping[str, str]] = {
     "SCHEMAV_ELEMENT_CONTENT": "schema.unexpected-element",
     "SCHEMAV_CVC_PATTERN_VALID": "schema.invalid-value",
     "SCHEMAV_CVC_ENUMERATION_VALID": "schema.invalid-value",
@@ -41,7 +43,7 @@ _CODES: Final[Mapping[str, str]] = {
 }
 
 
-class Gate:
+class PayloadValidator:
     """A validator for the XML schema of one version of a message type."""
 
     def __init__(self, files: Mapping[str, bytes], schema: str, *, rule: str) -> None:
@@ -61,7 +63,7 @@ class Gate:
             parser = etree.XMLParser(no_network=True, load_dtd=False, resolve_entities=False)
             parser.resolvers.add(_FolderResolver(self._files))
             tree = etree.fromstring(
-                self._files[self._schema], parser, base_url=_BASE + self._schema
+                self._files[self._schema], parser, base_url=_BASE_URL + self._schema
             )
             schema = self._compiled.schema = etree.XMLSchema(tree)
         return schema
@@ -76,45 +78,51 @@ class Gate:
         if not schema.validate(payload):
             log: Any = schema.error_log
             for entry in log:
-                raise self._refusal(payload, entry)
+                raise self._build_error(payload, entry)
             raise EnvelopeError(
                 "schema.violation",
-                place=place_of(payload),
+                place=get_element_position(payload),
                 rule=self._rule,
                 expected="–",
                 got="libxml2",
             )
 
-    def _refusal(self, payload: etree._Element, entry: Any) -> EnvelopeError:
-        node = _node(payload, entry)
+    def _build_error(self, payload: etree._Element, entry: Any) -> EnvelopeError:
+        node = _find_error_node(payload, entry)
         message = str(entry.message)
         name = str(entry.type_name)
-        code = _CODES.get(name, "schema.violation")
-        quoted = list(_QUOTED.findall(message))
-        listed = _LISTED.search(message)
-        expected = _plain(listed[1]).replace(" | ", ", ") if listed else "–"
-        got = local_name(node)
+        code = _ERROR_CODES.get(name, "schema.violation")
+        quoted = list(_QUOTED_PATTERN.findall(message))
+        listed = _EXPECTED_NAMES_PATTERN.search(message)
+        expected = _strip_namespaces(listed[1]).replace(" | ", ", ") if listed else "–"
+        got = get_local_name(node)
         if name == "SCHEMAV_ELEMENT_CONTENT" and "Missing child" in message:
             code = "schema.missing-element"
-            got = ", ".join(dict.fromkeys(local_name(child) for child in node)) or "–"
+            got = ", ".join(dict.fromkeys(get_local_name(child) for child in node)) or "–"
         elif code == "schema.unexpected-attribute":
-            got = _plain(quoted[1]) if len(quoted) > 1 else "–"
+            got = _strip_namespaces(quoted[1]) if len(quoted) > 1 else "–"
         elif not listed and code in {
             "schema.invalid-value",
             "schema.too-long",
             "schema.empty-value",
         }:
-            among = _SET.search(message)
+            among = _VALUE_SET_PATTERN.search(message)
             pattern = quoted[-1] if len(quoted) > 1 else "–"
-            expected = among[1].replace("'", "").replace(", ", " | ") if among else _plain(pattern)
+            expected = (
+                among[1].replace("'", "").replace(", ", " | ")
+                if among
+                else _strip_namespaces(pattern)
+            )
             text = (node.text or "").strip()
-            got = str(len(text)) if code == "schema.too-long" else shown(text) or "–"
+            got = str(len(text)) if code == "schema.too-long" else quote_untrusted(text) or "–"
         elif code == "schema.violation":
             got = name
         return EnvelopeError(
             code,
-            place=Place(xpath=place_of(node).xpath, line=int(entry.line) or None),
-            rule=f"{self._rule} {'/'.join(path_of(node)[4:])}",
+            place=ErrorLocation(
+                xpath=get_element_position(node).xpath, line=int(entry.line) or None
+            ),
+            rule=f"{self._rule} {'/'.join(get_element_path(node)[4:])}",
             expected=expected,
             got=got,
         )
@@ -132,20 +140,20 @@ class _FolderResolver(etree.Resolver):
     ) -> Any:
         """Resolve a URL to a file of the type's folder, or raise ``OSError``."""
         url = system_url or ""
-        name = url.removeprefix(_BASE)
-        data = self._files.get(name) if url.startswith(_BASE) else None
+        name = url.removeprefix(_BASE_URL)
+        data = self._files.get(name) if url.startswith(_BASE_URL) else None
         if data is None:
             raise OSError(f"{url} is not in the folder")
         return self.resolve_string(data, context, base_url=url)
 
 
-def _node(payload: etree._Element, entry: Any) -> etree._Element:
+def _find_error_node(payload: etree._Element, entry: Any) -> etree._Element:
     """Find the element of a libxml2 error; its path is relative to the payload's root."""
     node = payload
     for step in str(entry.path or "").split("/")[2:]:
         name, _, position = step.partition("[")
         wanted = name.rpartition(":")[2]
-        like = [child for child in node.iterchildren("*") if wanted in ("*", local_name(child))]
+        like = [child for child in node.iterchildren("*") if wanted in ("*", get_local_name(child))]
         index = int(position.rstrip("]") or 1) - 1
         if index >= len(like):
             break
@@ -153,5 +161,5 @@ def _node(payload: etree._Element, entry: Any) -> etree._Element:
     return node
 
 
-def _plain(text: str) -> str:
-    return _BRACED.sub("", text)
+def _strip_namespaces(text: str) -> str:
+    return _NAMESPACE_PATTERN.sub("", text)

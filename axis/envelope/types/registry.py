@@ -15,21 +15,27 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from axis.envelope.errors import EnvelopeError, TypeUnknownError
-from axis.envelope.types.folder import files_of, folder_of
-from axis.envelope.types.roles import Roles, roles_of
-from axis.envelope.types.rules import FILE, Rules, parse_rules
-from axis.envelope.values import DOCUMENT, EDXML_VERSION, STATUS, Envelope, Message
+from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
+from axis.envelope.types.roles import MessageTypeRoles, collect_type_roles
+from axis.envelope.types.rules import RULES_FILENAME, MessageTypeRules, parse_type_rules
+from axis.envelope.values import (
+    DOCUMENT_MESSAGE_TYPE,
+    EDXML_VERSION,
+    STATUS_MESSAGE_TYPE,
+    CustomMessage,
+    Envelope,
+)
 
 if TYPE_CHECKING:
     from lxml import etree
 
-    from axis.envelope.limits import Limits
-    from axis.envelope.prescan import Scan
-    from axis.envelope.skeleton import Skeleton
+    from axis.envelope.limits import PackageLimits
+    from axis.envelope.prescan import PrescanResult
+    from axis.envelope.skeleton import PackageSkeleton
     from axis.envelope.types.reader import MessageType
 
 
-class State(StrEnum):
+class TypeVersionState(StrEnum):
     """The lifecycle state of a message type version: added, active or retired."""
 
     ADDED = "added"
@@ -38,27 +44,29 @@ class State(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class TypeRegistryEntry:
     """A registered version of a message type, with its state and files."""
 
-    state: State
+    state: TypeVersionState
     files: Mapping[str, bytes]
 
 
 #: The type versions that each office or system accepts, such as ``dossier/1``.
-Takes = Mapping[tuple[str, str], frozenset[str]]
-OFFICE: Final = "office"
-SYSTEM: Final = "system"
+AcceptedTypeMap = Mapping[tuple[str, str], frozenset[str]]
+OFFICE_SCOPE: Final = "office"
+SYSTEM_SCOPE: Final = "system"
 
 #: The types that have their own reader.
-BUILT_IN: Final = (DOCUMENT, STATUS)
+BUILT_IN_TYPES: Final = (DOCUMENT_MESSAGE_TYPE, STATUS_MESSAGE_TYPE)
 
 
 class TypeRegistry:
     """An immutable snapshot of the registered message types."""
 
     def __init__(
-        self, entries: Mapping[tuple[str, str], Entry] | None = None, takes: Takes | None = None
+        self,
+        entries: Mapping[tuple[str, str], TypeRegistryEntry] | None = None,
+        takes: AcceptedTypeMap | None = None,
     ) -> None:
         self._entries = dict(entries or {})
         self._takes = dict(takes or {})
@@ -81,8 +89,12 @@ class TypeRegistry:
     # --- reading ---------------------------------------------------------------------------------
 
     def read(
-        self, tree: etree._Element, skeleton: Skeleton | None, scan: Scan, limits: Limits
-    ) -> Message:
+        self,
+        tree: etree._Element,
+        skeleton: PackageSkeleton | None,
+        scan: PrescanResult,
+        limits: PackageLimits,
+    ) -> CustomMessage:
         """Validate and read a message whose type version is active.
 
         Raises:
@@ -91,14 +103,14 @@ class TypeRegistry:
         """
         from axis.envelope import schema  # slow to import, and only needed to read packages
 
-        payload = schema.payload_of(tree)
+        payload = schema.find_payload(tree)
         assert payload is not None  # noqa: S101  the frame's schema requires a payload
         key = (payload.get("type", ""), payload.get("version", ""))
         entry = self._entries.get(key)
         active = ", ".join(self.active())
         if entry is None:
             raise TypeUnknownError(expected=active, got="/".join(key))
-        if entry.state is not State.ACTIVE:
+        if entry.state is not TypeVersionState.ACTIVE:
             raise EnvelopeError(
                 "type.not-active", type="/".join(key), state=entry.state.value, expected=active
             )
@@ -121,28 +133,32 @@ class TypeRegistry:
 
     # --- rules -----------------------------------------------------------------------------------
 
-    def rules_of(self, envelope: Envelope) -> Rules:
+    def rules_of(self, envelope: Envelope) -> MessageTypeRules:
         """Return the rules for the message type of an envelope."""
         return self.rules(envelope.type, envelope.version)
 
-    def rules(self, name: str, version: str) -> Rules:
+    def rules(self, name: str, version: str) -> MessageTypeRules:
         """Return the rules of a built-in or registered message type version.
 
         Raises:
             TypeUnknownError: there is no such version.
         """
-        if name in BUILT_IN and version == EDXML_VERSION:
-            return built_in()[name]
+        if name in BUILT_IN_TYPES and version == EDXML_VERSION:
+            return load_built_in_rules()[name]
         return self.type_of(name, version).rules
 
-    def named(self, name: str) -> list[Rules]:
+    def named(self, name: str) -> list[MessageTypeRules]:
         """Return the rules of all versions of a message type, newest first."""
-        if name in BUILT_IN:
-            return [built_in()[name]]
-        keys = sorted((key for key in self._entries if key[0] == name), key=_order, reverse=True)
+        if name in BUILT_IN_TYPES:
+            return [load_built_in_rules()[name]]
+        keys = sorted(
+            (key for key in self._entries if key[0] == name),
+            key=_get_version_sort_key,
+            reverse=True,
+        )
         return [self.type_of(*key).rules for key in keys]
 
-    def find(self, type_id: str) -> Rules:
+    def find(self, type_id: str) -> MessageTypeRules:
         """Return the rules for a type id such as ``dossier/1``, by default the newest version.
 
         Raises:
@@ -156,7 +172,7 @@ class TypeRegistry:
             raise TypeUnknownError(expected=", ".join(self.active()), got=type_id)
         return versions[0]
 
-    def ruling(self, name: str) -> Rules:
+    def ruling(self, name: str) -> MessageTypeRules:
         """Return the rules of a type's newest active version, or else of its newest version.
 
         Reports use these rules.
@@ -167,37 +183,43 @@ class TypeRegistry:
         known = self.named(name)
         if not known:
             raise TypeUnknownError(expected=", ".join(self.active()), got=name)
-        active_rules = (rules for rules in known if self._is_carried(rules))
+        active_rules = (rules for rules in known if self._is_active(rules))
         return next(active_rules, known[0])
 
-    def _is_carried(self, rules: Rules) -> bool:
+    def _is_active(self, rules: MessageTypeRules) -> bool:
         entry = self._entries.get((rules.type, rules.version))
-        return entry is None or entry.state is State.ACTIVE
+        return entry is None or entry.state is TypeVersionState.ACTIVE
 
     def active(self) -> list[str]:
         """Return the ids of all active type versions, such as ``dossier/1``; edXML first."""
-        added = (key for key, entry in self._entries.items() if entry.state is State.ACTIVE)
-        ids = [f"{name}/{EDXML_VERSION}" for name in BUILT_IN]
-        return ids + ["/".join(key) for key in sorted(added, key=_order)]
+        added = (
+            key for key, entry in self._entries.items() if entry.state is TypeVersionState.ACTIVE
+        )
+        ids = [f"{name}/{EDXML_VERSION}" for name in BUILT_IN_TYPES]
+        return ids + ["/".join(key) for key in sorted(added, key=_get_version_sort_key)]
 
-    def entries(self) -> Mapping[tuple[str, str], Entry]:
+    def entries(self) -> Mapping[tuple[str, str], TypeRegistryEntry]:
         """Return every type version that was added, by name and version."""
         return self._entries
 
     @cached_property
-    def roles(self) -> Roles:
+    def roles(self) -> MessageTypeRoles:
         """The message types that count as documents and as official correspondence."""
         added = (self.type_of(*key).rules for key in self._entries)
-        return roles_of((*built_in().values(), *added))
+        return collect_type_roles((*load_built_in_rules().values(), *added))
 
     def keeps(self) -> dict[str, str]:
         """Return the retention class of each message type, according to its newest version."""
-        names = (*BUILT_IN, *(name for name, _ in self._entries))
+        names = (*BUILT_IN_TYPES, *(name for name, _ in self._entries))
         return {name: self.named(name)[0].keep for name in names}
 
-    def reminding(self) -> list[Rules]:
+    def reminding(self) -> list[MessageTypeRules]:
         """Return the newest rules of each active type that sends reminders before a deadline."""
-        names = {name for (name, _), entry in self._entries.items() if entry.state is State.ACTIVE}
+        names = {
+            name
+            for (name, _), entry in self._entries.items()
+            if entry.state is TypeVersionState.ACTIVE
+        }
         newest = (self.ruling(name) for name in sorted(names))
         return [
             rules
@@ -213,48 +235,50 @@ class TypeRegistry:
         These are the types that the office or its system declared, and those that need no
         declaration.
         """
-        declared = self._takes.get((OFFICE, office_id), frozenset())
+        declared = self._takes.get((OFFICE_SCOPE, office_id), frozenset())
         if system_id is not None:
-            declared = declared | self._takes.get((SYSTEM, system_id), frozenset())
+            declared = declared | self._takes.get((SYSTEM_SCOPE, system_id), frozenset())
         return [
-            type_id for type_id in self.active() if type_id in declared or not self._declared(type_id)
+            type_id
+            for type_id in self.active()
+            if type_id in declared or not self._requires_declaration(type_id)
         ]
 
-    def is_accepted(self, rules: Rules, office_id: str, system_id: str | None) -> bool:
+    def is_accepted(self, rules: MessageTypeRules, office_id: str, system_id: str | None) -> bool:
         """Return whether an office accepts this version of a type."""
         if not rules.receive.declared:
             return True
-        return rules.id in self._takes.get((OFFICE, office_id), ()) or (
-            system_id is not None and rules.id in self._takes.get((SYSTEM, system_id), ())
+        return rules.id in self._takes.get((OFFICE_SCOPE, office_id), ()) or (
+            system_id is not None and rules.id in self._takes.get((SYSTEM_SCOPE, system_id), ())
         )
 
-    def _declared(self, type_id: str) -> bool:
+    def _requires_declaration(self, type_id: str) -> bool:
         return self.rules(*type_id.split("/")).receive.declared
 
 
-def built_in() -> Mapping[str, Rules]:
+def load_built_in_rules() -> Mapping[str, MessageTypeRules]:
     """Return the rules of the built-in edXML message types."""
-    if not _BUILT_IN:
-        for name in BUILT_IN:
-            _BUILT_IN[name] = parse_rules(
-                folder_of(name, EDXML_VERSION).joinpath(FILE).read_bytes()
+    if not _BUILT_IN_RULES:
+        for name in BUILT_IN_TYPES:
+            _BUILT_IN_RULES[name] = parse_type_rules(
+                get_bundled_type_folder(name, EDXML_VERSION).joinpath(RULES_FILENAME).read_bytes()
             )
-    return _BUILT_IN
+    return _BUILT_IN_RULES
 
 
-_BUILT_IN: dict[str, Rules] = {}
+_BUILT_IN_RULES: dict[str, MessageTypeRules] = {}
 
 
-def _order(key: tuple[str, str]) -> tuple[str, tuple[int, ...]]:
+def _get_version_sort_key(key: tuple[str, str]) -> tuple[str, tuple[int, ...]]:
     return key[0], tuple(int(part) for part in key[1].split("."))
 
 
-def shipped(names: Iterable[str] = ("dossier", "report", "task")) -> TypeRegistry:
+def load_bundled_types(names: Iterable[str] = ("dossier", "report", "task")) -> TypeRegistry:
     """Return a registry in which the message types bundled with axis are active."""
     return TypeRegistry(
         {
-            (name, folder.name): Entry(State.ACTIVE, files_of(folder))
+            (name, folder.name): TypeRegistryEntry(TypeVersionState.ACTIVE, read_type_files(folder))
             for name in names
-            for folder in sorted(folder_of(name).iterdir())
+            for folder in sorted(get_bundled_type_folder(name).iterdir())
         }
     )

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from axis.envelope.types.rules import Rules
+from axis.envelope.types.rules import MessageTypeRules
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Roles:
+class MessageTypeRoles:
     """The sorted names of the message types that count as documents or correspondence."""
 
     papers: tuple[str, ...]  #: documents: listed, searched, reported on, answered
@@ -27,10 +27,14 @@ class Roles:
         return kind is None or kind in self.papers
 
 
-def roles_of(rules: Iterable[Rules]) -> Roles:
+def collect_type_roles(rules: Iterable[MessageTypeRules]) -> MessageTypeRoles:
     """Collect the reporting roles that the rule files of the message types declare."""
     all_rules = list(rules)
-    return Roles(
-        papers=tuple(sorted({type_rules.type for type_rules in all_rules if type_rules.counts.paper})),
-        letters=tuple(sorted({type_rules.type for type_rules in all_rules if type_rules.counts.letter})),
+    return MessageTypeRoles(
+        papers=tuple(
+            sorted({type_rules.type for type_rules in all_rules if type_rules.counts.paper})
+        ),
+        letters=tuple(
+            sorted({type_rules.type for type_rules in all_rules if type_rules.counts.letter})
+        ),
     )

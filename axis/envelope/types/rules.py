@@ -11,83 +11,87 @@ from typing import Annotated, Final, Literal
 
 import msgspec
 
-from axis.directory.values import Level
+from axis.directory.values import OfficeLevel
 from axis.formats.forms import read_form
 
-FILE: Final = "type.toml"
+RULES_FILENAME: Final = "type.toml"
 
-Name = Annotated[str, msgspec.Meta(pattern=r"^[a-z][a-z0-9\-]{0,15}$")]
-Version = Annotated[str, msgspec.Meta(pattern=r"^[0-9]{1,4}(\.[0-9]{1,4}){0,2}$")]
-Path = Annotated[str, msgspec.Meta(pattern=r"^(@[\w.\-]+|[\w.\-]+(/[\w.\-]+)*(/@[\w.\-]+)?)$")]
-Text = Annotated[str, msgspec.Meta(min_length=1)]
-StatusCode = Annotated[str, msgspec.Meta(pattern=r"^(0[1-6]|13|15|16)$")]
+TypeName = Annotated[str, msgspec.Meta(pattern=r"^[a-z][a-z0-9\-]{0,15}$")]
+TypeVersion = Annotated[str, msgspec.Meta(pattern=r"^[0-9]{1,4}(\.[0-9]{1,4}){0,2}$")]
+FieldPath = Annotated[str, msgspec.Meta(pattern=r"^(@[\w.\-]+|[\w.\-]+(/[\w.\-]+)*(/@[\w.\-]+)?)$")]
+NonEmptyText = Annotated[str, msgspec.Meta(min_length=1)]
+StatusCodeText = Annotated[str, msgspec.Meta(pattern=r"^(0[1-6]|13|15|16)$")]
 
 
-class _Table(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class _RuleFileTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The base class of ``type.toml`` tables, which rejects unknown keys."""
 
 
-class Words(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class BilingualLabel(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """A text in English and Vietnamese."""
 
-    en: Text
-    vi: Text
+    en: NonEmptyText
+    vi: NonEmptyText
 
 
-class Read(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class FieldPathRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The paths of the fields that the axis reads from a message."""
 
-    sender: Path  #: the code of the office that sends; exactly one is required
-    recipients: Path  #: the codes of the offices that receive; at least one is required
+    sender: FieldPath  #: the code of the office that sends; exactly one is required
+    recipients: FieldPath  #: the codes of the offices that receive; at least one is required
     #: the sender's id of the message; built from the key and revision if absent
-    id: Path | None = None
-    number: Path | None = None  #: the human-readable reference number
-    subject: Path | None = None
-    urgency: Path | None = None  #: 0 normal … 4 express at a set hour
-    due: Path | None = None  #: due date, which means 17:00 in Vietnam, or a timestamp
-    reply_to: Path | None = None  #: ids of the messages or documents that it answers; may repeat
-    step: Path | None = None  #: its step within the business case
+    id: FieldPath | None = None
+    number: FieldPath | None = None  #: the human-readable reference number
+    subject: FieldPath | None = None
+    urgency: FieldPath | None = None  #: 0 normal … 4 express at a set hour
+    due: FieldPath | None = None  #: due date, which means 17:00 in Vietnam, or a timestamp
+    reply_to: FieldPath | None = (
+        None  #: ids of the messages or documents that it answers; may repeat
+    )
+    step: FieldPath | None = None  #: its step within the business case
     #: further fields that lists show, by name
-    facts: dict[str, Path] = msgspec.field(default_factory=dict)
+    facts: dict[str, FieldPath] = msgspec.field(default_factory=dict)
 
 
-class Order(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class RevisionRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The rules for a message type whose messages are ordered revisions.
 
     Each revision is accepted once, and only after the previous one.
     """
 
-    key: list[Path]  #: identifies the revised item, such as a dossier's number; joined by ``/``
-    revision: Path  #: a whole number
+    key: list[
+        FieldPath
+    ]  #: identifies the revised item, such as a dossier's number; joined by ``/``
+    revision: FieldPath  #: a whole number
     first: Annotated[int, msgspec.Meta(ge=0)] = 1
 
 
-class Story(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class CaseRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The rules that assign a message to a business case, which a trace shows as a whole."""
 
-    key: list[Path]  #: joined by ``/``
-    type: Name | None = None  #: the type of the case, if it belongs to another message type
+    key: list[FieldPath]  #: joined by ``/``
+    type: TypeName | None = None  #: the type of the case, if it belongs to another message type
 
 
-class Send(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class SenderRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The office levels that may send a message type; an empty list allows all offices."""
 
-    levels: list[Level] = msgspec.field(default_factory=list)
+    levels: list[OfficeLevel] = msgspec.field(default_factory=list)
     #: exceptions for single steps
-    steps: dict[str, list[Level]] = msgspec.field(default_factory=dict)
+    steps: dict[str, list[OfficeLevel]] = msgspec.field(default_factory=dict)
 
 
-class Receive(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class ReceiverRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The restrictions on which offices may receive a message type.
 
     Without ``levels``, offices of every level may receive it.
     """
 
-    levels: list[Level] = msgspec.field(default_factory=list)
+    levels: list[OfficeLevel] = msgspec.field(default_factory=list)
     declared: bool = True  #: only offices that have declared that they accept this version
 
 
-class Bounds(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class MessageTypeLimits(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The size limits of a message type, in addition to the limits of all packages."""
 
     package_bytes: Annotated[int, msgspec.Meta(ge=1)] | None = None
@@ -95,7 +99,7 @@ class Bounds(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
     recipients: Annotated[int, msgspec.Meta(ge=1)] | None = None
 
 
-class Deadline(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class DeadlineRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The rules for when a message is due and which event meets its deadline."""
 
     #: ``day-close``: 17:00 of the day on which it was sent; ``due``: the date in the message
@@ -105,7 +109,7 @@ class Deadline(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
     remind_days: Annotated[int, msgspec.Meta(ge=0, le=60)] = 0
 
 
-class League(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class RankingRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The request and response steps that track which offices have responded.
 
     The receivers of the ``ask`` step are expected to send the ``answer`` step.
@@ -117,7 +121,7 @@ class League(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
     extend: str | None = None
 
 
-class Counts(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class CountingRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The settings for how a message type is counted in lists and reports."""
 
     paper: bool = True  #: a document in its own right; False if it only reports on another message
@@ -125,31 +129,31 @@ class Counts(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
     letter: bool = False
 
 
-class Rules(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
+class MessageTypeRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
     """The rules of one message type version, parsed from ``type.toml``."""
 
     format: Literal[1]
-    type: Name
-    version: Version
-    namespace: Text
-    root: Text
-    schema: Text  #: XSD 1.0; every message is validated against it
-    diagnosis: Text | None = None  #: XSD 1.1; used only by ``axis type test``
-    name: Words
-    about: Words
-    read: Read
-    order: Order | None = None
-    story: Story | None = None
-    steps: dict[str, Words] = msgspec.field(default_factory=dict)
-    labels: dict[str, Words] = msgspec.field(default_factory=dict)  #: labels of the facts
-    send: Send = msgspec.field(default_factory=Send)
-    receive: Receive = msgspec.field(default_factory=Receive)
-    statuses: list[StatusCode] = msgspec.field(default_factory=list)
-    counts: Counts = msgspec.field(default_factory=Counts)
+    type: TypeName
+    version: TypeVersion
+    namespace: NonEmptyText
+    root: NonEmptyText
+    schema: NonEmptyText  #: XSD 1.0; every message is validated against it
+    diagnosis: NonEmptyText | None = None  #: XSD 1.1; used only by ``axis type test``
+    name: BilingualLabel
+    about: BilingualLabel
+    read: FieldPathRules
+    order: RevisionRules | None = None
+    story: CaseRules | None = None
+    steps: dict[str, BilingualLabel] = msgspec.field(default_factory=dict)
+    labels: dict[str, BilingualLabel] = msgspec.field(default_factory=dict)  #: labels of the facts
+    send: SenderRules = msgspec.field(default_factory=SenderRules)
+    receive: ReceiverRules = msgspec.field(default_factory=ReceiverRules)
+    statuses: list[StatusCodeText] = msgspec.field(default_factory=list)
+    counts: CountingRules = msgspec.field(default_factory=CountingRules)
     keep: Literal["documents", "statuses"] = "documents"  #: the retention class
-    limits: Bounds = msgspec.field(default_factory=Bounds)
-    deadline: Deadline | None = None
-    league: League | None = None
+    limits: MessageTypeLimits = msgspec.field(default_factory=MessageTypeLimits)
+    deadline: DeadlineRules | None = None
+    league: RankingRules | None = None
 
     @property
     def id(self) -> str:
@@ -173,10 +177,10 @@ class Rules(_Table, kw_only=True, forbid_unknown_fields=True, frozen=True):
         return paths
 
 
-def parse_rules(data: bytes) -> Rules:
+def parse_type_rules(data: bytes) -> MessageTypeRules:
     """Parse a message type's ``type.toml`` rule file.
 
     Raises:
         AxisError: ``type.rules-invalid``: the data is not TOML, or not a valid rule file.
     """
-    return read_form(Rules, data, code="type.rules-invalid", source=FILE)
+    return read_form(MessageTypeRules, data, code="type.rules-invalid", source=RULES_FILENAME)

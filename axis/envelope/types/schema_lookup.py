@@ -17,7 +17,7 @@ from axis.errors import AxisError
 
 
 @dataclass(frozen=True, slots=True)
-class Spot:
+class SchemaPathInfo:
     """The cardinality, data type and allowed values that a schema defines for a path."""
 
     required: bool  #: present in every payload
@@ -26,7 +26,7 @@ class Spot:
     listed: tuple[str, ...]  #: the allowed values, if the schema enumerates them
 
 
-class Survey:
+class SchemaInspector:
     """An XML schema loaded with the xmlschema library for lookups and diagnosis.
 
     Raises:
@@ -52,7 +52,7 @@ class Survey:
         resource: Any = xmlschema.XMLResource(payload, allow="none")
         return [str(error.reason or error.message) for error in self._schema.iter_errors(resource)]
 
-    def spot(self, namespace: str, root: str, key: str, path: str) -> Spot:
+    def spot(self, namespace: str, root: str, key: str, path: str) -> SchemaPathInfo:
         """Return the cardinality and data type that the schema defines for a field path.
 
         Raises:
@@ -64,10 +64,12 @@ class Survey:
         above = root
         for step in path.split("/"):
             if step.startswith("@"):
-                return self._attribute(element, key, path, step[1:], above, required, repeats)
+                return self._describe_attribute(
+                    element, key, path, step[1:], above, required, repeats
+                )
             members = {
                 child.local_name: (child, must, many)
-                for child, must, many in _members(element.type.content)
+                for child, must, many in _iter_members(element.type.content)
                 if child.target_namespace == namespace or child.qualified
             }
             if step not in members:
@@ -84,9 +86,11 @@ class Survey:
         simple = element.type.simple_type if element.type.has_simple_content() else None
         if element.type.is_simple():
             simple = element.type
-        return Spot(required, repeats, _form(simple), _listed(simple))
+        return SchemaPathInfo(
+            required, repeats, _get_primitive_type(simple), _get_enumeration(simple)
+        )
 
-    def _attribute(
+    def _describe_attribute(
         self,
         element: Any,
         key: str,
@@ -95,7 +99,7 @@ class Survey:
         above: str,
         required: bool,
         repeats: bool,
-    ) -> Spot:
+    ) -> SchemaPathInfo:
         attribute = element.attributes.get(name)
         if attribute is None:
             names = ", ".join(
@@ -104,15 +108,15 @@ class Survey:
             raise AxisError(
                 "type.path-nowhere", key=key, path=path, parent=above, expected=names or "–"
             )
-        return Spot(
+        return SchemaPathInfo(
             required and attribute.use == "required",
             repeats,
-            _form(attribute.type),
-            _listed(attribute.type),
+            _get_primitive_type(attribute.type),
+            _get_enumeration(attribute.type),
         )
 
 
-def _members(
+def _iter_members(
     group: Any, *, must: bool = True, many: bool = False
 ) -> Iterator[tuple[Any, bool, bool]]:
     """Yield each element of an XSD content model, with its required and repeatable flags."""
@@ -122,16 +126,16 @@ def _members(
     many = many or group.max_occurs is None or group.max_occurs > 1
     for child in group:
         if hasattr(child, "model"):
-            yield from _members(child, must=must, many=many)
+            yield from _iter_members(child, must=must, many=many)
         elif hasattr(child, "local_name") and child.local_name:
             repeats = child.max_occurs is None or child.max_occurs > 1
             yield child, must and child.min_occurs > 0, many or repeats
 
 
-def _form(simple: Any) -> str:
+def _get_primitive_type(simple: Any) -> str:
     primitive = getattr(simple, "primitive_type", None)
     return "" if primitive is None else str(primitive.local_name)
 
 
-def _listed(simple: Any) -> tuple[str, ...]:
+def _get_enumeration(simple: Any) -> tuple[str, ...]:
     return tuple(map(str, getattr(simple, "enumeration", None) or ()))

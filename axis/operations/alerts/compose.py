@@ -12,26 +12,26 @@ from uuid import UUID, uuid5
 
 import msgspec
 
-from axis.delivery.workdays import VIETNAM
-from axis.errors import Fault, Lang, Refusal
-from axis.formats.sanitizing import one_line
-from axis.operations.alerts.decide import Kind
-from axis.store.alarms import AlarmRecord, Message
+from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis.errors import FaultCategory, Lang, Refusal
+from axis.formats.sanitizing import to_single_line
+from axis.operations.alerts.decide import AlertKind
+from axis.store.alarms import AlarmRecord, AlertMessage
 
-MAIL: Final = "mail"
-WEBHOOK: Final = "webhook"
+MAIL_CHANNEL: Final = "mail"
+WEBHOOK_CHANNEL: Final = "webhook"
 #: The ``tag`` that a webhook's receiver must require in the signature.
-TAG: Final = "axis-alert"
-_NAMESPACE: Final = UUID("6f2f1a52-8d0e-5a0b-9d52-2b6a3c1f7a10")
-_SHOWN: Final = 5
+ALERT_SIGNATURE_TAG: Final = "axis-alert"
+_MESSAGE_ID_NAMESPACE: Final = UUID("6f2f1a52-8d0e-5a0b-9d52-2b6a3c1f7a10")
+_MAX_CODES_IN_SUBJECT: Final = 5
 
-_WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
+_TRANSLATIONS: Final[Mapping[Lang, Mapping[str, str]]] = {
     "vi": {
-        Kind.RAISED: "cảnh báo mới",
-        Kind.AGAIN: "vẫn chưa xử lý",
-        Kind.ESCALATED: "chưa ai xử lý, chuyển cấp trên",
-        Kind.OVER: "đã hết",
-        Kind.TEST: "thư thử",
+        AlertKind.RAISED: "cảnh báo mới",
+        AlertKind.AGAIN: "vẫn chưa xử lý",
+        AlertKind.ESCALATED: "chưa ai xử lý, chuyển cấp trên",
+        AlertKind.OVER: "đã hết",
+        AlertKind.TEST: "thư thử",
         "since": "Từ",
         "times": "số lần",
         "next": "Cần làm",
@@ -41,11 +41,11 @@ _WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "and": "và {count} cảnh báo khác",
     },
     "en": {
-        Kind.RAISED: "new alarm",
-        Kind.AGAIN: "still not seen to",
-        Kind.ESCALATED: "nobody has seen to it",
-        Kind.OVER: "over",
-        Kind.TEST: "a test",
+        AlertKind.RAISED: "new alarm",
+        AlertKind.AGAIN: "still not seen to",
+        AlertKind.ESCALATED: "nobody has seen to it",
+        AlertKind.OVER: "over",
+        AlertKind.TEST: "a test",
         "since": "Since",
         "times": "times",
         "next": "Next",
@@ -57,7 +57,7 @@ _WORDS: Final[Mapping[Lang, Mapping[str, str]]] = {
 }
 
 
-def plain(alarm: AlarmRecord) -> dict[str, Any]:
+def serialize_alarm(alarm: AlarmRecord) -> dict[str, Any]:
     """Convert an alarm to the dictionary that is stored in an alert message."""
     return {
         "code": alarm.code,
@@ -70,14 +70,14 @@ def plain(alarm: AlarmRecord) -> dict[str, Any]:
     }
 
 
-def write(
-    kind: Kind,
+def build_alert_messages(
+    kind: AlertKind,
     alarms: Sequence[AlarmRecord],
     targets: Iterable[tuple[str, str]],
     *,
     round_of: str,
     now: datetime,
-) -> list[Message]:
+) -> list[AlertMessage]:
     """Build one alert message per recipient, with a deterministic message ID.
 
     Args:
@@ -88,12 +88,12 @@ def write(
         now: the current time.
     """
     return [
-        Message(
-            id=uuid5(_NAMESPACE, f"{kind}|{round_of}|{channel}|{target}"),
+        AlertMessage(
+            id=uuid5(_MESSAGE_ID_NAMESPACE, f"{kind}|{round_of}|{channel}|{target}"),
             channel=channel,
             target=target,
             kind=kind.value,
-            alarms=[plain(alarm) for alarm in alarms],
+            alarms=[serialize_alarm(alarm) for alarm in alarms],
             made_at=now,
             due_at=now,
         )
@@ -101,50 +101,53 @@ def write(
     ]
 
 
-def mail_of(message: Message, *, sender: str, name: str, lang: Lang) -> EmailMessage:
+def build_alert_mail(message: AlertMessage, *, sender: str, name: str, lang: Lang) -> EmailMessage:
     """Render an alert message as mail; a retry has the same Message-ID."""
-    words = _WORDS[lang]
-    kind = Kind(message.kind)
+    words = _TRANSLATIONS[lang]
+    kind = AlertKind(message.kind)
     codes = sorted({str(alarm["code"]) for alarm in message.alarms})
-    shown = ", ".join(codes[:_SHOWN])
-    if len(codes) > _SHOWN:
-        shown += " " + words["and"].format(count=len(codes) - _SHOWN)
+    shown = ", ".join(codes[:_MAX_CODES_IN_SUBJECT])
+    if len(codes) > _MAX_CODES_IN_SUBJECT:
+        shown += " " + words["and"].format(count=len(codes) - _MAX_CODES_IN_SUBJECT)
     subject = f"[axis {name}] {words[kind]}"
     if message.alarms:
         subject += f" ({len(message.alarms)}): {shown}"
     mail = EmailMessage()
     mail["From"] = sender
     mail["To"] = message.target
-    mail["Subject"] = one_line(subject)
+    mail["Subject"] = to_single_line(subject)
     mail["Date"] = format_datetime(message.made_at)
     mail["Message-ID"] = f"<{message.id}@{sender.rpartition('@')[2] or 'axis'}>"
     mail["Auto-Submitted"] = "auto-generated"  # RFC 3834: prevents automatic replies
     mail["X-Axis-Kind"] = kind.value
-    mail.set_content(_text(message, lang))
+    mail.set_content(_render_mail_text(message, lang))
     return mail
 
 
-def _text(message: Message, lang: Lang) -> str:
-    words = _WORDS[lang]
-    if message.kind == Kind.TEST:
+def _render_mail_text(message: AlertMessage, lang: Lang) -> str:
+    words = _TRANSLATIONS[lang]
+    if message.kind == AlertKind.TEST:
         return words["test"] + "\n"
     paragraphs = []
     for alarm in message.alarms:
-        refusal = _refusal(alarm)
+        refusal = _alarm_to_refusal(alarm)
         lines = [
-            f"{words[Kind(message.kind)].upper()}: {one_line(refusal.text(lang))}",
-            f"  {alarm['code']} · {one_line(alarm['subject'])}",
-            f"  {words['since']}: {_local(alarm['first_at'])} ({words['times']}: {alarm['times']})",
+            f"{words[AlertKind(message.kind)].upper()}: {to_single_line(refusal.text(lang))}",
+            f"  {alarm['code']} · {to_single_line(alarm['subject'])}",
+            (
+                f"  {words['since']}: {_format_local_time(alarm['first_at'])} ({words['times']}: "
+                f"{alarm['times']})"
+            ),
         ]
         if alarm["ended_at"] is None:
             command = f"axis alert ack {alarm['code']} {shlex.quote(alarm['subject'])}"
-            lines.append(f"  {words['next']}: {one_line(refusal.hint(lang))}")
-            lines.append(f"  {words['ack']}: {one_line(command)}")
+            lines.append(f"  {words['next']}: {to_single_line(refusal.hint(lang))}")
+            lines.append(f"  {words['ack']}: {to_single_line(command)}")
         paragraphs.append("\n".join(lines))
     return "\n\n".join(paragraphs) + f"\n\n{words['foot']}\n"
 
 
-def body_of(message: Message, *, name: str) -> bytes:
+def build_webhook_body(message: AlertMessage, *, name: str) -> bytes:
     """Render an alert message as the JSON body of a webhook request."""
     return msgspec.json.encode(
         {
@@ -159,15 +162,15 @@ def body_of(message: Message, *, name: str) -> bytes:
                     "next": {"en": refusal.hint("en"), "vi": refusal.hint("vi")},
                 }
                 for alarm in message.alarms
-                if (refusal := _refusal(alarm))
+                if (refusal := _alarm_to_refusal(alarm))
             ],
         }
     )
 
 
-def _refusal(alarm: Mapping[str, Any]) -> Refusal:
-    return Refusal(code=alarm["code"], fault=Fault.OUTAGE, facts=alarm["facts"])
+def _alarm_to_refusal(alarm: Mapping[str, Any]) -> Refusal:
+    return Refusal(code=alarm["code"], fault=FaultCategory.OUTAGE, facts=alarm["facts"])
 
 
-def _local(at: str) -> str:
-    return datetime.fromisoformat(at).astimezone(VIETNAM).strftime("%d/%m/%Y %H:%M")
+def _format_local_time(at: str) -> str:
+    return datetime.fromisoformat(at).astimezone(VIETNAM_TIMEZONE).strftime("%d/%m/%Y %H:%M")

@@ -19,12 +19,12 @@ from enum import StrEnum
 from fnmatch import fnmatchcase
 
 from axis.sections import AlertSettings
-from axis.store.alarms import AlarmRecord, Care, Silence
+from axis.store.alarms import AlarmRecord, AlertState, SilenceRule
 
-Key = tuple[str, str]
+AlarmKey = tuple[str, str]
 
 
-class Kind(StrEnum):
+class AlertKind(StrEnum):
     """The reason for an alert."""
 
     RAISED = "raised"
@@ -35,26 +35,26 @@ class Kind(StrEnum):
 
 
 @dataclass(slots=True)
-class Decision:
+class AlertDecision:
     """The alerts to send, and the state to store for the next decision."""
 
-    told: dict[Kind, list[AlarmRecord]] = field(default_factory=dict)
-    cares: list[Care] = field(default_factory=list)
-    forgotten: list[Key] = field(default_factory=list)
+    told: dict[AlertKind, list[AlarmRecord]] = field(default_factory=dict)
+    cares: list[AlertState] = field(default_factory=list)
+    forgotten: list[AlarmKey] = field(default_factory=list)
 
-    def tell(self, kind: Kind, alarm: AlarmRecord) -> None:
+    def add_alert(self, kind: AlertKind, alarm: AlarmRecord) -> None:
         """Add an alert about an alarm to the alerts that are to be sent."""
         self.told.setdefault(kind, []).append(alarm)
 
 
-def decide(
+def decide_alerts(
     alarms: Iterable[AlarmRecord],
-    states: Mapping[Key, Care],
-    silences: Sequence[Silence],
+    states: Mapping[AlarmKey, AlertState],
+    silences: Sequence[SilenceRule],
     settings: AlertSettings,
     *,
     now: datetime,
-) -> Decision:
+) -> AlertDecision:
     """Return the alerts that are due, and the notification state to store with them.
 
     Args:
@@ -64,49 +64,53 @@ def decide(
         settings: the alert settings, which define the delays.
         now: the current time.
     """
-    decision = Decision()
+    decision = AlertDecision()
     for alarm in alarms:
         key = (alarm.code, alarm.subject)
         state = states.get(key)
         is_known = state is not None and state.first_at == alarm.first_at
         if alarm.ended_at is not None:
             if state is not None:
-                if state.told and not is_silent(alarm, silences):
-                    decision.tell(Kind.OVER, alarm)
+                if state.told and not is_silenced(alarm, silences):
+                    decision.add_alert(AlertKind.OVER, alarm)
                 decision.forgotten.append(key)
             continue
-        if is_silent(alarm, silences):
+        if is_silenced(alarm, silences):
             continue
         if state is None or not is_known:
-            state = Care(code=alarm.code, subject=alarm.subject, first_at=alarm.first_at)
-        new_state = _of_one(alarm, state, settings, now, decision)
+            state = AlertState(code=alarm.code, subject=alarm.subject, first_at=alarm.first_at)
+        new_state = _decide_for_alarm(alarm, state, settings, now, decision)
         if new_state != state or not is_known:
             decision.cares.append(new_state)
     return decision
 
 
-def _of_one(
-    alarm: AlarmRecord, state: Care, settings: AlertSettings, now: datetime, decision: Decision
-) -> Care:
+def _decide_for_alarm(
+    alarm: AlarmRecord,
+    state: AlertState,
+    settings: AlertSettings,
+    now: datetime,
+    decision: AlertDecision,
+) -> AlertState:
     if state.acked_at is not None:
         return state
     settled = alarm.first_at + timedelta(seconds=settings.settle_s)
     if state.told_at is None:
         if now < settled:
             return state
-        decision.tell(Kind.RAISED, alarm)
+        decision.add_alert(AlertKind.RAISED, alarm)
         return replace(state, told_at=now, told=1)
     can_escalate = bool(settings.escalate_to) and state.escalated_at is None
     if can_escalate and now >= settled + timedelta(seconds=settings.escalate_after_s):
-        decision.tell(Kind.ESCALATED, alarm)
+        decision.add_alert(AlertKind.ESCALATED, alarm)
         return replace(state, escalated_at=now)
     if now >= state.told_at + timedelta(seconds=settings.again_s):
-        decision.tell(Kind.AGAIN, alarm)
+        decision.add_alert(AlertKind.AGAIN, alarm)
         return replace(state, told_at=now, told=state.told + 1)
     return state
 
 
-def is_silent(alarm: AlarmRecord, silences: Iterable[Silence]) -> bool:
+def is_silenced(alarm: AlarmRecord, silences: Iterable[SilenceRule]) -> bool:
     """Return whether an alarm matches one of the silence rules."""
     return any(
         fnmatchcase(alarm.code, silence.code) and fnmatchcase(alarm.subject, silence.subject)

@@ -10,37 +10,42 @@ from email.message import EmailMessage
 from typing import Final
 
 from axis.errors import AxisError, Lang
-from axis.operations.alerts.compose import MAIL, TAG, body_of, mail_of
+from axis.operations.alerts.compose import (
+    ALERT_SIGNATURE_TAG,
+    MAIL_CHANNEL,
+    build_alert_mail,
+    build_webhook_body,
+)
 from axis.sections import AlertSettings
 from axis.services.installation.key_files import read_key_file
-from axis.services.systems.webhooks.keys import read_courier_key
-from axis.services.systems.webhooks.notice import sign_request
-from axis.services.systems.webhooks.transport import Reach, demand_url
+from axis.services.systems.webhooks.keys import read_webhook_key
+from axis.services.systems.webhooks.notice import sign_webhook_request
+from axis.services.systems.webhooks.transport import WebhookClient, validate_webhook_url
 from axis.settings import Settings
-from axis.store.alarms import Message
+from axis.store.alarms import AlertMessage
 
-_SECURITY: Final = ("starttls", "tls", "none")
+_SMTP_SECURITY_MODES: Final = ("starttls", "tls", "none")
 
 
-def targets(settings: AlertSettings) -> list[tuple[str, str]]:
+def list_alert_targets(settings: AlertSettings) -> list[tuple[str, str]]:
     """Return the (channel, address) pairs of the recipients that receive all alerts."""
-    mail = [(MAIL, address) for address in settings.mail_to]
+    mail = [(MAIL_CHANNEL, address) for address in settings.mail_to]
     return [*mail, *(("webhook", url) for url in settings.webhooks)]
 
 
-def check_settings(settings: AlertSettings) -> None:
+def check_alert_settings(settings: AlertSettings) -> None:
     """Check that alerts can be sent with these settings.
 
     Raises:
         AxisError: ``alert.settings``: a setting is invalid, or a required setting is missing.
         AxisError: ``webhook.url``: a URL is not allowed for webhooks.
     """
-    if settings.smtp_security not in _SECURITY:
+    if settings.smtp_security not in _SMTP_SECURITY_MODES:
         raise AxisError(
             "alert.settings",
             key="smtp_security",
             got=settings.smtp_security,
-            expected=", ".join(_SECURITY),
+            expected=", ".join(_SMTP_SECURITY_MODES),
         )
     if settings.lang not in ("vi", "en"):
         raise AxisError("alert.settings", key="lang", got=settings.lang, expected="vi, en")
@@ -52,10 +57,10 @@ def check_settings(settings: AlertSettings) -> None:
         if "@" not in address or address != "".join(address.split()):
             raise AxisError("alert.settings", key="mail_to", got=address, expected="NAME@DOMAIN")
     for url in settings.webhooks:
-        demand_url(url)
+        validate_webhook_url(url)
 
 
-class Sender:
+class AlertSender:
     """A sender of alert messages by mail and webhook; call :meth:`close` after use."""
 
     def __init__(self, settings: Settings) -> None:
@@ -63,26 +68,28 @@ class Sender:
         self._settings = settings
         self._alerts = alerts
         self.name: Final = alerts.name or socket.gethostname()
-        self._reach = Reach(
+        self._reach = WebhookClient(
             allow=courier.allow,
             timeout_s=courier.timeout_s,
             ca=settings.path(courier.ca) if courier.ca else None,
         )
 
-    async def push(self, message: Message) -> str:
+    async def send_webhook(self, message: AlertMessage) -> str:
         """Post an alert message to its webhook and return the HTTP status as text.
 
         Raises:
             AxisError: the message was not delivered.
             AxisError: ``ledger.key-unreadable``: the webhook sender's key is missing.
         """
-        key = read_courier_key(self._settings.path(self._settings.courier.key))
-        body = body_of(message, name=self.name)
+        key = read_webhook_key(self._settings.path(self._settings.courier.key))
+        body = build_webhook_body(message, name=self.name)
         now = datetime.now(UTC)  # real time: receivers compare it with their own clock
-        signed = sign_request(body, message.target, key, now=now, nonce=message.id, tag=TAG)
+        signed = sign_webhook_request(
+            body, message.target, key, now=now, nonce=message.id, tag=ALERT_SIGNATURE_TAG
+        )
         return f"HTTP {await self._reach.push(signed)}"
 
-    def mail(self, message: Message) -> str:
+    def send_mail(self, message: AlertMessage) -> str:
         """Send an alert message by mail and return a description of the result.
 
         Raises:
@@ -92,10 +99,10 @@ class Sender:
         alerts = self._alerts
         sender = alerts.mail_from or f"axis@{socket.getfqdn()}"
         lang: Lang = "en" if alerts.lang == "en" else "vi"
-        mail = mail_of(message, sender=sender, name=self.name, lang=lang)
-        return self.hand_over(mail)
+        mail = build_alert_mail(message, sender=sender, name=self.name, lang=lang)
+        return self.submit_mail(mail)
 
-    def hand_over(self, mail: EmailMessage) -> str:
+    def submit_mail(self, mail: EmailMessage) -> str:
         """Submit an email to the mail server and return a description of the result.
 
         Raises:

@@ -20,45 +20,50 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.metrics import count
-from axis.operations.alerts.compose import MAIL, write
-from axis.operations.alerts.decide import Decision, Kind, decide
-from axis.operations.alerts.send import Sender, check_settings, targets
-from axis.operations.doctor.runner import examine
-from axis.operations.doctor.values import Answer, Verdict, subject_of, verdict_of
+from axis.metrics import increment_counter
+from axis.operations.alerts.compose import MAIL_CHANNEL, build_alert_messages
+from axis.operations.alerts.decide import AlertDecision, AlertKind, decide_alerts
+from axis.operations.alerts.send import AlertSender, check_alert_settings, list_alert_targets
+from axis.operations.doctor.runner import run_checks
+from axis.operations.doctor.values import (
+    CheckOutcome,
+    CheckStatus,
+    get_problem_status,
+    get_problem_subject,
+)
 from axis.settings import Settings
 from axis.store.alarms import (
     AlarmRecord,
+    AlertMessage,
     CheckResult,
-    Message,
-    add_messages,
-    alarms,
-    cares,
-    check_results,
-    claim_messages,
-    end_alarms,
-    forget_cares,
-    mark_sent,
-    mark_unsent,
-    raise_alarm,
-    save_care,
+    claim_alert_messages,
+    delete_alert_states,
+    insert_alert_messages,
+    list_active_silences,
+    list_alert_states,
+    list_check_results,
+    mark_alarms_ended,
+    mark_alert_failed,
+    mark_alert_sent,
+    save_alarm,
+    save_alert_state,
     save_check_results,
-    silences,
+    select_alarms,
 )
 from axis.store.engine import transaction
 
 log = logging.getLogger(__name__)
 
 #: A claimed but unsent message is due again after this time, which is longer than any send takes.
-LEASE: Final = timedelta(minutes=5)
-AT_ONCE: Final = 50
-_ALARMING: Final = frozenset({Verdict.WARNING, Verdict.WRONG})
+CLAIM_DURATION: Final = timedelta(minutes=5)
+ALERT_BATCH_SIZE: Final = 50
+_ALARM_STATUSES: Final = frozenset({CheckStatus.WARNING, CheckStatus.WRONG})
 
 
-class Watch:
+class HealthMonitor:
     """A monitor that runs the health checks, records alarms and sends alerts.
 
-    ``axis clock`` calls :meth:`round` periodically.
+    ``axis clock`` calls :meth:`run_once` periodically.
     """
 
     def __init__(
@@ -67,7 +72,7 @@ class Watch:
         settings: Settings,
         *,
         clock: Callable[[], datetime],
-        look: Callable[[Settings], Sequence[Answer]] = examine,
+        look: Callable[[Settings], Sequence[CheckOutcome]] = run_checks,
     ) -> None:
         """Store the dependencies.
 
@@ -80,43 +85,47 @@ class Watch:
         self._engine = engine
         self._settings = settings
         self._clock = clock
-        self._look = look
+        self._run_checks = look
 
-    async def round(self) -> None:
+    async def run_once(self) -> None:
         """Run the health checks once, update the alarms and send the due alerts.
 
         Raises:
             DatabaseUnavailableError: the database is unreachable; the next run finishes the work.
             AxisError: alerts cannot be sent with these settings.
         """
-        check_settings(self._settings.alerts)
-        outcomes = await asyncio.to_thread(self._look, self._settings)
-        await asyncio.to_thread(self.record, outcomes)
-        await asyncio.to_thread(self.decide)
-        await self.send()
+        check_alert_settings(self._settings.alerts)
+        outcomes = await asyncio.to_thread(self._run_checks, self._settings)
+        await asyncio.to_thread(self.record_alarms, outcomes)
+        await asyncio.to_thread(self.queue_alerts)
+        await self.send_due_alerts()
 
-    def record(self, answers: Iterable[Answer]) -> None:
+    def record_alarms(self, answers: Iterable[CheckOutcome]) -> None:
         """Raise and end alarms according to the check results (step 2).
 
         A check that could not run leaves its alarms unchanged.
         """
         now = self._clock()
         with transaction(self._engine) as connection:
-            before = {result.name: result for result in check_results(connection)}
+            before = {result.name: result for result in list_check_results(connection)}
             results = []
             for outcome in answers:
                 alarming = [
-                    problem for problem in outcome.troubles if verdict_of(problem) in _ALARMING
+                    problem
+                    for problem in outcome.troubles
+                    if get_problem_status(problem) in _ALARM_STATUSES
                 ]
                 for problem in alarming:
-                    raise_alarm(connection, problem.refusal, subject_of(problem), at=now)
-                raised = {(problem.code, subject_of(problem)[:512]) for problem in alarming}
+                    save_alarm(connection, problem.refusal, get_problem_subject(problem), at=now)
+                raised = {
+                    (problem.code, get_problem_subject(problem)[:512]) for problem in alarming
+                }
                 old = before.get(outcome.check.name)
                 known = {(code, subject) for code, subject in (old.troubles if old else ())}
-                if outcome.verdict is Verdict.UNKNOWN:
+                if outcome.verdict is CheckStatus.UNKNOWN:
                     raised |= known
                 for code, subject in sorted(known - raised):
-                    end_alarms(connection, code, [subject], at=now)
+                    mark_alarms_ended(connection, code, [subject], at=now)
                 results.append(
                     CheckResult(
                         name=outcome.check.name,
@@ -128,30 +137,35 @@ class Watch:
                 )
             save_check_results(connection, results)
 
-    def decide(self) -> Decision:
+    def queue_alerts(self) -> AlertDecision:
         """Store the due alerts and the new notification state in one transaction (step 3)."""
         now, settings = self._clock(), self._settings.alerts
-        if not targets(settings):
+        if not list_alert_targets(settings):
             # Recipients that are configured later are alerted to all alarms active at that time.
-            return Decision()
+            return AlertDecision()
         with transaction(self._engine) as connection:
-            known = cares(connection)
-            current = alarms(connection)
+            known = list_alert_states(connection)
+            current = select_alarms(connection)
             if known.keys() - {(alarm.code, alarm.subject) for alarm in current}:
-                current = alarms(connection, over=True)
-            decision = decide(current, known, silences(connection, at=now), settings, now=now)
-            all_targets = targets(settings)
+                current = select_alarms(connection, over=True)
+            decision = decide_alerts(
+                current, known, list_active_silences(connection, at=now), settings, now=now
+            )
+            all_targets = list_alert_targets(settings)
             for kind, reported in decision.told.items():
                 recipients = (
-                    [(MAIL, address) for address in settings.escalate_to]
-                    if kind is Kind.ESCALATED
+                    [(MAIL_CHANNEL, address) for address in settings.escalate_to]
+                    if kind is AlertKind.ESCALATED
                     else all_targets
                 )
-                name = _round_of(kind, reported, decision)
-                add_messages(connection, write(kind, reported, recipients, round_of=name, now=now))
+                name = _build_round_key(kind, reported, decision)
+                insert_alert_messages(
+                    connection,
+                    build_alert_messages(kind, reported, recipients, round_of=name, now=now),
+                )
             for state in decision.cares:
-                save_care(connection, state)
-            forget_cares(connection, decision.forgotten)
+                save_alert_state(connection, state)
+            delete_alert_states(connection, decision.forgotten)
         for kind, reported in decision.told.items():
             for alarm in reported:
                 log.warning(
@@ -160,52 +174,56 @@ class Watch:
                 )
         return decision
 
-    async def send(self) -> None:
+    async def send_due_alerts(self) -> None:
         """Send the due alert messages, retrying failures with exponential back-off (step 4)."""
         now = self._clock()
         with transaction(self._engine) as connection:
-            due = claim_messages(connection, now=now, until=now + LEASE, limit=AT_ONCE)
+            due = claim_alert_messages(
+                connection, now=now, until=now + CLAIM_DURATION, limit=ALERT_BATCH_SIZE
+            )
         if due:
-            await self.send_these(due)
+            await self.send_messages(due)
 
-    async def send_these(self, due: Sequence[Message]) -> list[AxisError | None]:
+    async def send_messages(self, due: Sequence[AlertMessage]) -> list[AxisError | None]:
         """Send claimed alert messages and return the error of each, or None on success."""
-        sender = Sender(self._settings)
+        sender = AlertSender(self._settings)
         try:
             return [await self._send_one(sender, message) for message in due]
         finally:
             await sender.close()
 
-    async def _send_one(self, sender: Sender, message: Message) -> AxisError | None:
+    async def _send_one(self, sender: AlertSender, message: AlertMessage) -> AxisError | None:
         try:
-            if message.channel == MAIL:
-                answer = await asyncio.to_thread(sender.mail, message)
+            if message.channel == MAIL_CHANNEL:
+                answer = await asyncio.to_thread(sender.send_mail, message)
             else:
-                answer = await sender.push(message)
+                answer = await sender.send_webhook(message)
         except AxisError as error:
-            count("axis_alert_messages", channel=message.channel, outcome="failed")
+            increment_counter("axis_alert_messages", channel=message.channel, outcome="failed")
             log.warning("a message was not taken", extra={"code": error.code})
-            await asyncio.to_thread(self._unsent, message, error)
+            await asyncio.to_thread(self._record_failure, message, error)
             return error
-        count("axis_alert_messages", channel=message.channel, outcome="sent")
+        increment_counter("axis_alert_messages", channel=message.channel, outcome="sent")
         # After a crash before this line the message is sent again, with the same id.
-        await asyncio.to_thread(self._sent, message, answer)
+        await asyncio.to_thread(self._record_success, message, answer)
         return None
 
-    def _sent(self, message: Message, answer: str) -> None:
+    def _record_success(self, message: AlertMessage, answer: str) -> None:
         with transaction(self._engine) as connection:
-            mark_sent(connection, message.id, at=self._clock(), answer=answer)
+            mark_alert_sent(connection, message.id, at=self._clock(), answer=answer)
 
-    def _unsent(self, message: Message, error: AxisError) -> None:
+    def _record_failure(self, message: AlertMessage, error: AxisError) -> None:
         settings = self._settings.alerts
         pause = min(settings.retry_first_s * 2 ** min(message.tries, 20), settings.retry_most_s)
         due = self._clock() + timedelta(seconds=pause)
         answer = str(error.facts.get("reason") or error.code)
         with transaction(self._engine) as connection:
-            mark_unsent(connection, message.id, due=due, answer=answer)
+            mark_alert_failed(connection, message.id, due=due, answer=answer)
 
 
-def _round_of(kind: Kind, reported: Sequence[AlarmRecord], decision: Decision) -> str:
+def _build_round_key(
+    kind: AlertKind, reported: Sequence[AlarmRecord], decision: AlertDecision
+) -> str:
     times = {(state.code, state.subject): state.told for state in decision.cares}
     return "|".join(
         f"{alarm.code} {alarm.subject} {alarm.first_at.isoformat()}"

@@ -15,32 +15,32 @@ import sqlalchemy as sa
 from aiormq.abc import AbstractConnection
 from aiormq.exceptions import ChannelNotFoundEntity
 
-from axis.broker.connection import GONE, connected, open_channel
+from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, UnsafeQueueError
-from axis.broker.management import View, management_url, shown, vhost_of
+from axis.broker.management import ManagementClient, build_management_url, parse_vhost, redact_url
 from axis.broker.topology import (
+    DELAY_QUEUES,
     INTAKE_ARGUMENTS,
-    LATER_QUEUES,
     PARKED_QUEUE,
     PARKING_ARGUMENTS,
-    SYSTEM_ARGUMENTS,
+    SYSTEM_QUEUE_ARGUMENTS,
     UNROUTED_QUEUE,
     declare_queue,
-    intake_queue,
-    system_queue,
+    get_intake_queue,
+    get_system_queue,
 )
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 from axis.settings import Settings
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
-from axis.store.systems import queued_systems
+from axis.store.systems import list_queued_systems
 
 #: Time to wait for a publisher confirm. RabbitMQ confirms nothing during a resource alarm.
-_CONFIRM_S: Final = 1.5
-_MANAGEMENT_S: Final = 2.0
+_CONFIRM_TIMEOUT_S: Final = 1.5
+_MANAGEMENT_TIMEOUT_S: Final = 2.0
 
 
-class Seen(NamedTuple):
+class QueueCounts(NamedTuple):
     """The message and consumer counts of an existing queue."""
 
     messages: int
@@ -48,13 +48,13 @@ class Seen(NamedTuple):
 
 
 @dataclass(slots=True)
-class Broker:
+class BrokerState:
     """A snapshot of the state of RabbitMQ, used by the health checks."""
 
     version: str = ""
     cluster: str = ""
     wanted: Mapping[str, Mapping[str, str | int]] = field(default_factory=dict)
-    queues: dict[str, Seen] = field(default_factory=dict)
+    queues: dict[str, QueueCounts] = field(default_factory=dict)
     unsafe: list[UnsafeQueueError] = field(default_factory=list)
     takes: bool = True  #: a publish was confirmed
     managed: bool = False  #: the management API responded
@@ -69,7 +69,7 @@ class Broker:
     #: RabbitMQ's time and the local time at the same moment
     clock: tuple[datetime, datetime] | None = None
 
-    def policies_of(self, queue: str) -> list[Mapping[str, Any]]:
+    def find_policies(self, queue: str) -> list[Mapping[str, Any]]:
         """Return the policies that match a queue."""
         return [
             policy
@@ -79,7 +79,9 @@ class Broker:
         ]
 
 
-def look(settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> Broker:
+def read_broker_state(
+    settings: Settings, engine: sa.Engine, now: Callable[[], datetime]
+) -> BrokerState:
     """Read the state of RabbitMQ.
 
     Raises:
@@ -88,39 +90,39 @@ def look(settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> 
     systems: list[str] = []
     try:
         with transaction(engine) as connection:
-            systems = sorted(queued_systems(connection))
+            systems = sorted(list_queued_systems(connection))
     except (DatabaseUnavailableError, SchemaOutdatedError):
         pass  # the queues that every installation has are checked anyway
     wanted = {
-        **{intake_queue(lane): INTAKE_ARGUMENTS for lane in Lane},
-        **LATER_QUEUES,
+        **{get_intake_queue(lane): INTAKE_ARGUMENTS for lane in PriorityLane},
+        **DELAY_QUEUES,
         PARKED_QUEUE: PARKING_ARGUMENTS,
         UNROUTED_QUEUE: PARKING_ARGUMENTS,
         **{
-            system_queue(system_id, lane): SYSTEM_ARGUMENTS
+            get_system_queue(system_id, lane): SYSTEM_QUEUE_ARGUMENTS
             for system_id in systems
-            for lane in Lane
+            for lane in PriorityLane
         },
     }
-    broker = Broker(wanted=wanted)
-    asyncio.run(_ask(settings.amqp.url, broker))
-    _look_from_above(settings, broker, now)
+    broker = BrokerState(wanted=wanted)
+    asyncio.run(_probe_amqp(settings.amqp.url, broker))
+    _query_management_api(settings, broker, now)
     return broker
 
 
-async def _ask(url: str, broker: Broker) -> None:
-    async with connected(url, name="axis doctor") as connection:
+async def _probe_amqp(url: str, broker: BrokerState) -> None:
+    async with open_connection(url, name="axis doctor") as connection:
         properties: Mapping[str, Any] = getattr(connection, "server_properties", {})
         broker.version = str(properties.get("version", "–"))
         broker.cluster = str(properties.get("cluster_name", "–"))
         for queue, arguments in broker.wanted.items():
-            await _ask_queue(connection, broker, queue, arguments)
-        broker.takes = await _takes(connection)
+            await _probe_queue(connection, broker, queue, arguments)
+        broker.takes = await _is_accepting_messages(connection)
 
 
-async def _ask_queue(
+async def _probe_queue(
     connection: AbstractConnection,
-    broker: Broker,
+    broker: BrokerState,
     queue: str,
     arguments: Mapping[str, str | int],
 ) -> None:
@@ -129,7 +131,7 @@ async def _ask_queue(
         declared = await channel.queue_declare(queue, passive=True)
     except ChannelNotFoundEntity:
         return  # The queue is missing. The processes declare it, not this check.
-    broker.queues[queue] = Seen(declared.message_count or 0, declared.consumer_count or 0)
+    broker.queues[queue] = QueueCounts(declared.message_count or 0, declared.consumer_count or 0)
     try:
         await declare_queue(channel, queue, arguments)
     except UnsafeQueueError as error:
@@ -138,7 +140,7 @@ async def _ask_queue(
     await channel.close()
 
 
-async def _takes(connection: AbstractConnection) -> bool:
+async def _is_accepting_messages(connection: AbstractConnection) -> bool:
     """Return whether RabbitMQ confirms published messages promptly.
 
     The probe is an unroutable message. It is published twice, because during a resource alarm
@@ -146,25 +148,27 @@ async def _takes(connection: AbstractConnection) -> bool:
     """
     channel = await open_channel(connection, confirms=True)
     try:
-        async with asyncio.timeout(_CONFIRM_S):
+        async with asyncio.timeout(_CONFIRM_TIMEOUT_S):
             for _ in range(2):
                 await channel.basic_publish(b"", routing_key="axis.doctor.nowhere", mandatory=False)
     except TimeoutError:
         return False
-    except GONE as error:
+    except CONNECTION_ERRORS as error:
         raise BusUnavailableError(reason=str(error)) from error
     return True
 
 
-def _look_from_above(settings: Settings, broker: Broker, now: Callable[[], datetime]) -> None:
+def _query_management_api(
+    settings: Settings, broker: BrokerState, now: Callable[[], datetime]
+) -> None:
     amqp = settings.amqp.url
-    url = settings.hub.management or management_url(amqp)
-    broker.management = shown(url)
-    vhost = vhost_of(amqp)
+    url = settings.hub.management or build_management_url(amqp)
+    broker.management = redact_url(url)
+    vhost = parse_vhost(amqp)
     try:
-        with View(url, timeout_s=_MANAGEMENT_S) as view:
+        with ManagementClient(url, timeout_s=_MANAGEMENT_TIMEOUT_S) as view:
             before = now()
-            overview = view.ask("overview")
+            overview = view.get_response("overview")
             if overview.is_error:
                 raise BusUnavailableError(reason=f"HTTP {overview.status_code}")
             ours = before + (now() - before) / 2
@@ -177,8 +181,8 @@ def _look_from_above(settings: Settings, broker: Broker, now: Callable[[], datet
                 *view.read("policies", vhost),
                 *view.read("operator-policies", vhost),
             ]
-            broker.leaderless = _leaderless(view, vhost, broker.queues)
-            alarms = view.ask("health", "checks", "alarms")
+            broker.leaderless = _find_leaderless_queues(view, vhost, broker.queues)
+            alarms = view.get_response("health", "checks", "alarms")
             if alarms.status_code == 503:
                 broker.alarms = [str(alarm) for alarm in alarms.json().get("alarms", ["alarm"])]
             broker.managed = True
@@ -186,23 +190,25 @@ def _look_from_above(settings: Settings, broker: Broker, now: Callable[[], datet
         broker.unseen = str(error.facts["reason"])
 
 
-def _leaderless(view: View, vhost: str, queues: Iterable[str]) -> set[str]:
+def _find_leaderless_queues(view: ManagementClient, vhost: str, queues: Iterable[str]) -> set[str]:
     """Return the quorum queues that have no leader.
 
     Newer RabbitMQ versions list such queues with their former leader, so a health check is used. If
     that check is missing (RabbitMQ 4.0), the queues are queried one by one in the given order, as
     far as time allows.
     """
-    check = view.ask("health", "checks", "quorum-queues-without-elected-leaders", "vhost", vhost)
+    check = view.get_response(
+        "health", "checks", "quorum-queues-without-elected-leaders", "vhost", vhost
+    )
     if check.status_code == 503:
         return {queue["name"] for queue in check.json().get("queues", ())}
     found: set[str] = set()
     if check.status_code != 404:
         return found
-    deadline = time.monotonic() + _MANAGEMENT_S
+    deadline = time.monotonic() + _MANAGEMENT_TIMEOUT_S
     for queue in queues:
         try:
-            status = view.ask("queues", "quorum", vhost, queue, "status")
+            status = view.get_response("queues", "quorum", vhost, queue, "status")
         except BusUnavailableError:
             break  # A node does not respond, but the other checks must still run.
         if status.is_success and not any(

@@ -5,252 +5,249 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from axis.operations.doctor import database as records
-from axis.operations.doctor import machine, rabbitmq
-from axis.operations.doctor import traffic as work
-from axis.operations.doctor import trust as proof
-from axis.operations.doctor.values import Check
+from axis.operations.doctor import database, machine, rabbitmq, traffic, trust
+from axis.operations.doctor.values import HealthCheck
 
-_DB: Final = ("database",)
-_MQ: Final = ("broker",)
+_NEEDS_DATABASE: Final = ("database",)
+_NEEDS_BROKER: Final = ("broker",)
 
-ALL: Final = (
-    Check(
+ALL_CHECKS: Final = (
+    HealthCheck(
         name="settings",
-        look=machine.settings,
+        look=machine.check_settings,
         en="settings that belong on a table for trials, or open the house",
         vi="cấu hình chỉ dành cho thử nghiệm hoặc để ngỏ hệ thống",
         why_en="what is open or trusted by mistake is found by others first",
         why_vi="chỗ hở hay tin nhầm thường bị người ngoài phát hiện trước",
     ),
-    Check(
+    HealthCheck(
         name="secrets",
-        look=machine.secrets,
+        look=machine.check_secrets,
         en="key files: there, and readable by their owner only",
         vi="các tệp khóa: còn đủ và chỉ chủ đọc được",
         why_en="receipts, credentials and pushed notices are worth what their keys are worth",
         why_vi="biên nhận, thông tin xác thực và thông báo chỉ đáng tin khi khóa được giữ kín",
     ),
-    Check(
+    HealthCheck(
         name="database",
-        look=records.database,
+        look=database.check_database_health,
         en="the database answers, with the tables of this version",
         vi="cơ sở dữ liệu trả lời, cấu trúc bảng đúng phiên bản",
         why_en="it is the truth: without it nothing is accepted and nobody is served",
         why_vi="đây là nơi giữ sự thật: thiếu nó trục không nhận và không phục vụ ai",
     ),
-    Check(
+    HealthCheck(
         name="durability",
-        look=records.durable,
+        look=database.check_durability,
         en="what was committed survives a power cut",
         vi="dữ liệu đã ghi không mất khi mất điện",
         why_en="a receipt promises that a document is kept; a forgotten commit breaks the promise",
         why_vi="biên nhận là lời hứa văn bản được giữ; mất dữ liệu đã ghi là thất hứa",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="grants",
-        look=records.grants,
+        look=database.check_grants,
         en="rights of the database's roles, and the triggers of the ledger",
         vi="quyền của các vai trò trong cơ sở dữ liệu và trigger của sổ cái",
         why_en="who can change rows of the past can change what seems to have happened",
         why_vi="ai sửa được dữ liệu cũ thì sửa được lịch sử",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="bodies",
-        look=machine.bodies,
+        look=machine.check_body_store,
         en="a body is written, synced, read back and removed",
         vi="ghi thử, đồng bộ đĩa, đọc lại rồi xóa một nội dung",
         why_en="the exact bytes are kept here before anything is accepted",
         why_vi="nguyên văn từng byte phải nằm ở đây trước khi trục tiếp nhận",
     ),
-    Check(
+    HealthCheck(
         name="disk",
-        look=machine.disk,
+        look=machine.check_disk_space,
         en="room on the disks, and for how many days",
         vi="dung lượng đĩa và còn đủ bao nhiêu ngày",
         why_en="a full disk stops the intake of everybody",
         why_vi="đầy đĩa thì mọi đơn vị đều không gửi được",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="clocks",
-        look=machine.clocks,
+        look=machine.check_clocks,
         en="this machine, the database and RabbitMQ agree about the time",
         vi="máy này, cơ sở dữ liệu và RabbitMQ cùng giờ",
         why_en="deadlines, certificates and the order of the ledger are judged by the clock",
         why_vi="thời hạn, chứng thư và thứ tự sổ cái đều dựa vào đồng hồ",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="broker",
-        look=rabbitmq.broker,
+        look=rabbitmq.check_broker,
         en="RabbitMQ answers, in a version that keeps its promises",
         vi="RabbitMQ trả lời, đúng phiên bản yêu cầu",
         why_en="it moves the work; while it is away senders are told to come later",
         why_vi="nó chuyển việc giữa các tiến trình; khi vắng, bên gửi phải gửi lại sau",
     ),
-    Check(
+    HealthCheck(
         name="broker-alarms",
-        look=rabbitmq.alarms,
+        look=rabbitmq.check_broker_alarms,
         en="RabbitMQ takes messages, and stops before its disk is full",
         vi="RabbitMQ đang nhận bản tin, và biết dừng trước khi đầy đĩa",
         why_en="under an alarm it takes nothing, silently, from anybody",
         why_vi="khi có cảnh báo, nó lặng lẽ không nhận của ai",
-        needs=_MQ,
+        needs=_NEEDS_BROKER,
     ),
-    Check(
+    HealthCheck(
         name="queues",
-        look=rabbitmq.queues,
+        look=rabbitmq.check_queue_safety,
         en="quorum queues with delivery limits that refuse when full, and their replicas",
         vi="hàng đợi quorum, có giới hạn giao lại, từ chối khi đầy, đủ bản sao",
         why_en="other queues lose confirmed notices when a node dies or the queue is full",
         why_vi="loại khác có thể mất thông báo đã xác nhận khi nút hỏng hay hàng đợi đầy",
-        needs=_MQ,
+        needs=_NEEDS_BROKER,
     ),
-    Check(
+    HealthCheck(
         name="policies",
-        look=rabbitmq.policies,
+        look=rabbitmq.check_policies,
         en="policies of RabbitMQ that would throw notices away",
         vi="chính sách RabbitMQ có thể làm mất thông báo",
         why_en="a policy changes queues behind the back of who declared them",
         why_vi="chính sách thay đổi hàng đợi mà bên khai báo không hay biết",
-        needs=_MQ,
+        needs=_NEEDS_BROKER,
     ),
-    Check(
+    HealthCheck(
         name="consumers",
-        look=rabbitmq.consumers,
+        look=rabbitmq.check_consumers,
         en="somebody works on the intake, and it does not pile up",
         vi="có tiến trình xử lý hàng đợi tiếp nhận, không bị dồn",
         why_en="without a relay every sender waits for an answer",
         why_vi="thiếu relay thì mọi bên gửi đều không có trả lời",
-        needs=_MQ,
+        needs=_NEEDS_BROKER,
     ),
-    Check(
+    HealthCheck(
         name="parked",
-        look=rabbitmq.parked,
+        look=rabbitmq.check_parking_queues,
         en="notices in the parking queue and of systems without a queue",
         vi="thông báo nằm ở hàng đợi chờ xử lý và không có nơi nhận",
         why_en="each of them is work that nobody does any more",
         why_vi="mỗi thông báo ở đây là một việc không còn ai làm",
-        needs=_MQ,
+        needs=_NEEDS_BROKER,
     ),
-    Check(
+    HealthCheck(
         name="packages",
-        look=work.packages,
+        look=traffic.check_pending_packages,
         en="packages that were taken and have no verdict",
         vi="gói tin đã nhận nhưng chưa có kết quả kiểm tra",
         why_en="their senders were promised a result",
         why_vi="bên gửi đã được hứa sẽ có kết quả",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="deliveries",
-        look=work.deliveries,
+        look=traffic.check_deliveries,
         en="deliveries that were set aside, and receivers that wait to be told",
         vi="lượt gửi bị để riêng và bên nhận chưa được báo",
         why_en="an office waits for a document that somebody must decide about",
         why_vi="một cơ quan đang chờ văn bản mà phải có người quyết định",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="attachments",
-        look=work.attachments,
+        look=traffic.check_attachments,
         en="the quarantine of executables, the virus scanner, and pending signature checks",
         vi="việc cách ly tệp thực thi, máy quét mã độc và các tệp PDF chờ kiểm tra chữ ký số",
         why_en="one circular can carry malware to every commune",
         why_vi="một văn bản gửi rộng có thể phát tán mã độc tới mọi xã",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="systems",
-        look=work.systems,
+        look=traffic.check_systems,
         en="systems that take nothing, have no AMQP account, or are silent for longer than usual",
         vi="hệ thống không nhận, chưa có tài khoản AMQP, hoặc im lặng lâu hơn thường lệ",
         why_en="an eOffice system that is down notices it last",
         why_vi="hệ thống eOffice hỏng thường là nơi biết sau cùng",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="offices",
-        look=work.offices,
+        look=traffic.check_offices,
         en="offices that no connected system receives documents for",
         vi="cơ quan chưa có hệ thống kết nối để nhận văn bản",
         why_en="documents for them are held until a system connects",
         why_vi="văn bản gửi tới các cơ quan này bị giữ lại cho đến khi có hệ thống kết nối",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="certificates",
-        look=proof.certificates,
+        look=trust.check_certificates,
         en="certificates that end without a successor",
         vi="chứng thư sắp hết hạn mà chưa có chứng thư thay thế",
         why_en="from that moment everything that office sends is refused",
         why_vi="từ lúc đó mọi văn bản của cơ quan ấy bị từ chối",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="trust-files",
-        look=proof.check_trust_files,
+        look=trust.check_trust_files,
         en="every file of trust anchors, intermediates and revocation data can be used",
         vi="mọi tệp chứng thư gốc, chứng thư trung gian và dữ liệu thu hồi đều dùng được",
         why_en="an unreadable file stops the relay, and an unusable authority fails its offices",
         why_vi="tệp không đọc được làm dừng việc chuyển tiếp; nơi cấp lỗi khiến văn bản bị từ chối",
     ),
-    Check(
+    HealthCheck(
         name="paths",
-        look=proof.check_paths,
+        look=trust.check_paths,
         en="every registered certificate has a valid path to a trust anchor",
         vi="mọi chứng thư đã đăng ký đều có đường dẫn tin cậy hợp lệ đến chứng thư gốc",
         why_en="packages that are signed with a certificate without a valid path are not accepted",
         why_vi="gói tin ký bằng chứng thư không có đường dẫn hợp lệ sẽ không được tiếp nhận",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="tokens",
-        look=proof.tokens,
+        look=trust.check_tokens,
         en="tokens that end without a successor",
         vi="token sắp hết hạn mà chưa có token thay thế",
         why_en="from that moment the system can neither send nor receive",
         why_vi="từ lúc đó hệ thống ấy không gửi và không nhận được",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="revocation",
-        look=proof.lists,
+        look=trust.check_revocation_data,
         en="revocation lists and OCSP answers: there, and fresh",
         vi="danh sách thu hồi và trả lời OCSP: có đủ và còn hạn",
         why_en="without a fresh one it cannot be told whether a certificate was revoked",
         why_vi="thiếu bản còn hạn thì không biết chứng thư có bị thu hồi không",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="notary",
-        look=proof.notary,
+        look=trust.check_notary,
         en="the notary runs, and signs soon for what happened",
         vi="tiến trình notary chạy và ký kịp thời",
         why_en="what is not signed for can still be denied",
         why_vi="việc chưa được ký thì còn có thể bị chối",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="witnesses",
-        look=proof.witnesses,
+        look=trust.check_witnesses,
         en="witnesses cosign the ledger, and nobody holds proof of two stories",
         vi="nhân chứng đồng ký sổ cái, không có bằng chứng về hai câu chuyện",
         why_en="only others can tell that the past was not rewritten",
         why_vi="chỉ người ngoài mới chứng minh được quá khứ không bị sửa",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
-    Check(
+    HealthCheck(
         name="clock",
-        look=work.clock,
+        look=traffic.check_scheduler,
         en="the clock runs: it tells again, expires, reminds, and sends alerts",
         vi="tiến trình clock chạy: báo lại, hết hạn, nhắc và gửi cảnh báo",
         why_en="what its time has come for is done by nobody else",
         why_vi="việc đến hạn không tiến trình nào khác làm thay",
-        needs=_DB,
+        needs=_NEEDS_DATABASE,
     ),
 )
-CHECKS: Final[Mapping[str, Check]] = {check.name: check for check in ALL}
+CHECKS: Final[Mapping[str, HealthCheck]] = {check.name: check for check in ALL_CHECKS}

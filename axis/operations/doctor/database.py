@@ -6,67 +6,82 @@ from pathlib import Path
 from typing import Final
 
 from axis.errors import AxisError
-from axis.operations.doctor.disks import LOSES, file_system_of, is_remote
-from axis.operations.doctor.values import CheckContext, Findings
-from axis.store.checks import Server, right_gaps, server_of, unguarded
-from axis.store.engine import UNSAFE, current_revision, durability, head_revision, transaction
+from axis.operations.doctor.disks import (
+    VOLATILE_FILE_SYSTEMS,
+    get_file_system_type,
+    is_network_file_system,
+)
+from axis.operations.doctor.values import CheckContext, CheckFindings
+from axis.store.checks import (
+    PostgresServerInfo,
+    find_privilege_mismatches,
+    find_tables_without_trigger,
+    select_server_info,
+)
+from axis.store.engine import (
+    UNSAFE_SETTING_VALUES,
+    get_head_revision,
+    select_current_revision,
+    select_durability_settings,
+    transaction,
+)
 from axis.store.errors import SchemaOutdatedError
 
-_OLDEST: Final = 150000
-_FULL: Final = 0.85
+_MIN_POSTGRES_VERSION: Final = 150000
+_MAX_CONNECTION_USAGE: Final = 0.85
 
 
-def database(context: CheckContext, findings: Findings) -> None:
+def check_database_health(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the database responds and has the current schema and free connections."""
-    _demand_file(context)
+    _require_sqlite_file(context)
     with transaction(context.engine) as connection:
-        server = server_of(connection)
-        revision = current_revision(connection) or "empty"
-    expected = head_revision()
+        server = select_server_info(connection)
+        revision = select_current_revision(connection) or "empty"
+    expected = get_head_revision()
     findings.note(
         server="SQLite" if server is None else f"PostgreSQL {server.shown}", tables=revision
     )
     if revision != expected:
         findings.add(SchemaOutdatedError(got=revision, expected=expected))
     if server is not None:
-        judge_server(server, findings)
+        check_postgres_server(server, findings)
 
 
-def judge_server(server: Server, findings: Findings) -> None:
+def check_postgres_server(server: PostgresServerInfo, findings: CheckFindings) -> None:
     """Report a PostgreSQL server that is too old or has too few free connections."""
     findings.note(connections=server.connections, most=server.most)
-    if server.version < _OLDEST:
+    if server.version < _MIN_POSTGRES_VERSION:
         findings.add(
             AxisError(
                 "doctor.database-old", got=f"PostgreSQL {server.shown}", expected="PostgreSQL 15"
             )
         )
-    if server.connections > server.most * _FULL:
+    if server.connections > server.most * _MAX_CONNECTION_USAGE:
         findings.add(AxisError("doctor.connections", used=server.connections, most=server.most))
 
 
-def durable(context: CheckContext, findings: Findings) -> None:
+def check_durability(context: CheckContext, findings: CheckFindings) -> None:
     """Check that committed data survives a power failure."""
     with transaction(context.engine) as connection:
-        values = durability(connection)
-        server = server_of(connection)
+        values = select_durability_settings(connection)
+        server = select_server_info(connection)
     findings.note(**values)
     for setting, value in values.items():
-        if value in UNSAFE.get(setting, ()):
+        if value in UNSAFE_SETTING_VALUES.get(setting, ()):
             findings.add(AxisError("store.unsafe", setting=setting, got=value))
     if server is not None:
         if not server.checksums:
             findings.add(AxisError("doctor.checksums-off"))
         return
     path = Path(context.settings.database_url.removeprefix("sqlite:///"))
-    kind = file_system_of(path)
-    if is_remote(kind):
+    kind = get_file_system_type(path)
+    if is_network_file_system(kind):
         findings.add(
             AxisError(
                 "doctor.place", path=str(path), got=kind, reason="SQLite cannot lock files there"
             )
         )
-    elif kind in LOSES:
+    elif kind in VOLATILE_FILE_SYSTEMS:
         findings.add(
             AxisError(
                 "doctor.place", path=str(path), got=kind, reason="forgets everything at a restart"
@@ -74,12 +89,12 @@ def durable(context: CheckContext, findings: Findings) -> None:
         )
 
 
-def grants(context: CheckContext, findings: Findings) -> None:
+def check_grants(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the database roles have exactly the privileges that they need."""
     with transaction(context.engine) as connection:
-        server = server_of(connection)
-        gaps = right_gaps(connection)
-        unprotected = unguarded(connection)
+        server = select_server_info(connection)
+        gaps = find_privilege_mismatches(connection)
+        unprotected = find_tables_without_trigger(connection)
     for table in unprotected:
         findings.add(AxisError("doctor.trigger-absent", table=table))
     if server is None:
@@ -94,7 +109,7 @@ def grants(context: CheckContext, findings: Findings) -> None:
         findings.add(AxisError("doctor.superuser", user=server.user))
 
 
-def _demand_file(context: CheckContext) -> None:
+def _require_sqlite_file(context: CheckContext) -> None:
     url = context.settings.database_url
     if url.startswith("sqlite") and not Path(url.removeprefix("sqlite:///")).exists():
-        raise SchemaOutdatedError(got="empty", expected=head_revision())
+        raise SchemaOutdatedError(got="empty", expected=get_head_revision())

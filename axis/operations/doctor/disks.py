@@ -7,8 +7,10 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 #: File systems that lose everything at a restart.
-LOSES: Final = frozenset({"tmpfs", "ramfs"})
-_REMOTE: Final = frozenset({"nfs", "nfs4", "cifs", "smb3", "9p", "fuse.sshfs", "glusterfs"})
+VOLATILE_FILE_SYSTEMS: Final = frozenset({"tmpfs", "ramfs"})
+_NETWORK_FILE_SYSTEMS: Final = frozenset(
+    {"nfs", "nfs4", "cifs", "smb3", "9p", "fuse.sshfs", "glusterfs"}
+)
 
 
 class FreeSpace(NamedTuple):
@@ -19,17 +21,17 @@ class FreeSpace(NamedTuple):
     free_files: int
 
 
-def free_space(path: Path) -> FreeSpace:
+def get_free_space(path: Path) -> FreeSpace:
     """Return the free space of the disk that holds a path, which need not exist yet."""
-    existing = _nearest(path)
+    existing = _find_existing_path(path)
     facts = os.statvfs(existing)
     files = facts.f_favail if facts.f_files else 1 << 62
     return FreeSpace(existing.stat().st_dev, facts.f_bavail * facts.f_frsize, files)
 
 
-def file_system_of(path: Path) -> str:
+def get_file_system_type(path: Path) -> str:
     """Return the file system type of a path, or ``unknown`` if it cannot be determined."""
-    existing = str(_nearest(path).resolve())
+    existing = str(_find_existing_path(path).resolve())
     best, kind = "", "unknown"
     try:
         lines = Path("/proc/mounts").read_text(encoding="utf-8", errors="replace").splitlines()
@@ -44,12 +46,12 @@ def file_system_of(path: Path) -> str:
     return kind
 
 
-def is_remote(kind: str) -> bool:
+def is_network_file_system(kind: str) -> bool:
     """Return whether a file system type is a network file system."""
-    return kind in _REMOTE
+    return kind in _NETWORK_FILE_SYSTEMS
 
 
-def _nearest(path: Path) -> Path:
+def _find_existing_path(path: Path) -> Path:
     """Return the path, or its nearest parent that exists."""
     while not path.exists() and path != path.parent:
         path = path.parent

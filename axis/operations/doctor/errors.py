@@ -5,7 +5,7 @@ from __future__ import annotations
 from axis.errors import AxisError
 
 
-class NoAnswerError(AxisError):
+class CheckIncompleteError(AxisError):
     """A health check did not finish in time."""
 
     code = "doctor.no-answer"

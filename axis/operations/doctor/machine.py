@@ -14,32 +14,34 @@ from urllib.parse import urlsplit
 
 from axis.broker.errors import BusUnavailableError
 from axis.errors import AxisError
-from axis.formats.forms import as_saved
+from axis.formats.forms import resolve_saved_path
 from axis.ledger.tokenuri import is_token_uri
-from axis.operations.doctor.disks import LOSES, file_system_of, free_space
-from axis.operations.doctor.values import CheckContext, Findings
-from axis.settings import RUNNING, Settings
-from axis.store.bodies import open_bodies
+from axis.operations.doctor.disks import VOLATILE_FILE_SYSTEMS, get_file_system_type, get_free_space
+from axis.operations.doctor.values import CheckContext, CheckFindings
+from axis.settings import RUNNING_SETTINGS_FILE, Settings
+from axis.store.bodies import open_configured_body_store
 from axis.store.bodies.errors import BodyCorruptError, BodyStoreFullError
-from axis.store.bodies.opening import check_bodies
-from axis.store.checks import bytes_since, time_of
+from axis.store.bodies.opening import check_bucket_safety
+from axis.store.checks import count_bytes_received, select_server_time
 from axis.store.engine import transaction
-from axis.trust.file_modes import others_may_open
+from axis.trust.file_modes import is_accessible_by_others
 
 _WEEK: Final = timedelta(days=7)
-_LOCAL: Final = ("127.", "localhost", "::1")
+_LOOPBACK_PREFIXES: Final = ("127.", "localhost", "::1")
 #: The ``Date`` of an HTTP response has a resolution of one second.
-_COARSE_S: Final = 1.0
-_PASSWORD: Final = re.compile(rb"://[^/\s:]*:[^/\s@]+@")
+_HTTP_DATE_RESOLUTION_S: Final = 1.0
+_URL_PASSWORD_PATTERN: Final = re.compile(rb"://[^/\s:]*:[^/\s@]+@")
 _MB: Final = 1_000_000
 
 
-def settings(context: CheckContext, findings: Findings) -> None:
+def check_settings(context: CheckContext, findings: CheckFindings) -> None:
     """Check that no setting is insecure or meant only for testing."""
     settings = context.settings
     gateway = settings.gateway
     findings.note(home=settings.home, gateway=f"{gateway.host}:{gateway.port}")
-    if not (gateway.host.startswith(_LOCAL) or gateway.tls_certificate or gateway.proxies):
+    if not (
+        gateway.host.startswith(_LOOPBACK_PREFIXES) or gateway.tls_certificate or gateway.proxies
+    ):
         findings.add(AxisError("doctor.gateway-open", host=gateway.host))
     authority = settings.path(settings.trust.anchors).parent
     if any((authority / name).exists() for name in ("root.key", "issuing.key")):
@@ -49,24 +51,24 @@ def settings(context: CheckContext, findings: Findings) -> None:
         findings.add(AxisError("doctor.guest-account", host=broker.hostname))
 
 
-def secrets(context: CheckContext, findings: Findings) -> None:
+def check_secrets(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every key file exists and that no other account can read it."""
     count = 0
-    for key, path in _secrets(context.settings):
+    for key, path in _list_secret_files(context.settings):
         try:
             mode = path.stat().st_mode
         except OSError:
             findings.add(AxisError("doctor.secret-absent", path=str(path), key=key))
             continue
         count += 1
-        if others_may_open(mode):
+        if is_accessible_by_others(mode):
             findings.add(
                 AxisError("doctor.secret-open", path=str(path), got=f"{stat.S_IMODE(mode):03o}")
             )
     findings.note(files=count)
 
 
-def _secrets(settings: Settings) -> Iterator[tuple[str, Path]]:
+def _list_secret_files(settings: Settings) -> Iterator[tuple[str, Path]]:
     if not is_token_uri(settings.notary.key):
         yield "[notary] key", settings.path(settings.notary.key)
     yield "[notary] salt_key", settings.path(settings.notary.salt_key)
@@ -82,20 +84,20 @@ def _secrets(settings: Settings) -> Iterator[tuple[str, Path]]:
         if name:
             yield key, settings.path(name)
     # Settings files contain passwords too, in URLs.
-    written = as_saved(Path(os.environ.get("AXIS_CONFIG") or settings.path("axis.toml")))
-    for path in (written, written.with_name(RUNNING)):
-        if path.is_file() and _PASSWORD.search(path.read_bytes().replace(b"\0", b"")):
+    written = resolve_saved_path(Path(os.environ.get("AXIS_CONFIG") or settings.path("axis.toml")))
+    for path in (written, written.with_name(RUNNING_SETTINGS_FILE)):
+        if path.is_file() and _URL_PASSWORD_PATTERN.search(path.read_bytes().replace(b"\0", b"")):
             yield "AXIS_CONFIG", path
 
 
-def bodies(context: CheckContext, findings: Findings) -> None:
+def check_body_store(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the body store can write and read data, and that its disk is persistent."""
     settings = context.settings.bodies
     root = context.settings.path(settings.path)
     if not root.is_dir():
         raise BodyStoreFullError(reason=f"{root} is not there")
-    check_bodies(context.settings)
-    store = open_bodies(context.settings)
+    check_bucket_safety(context.settings)
+    store = open_configured_body_store(context.settings)
     probe = b"axis doctor " + os.urandom(4096)
     started = time.monotonic()
     stored = store.put(probe)
@@ -105,11 +107,11 @@ def bodies(context: CheckContext, findings: Findings) -> None:
             raise BodyCorruptError(digest=stored.digest.hex(), got="–")
     finally:
         store.remove(stored.digest)
-    kind = file_system_of(root)
+    kind = get_file_system_type(root)
     findings.note(sync_ms=round(took * 1000), file_system=kind)
     if settings.url:
         findings.note(url=settings.url)
-    elif kind in LOSES:
+    elif kind in VOLATILE_FILE_SYSTEMS:
         findings.add(
             AxisError(
                 "doctor.place", path=str(root), got=kind, reason="forgets everything at a restart"
@@ -117,13 +119,13 @@ def bodies(context: CheckContext, findings: Findings) -> None:
         )
 
 
-def disk(context: CheckContext, findings: Findings) -> None:
+def check_disk_space(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the disks have enough free space for the coming weeks."""
     settings = context.settings
     week = 0
     if not settings.bodies.url:  # S3 uses no local disk
         with transaction(context.engine) as connection:
-            week = bytes_since(connection, context.now() - _WEEK)
+            week = count_bytes_received(connection, context.now() - _WEEK)
     per_day = week / _WEEK.days
     places = [
         settings.path(settings.bodies.path),
@@ -135,7 +137,7 @@ def disk(context: CheckContext, findings: Findings) -> None:
     findings.note(mb_per_day=round(per_day / _MB))
     seen: set[int] = set()
     for path in places:
-        space = free_space(path)
+        space = get_free_space(path)
         if space.device in seen:
             continue
         seen.add(space.device)
@@ -149,24 +151,31 @@ def disk(context: CheckContext, findings: Findings) -> None:
             findings.add(AxisError("doctor.disk", path=str(path), free_mb=free_mb, days=days))
 
 
-def clocks(context: CheckContext, findings: Findings) -> None:
+def check_clocks(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the clocks of this machine, the database and RabbitMQ agree."""
     max_skew_s = context.settings.doctor.clock_s
     with transaction(context.engine) as connection:
         before = context.now()
-        theirs = time_of(connection)
+        theirs = select_server_time(connection)
         ours = before + (context.now() - before) / 2
     if theirs is not None:
-        _compare("the database", (theirs - ours).total_seconds(), max_skew_s, findings)
+        _check_clock_skew("the database", (theirs - ours).total_seconds(), max_skew_s, findings)
     try:
         clock = context.broker.clock
     except BusUnavailableError:
         clock = None  # the RabbitMQ check reports this error
     if clock is not None:
-        _compare("RabbitMQ", (clock[0] - clock[1]).total_seconds(), max_skew_s + _COARSE_S, findings)
+        _check_clock_skew(
+            "RabbitMQ",
+            (clock[0] - clock[1]).total_seconds(),
+            max_skew_s + _HTTP_DATE_RESOLUTION_S,
+            findings,
+        )
 
 
-def _compare(other: str, seconds: float, max_skew_s: float, findings: Findings) -> None:
+def _check_clock_skew(
+    other: str, seconds: float, max_skew_s: float, findings: CheckFindings
+) -> None:
     findings.note(**{f"{other.removeprefix('the ').lower()}_ms": round(seconds * 1000)})
     if abs(seconds) > max_skew_s:
         findings.add(AxisError("doctor.clock-differs", other=other, seconds=f"{seconds:+.1f}"))

@@ -13,32 +13,32 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.operations.doctor.checks import ALL, CHECKS
-from axis.operations.doctor.errors import NoAnswerError
+from axis.operations.doctor.checks import ALL_CHECKS, CHECKS
+from axis.operations.doctor.errors import CheckIncompleteError
 from axis.operations.doctor.values import (
-    ORDER,
-    Answer,
-    Check,
+    STATUS_ORDER,
     CheckContext,
-    Findings,
-    Verdict,
-    verdict_of,
+    CheckFindings,
+    CheckOutcome,
+    CheckStatus,
+    HealthCheck,
+    get_problem_status,
 )
 from axis.settings import Settings
-from axis.store.engine import open_reader
+from axis.store.engine import open_read_only_engine
 
 log = logging.getLogger(__name__)
 
 #: The share of the total time for the checks that others depend on.
-_FIRST_SHARE: Final = 0.6
+_PREREQUISITE_TIME_SHARE: Final = 0.6
 
 
-def examine(
+def run_checks(
     settings: Settings,
     only: Collection[str] = (),
     *,
     now: Callable[[], datetime] = lambda: datetime.now(UTC),
-) -> list[Answer]:
+) -> list[CheckOutcome]:
     """Run read-only health checks and return their results in the order of definition.
 
     Args:
@@ -53,28 +53,30 @@ def examine(
     for name in only:
         if name not in CHECKS:
             raise AxisError("doctor.no-such-check", name=name, known=", ".join(CHECKS))
-    wanted = [check for check in ALL if not only or check.name in only]
+    wanted = [check for check in ALL_CHECKS if not only or check.name in only]
     needed = {name for check in wanted for name in check.needs}
-    engine = _reader(settings.database_url, settings.doctor.answer_s / 2)
+    engine = _get_read_only_engine(settings.database_url, settings.doctor.answer_s / 2)
     context = CheckContext(settings, engine, now)
     until = time.monotonic() + settings.doctor.answer_s
-    first_until = time.monotonic() + settings.doctor.answer_s * _FIRST_SHARE
-    first = [check for check in ALL if check.name in needed]
+    first_until = time.monotonic() + settings.doctor.answer_s * _PREREQUISITE_TIME_SHARE
+    first = [check for check in ALL_CHECKS if check.name in needed]
     independent = [check for check in wanted if not check.needs and check.name not in needed]
     try:
-        runs = {check.name: _Run(check, context) for check in (*first, *independent)}
-        outcomes = {check.name: runs[check.name].answer(first_until) for check in first}
-        unavailable = {name for name, outcome in outcomes.items() if _is_away(outcome)}
+        runs = {check.name: _CheckThread(check, context) for check in (*first, *independent)}
+        outcomes = {check.name: runs[check.name].wait_for_outcome(first_until) for check in first}
+        unavailable = {name for name, outcome in outcomes.items() if _is_blocking(outcome)}
         later = [check for check in wanted if check.needs]
         for check in later:
             if not unavailable & set(check.needs):
-                runs[check.name] = _Run(check, context)
+                runs[check.name] = _CheckThread(check, context)
         for check in wanted:
             if check.name in outcomes:
                 continue
             blocked = sorted(unavailable & set(check.needs))
             outcomes[check.name] = (
-                _skipped(check, blocked[0]) if blocked else runs[check.name].answer(until)
+                _build_skipped_outcome(check, blocked[0])
+                if blocked
+                else runs[check.name].wait_for_outcome(until)
             )
     finally:
         engine.dispose()
@@ -82,30 +84,32 @@ def examine(
 
 
 @lru_cache(maxsize=1)
-def _reader(url: str, answer_s: float) -> sa.Engine:
+def _get_read_only_engine(url: str, answer_s: float) -> sa.Engine:
     """Return a cached read-only engine, which keeps compiled statements but no connections."""
-    return open_reader(url, answer_s=answer_s)
+    return open_read_only_engine(url, answer_s=answer_s)
 
 
-def worst(answers: Sequence[Answer]) -> Verdict:
+def get_worst_status(answers: Sequence[CheckOutcome]) -> CheckStatus:
     """Return the worst status among the check results."""
-    return max((outcome.verdict for outcome in answers), key=ORDER.index, default=Verdict.GOOD)
+    return max(
+        (outcome.verdict for outcome in answers), key=STATUS_ORDER.index, default=CheckStatus.GOOD
+    )
 
 
-class _Run:
+class _CheckThread:
     """One check in its own daemon thread, which is abandoned if a library hangs."""
 
-    def __init__(self, check: Check, context: CheckContext) -> None:
+    def __init__(self, check: HealthCheck, context: CheckContext) -> None:
         self._check = check
-        self._findings = Findings()
+        self._findings = CheckFindings()
         self._began = time.monotonic()
         self._took_s = 0.0
         self._done = threading.Event()
         threading.Thread(
-            target=self._look, args=(context,), name=f"check {check.name}", daemon=True
+            target=self._run_check, args=(context,), name=f"check {check.name}", daemon=True
         ).start()
 
-    def _look(self, context: CheckContext) -> None:
+    def _run_check(self, context: CheckContext) -> None:
         try:
             self._check.look(context, self._findings)
         except AxisError as error:
@@ -113,45 +117,47 @@ class _Run:
         except Exception as error:
             # Catch everything: a bug in one check must not hide the results of the others.
             log.exception("a check failed", extra={"check": self._check.name})
-            self._findings.add(_no_answer(self._check, f"{type(error).__name__}: {error}"))
+            self._findings.add(
+                _build_incomplete_error(self._check, f"{type(error).__name__}: {error}")
+            )
         self._took_s = time.monotonic() - self._began
         self._done.set()
 
-    def answer(self, until: float) -> Answer:
+    def wait_for_outcome(self, until: float) -> CheckOutcome:
         """Wait for the check's result until a monotonic deadline, or report a time-out."""
         if not self._done.wait(max(0.0, until - time.monotonic())):
             waited = time.monotonic() - self._began
-            late = _no_answer(self._check, f"none within {waited:.1f} s")
-            return _answer(self._check, Findings(troubles=[late]), waited)
-        return _answer(self._check, self._findings, self._took_s)
+            late = _build_incomplete_error(self._check, f"none within {waited:.1f} s")
+            return _build_outcome(self._check, CheckFindings(troubles=[late]), waited)
+        return _build_outcome(self._check, self._findings, self._took_s)
 
 
-def _answer(check: Check, findings: Findings, took_s: float) -> Answer:
-    statuses = [verdict_of(problem) for problem in findings.troubles]
-    return Answer(
+def _build_outcome(check: HealthCheck, findings: CheckFindings, took_s: float) -> CheckOutcome:
+    statuses = [get_problem_status(problem) for problem in findings.troubles]
+    return CheckOutcome(
         check=check,
-        verdict=max(statuses, key=ORDER.index, default=Verdict.GOOD),
+        verdict=max(statuses, key=STATUS_ORDER.index, default=CheckStatus.GOOD),
         facts=dict(findings.facts),
         troubles=tuple(findings.troubles),
         took_s=took_s,
     )
 
 
-def _is_away(outcome: Answer) -> bool:
+def _is_blocking(outcome: CheckOutcome) -> bool:
     """Return whether a check result prevents the dependent checks from running.
 
     ``doctor.*`` problems leave a server usable, unless the check itself did not finish.
     """
     return any(
-        not problem.code.startswith("doctor.") or isinstance(problem, NoAnswerError)
+        not problem.code.startswith("doctor.") or isinstance(problem, CheckIncompleteError)
         for problem in outcome.troubles
     )
 
 
-def _no_answer(check: Check, reason: str) -> NoAnswerError:
-    return NoAnswerError(check=check.name, reason=reason.split("\n", 1)[0][:200])
+def _build_incomplete_error(check: HealthCheck, reason: str) -> CheckIncompleteError:
+    return CheckIncompleteError(check=check.name, reason=reason.split("\n", 1)[0][:200])
 
 
-def _skipped(check: Check, needs: str) -> Answer:
+def _build_skipped_outcome(check: HealthCheck, needs: str) -> CheckOutcome:
     error = AxisError("doctor.skipped", check=check.name, needs=needs)
-    return _answer(check, Findings(troubles=[error]), 0.0)
+    return _build_outcome(check, CheckFindings(troubles=[error]), 0.0)

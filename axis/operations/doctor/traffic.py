@@ -9,56 +9,61 @@ from itertools import pairwise
 from typing import Any, Final
 
 from axis.broker.errors import BusUnavailableError
-from axis.broker.topology import account_of
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.delivery.workdays import VIETNAM, Workdays
-from axis.directory.values import ReceivesBy
+from axis.broker.topology import get_amqp_account_name
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
-from axis.operations.doctor.values import CheckContext, Findings
+from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.attachments.inspection.clamd import ClamdScanner
-from axis.services.systems.reachability import silent_systems
-from axis.store.attachments import find_oldest_unchecked, find_upgrade_time
-from axis.store.checks import failing, oldest_untold, parked, sent_lately
+from axis.services.systems.reachability import list_silent_systems
+from axis.store.attachments import find_oldest_check_due_time, find_upgrade_time
+from axis.store.checks import (
+    count_parked_by_reason,
+    find_oldest_unnotified,
+    list_failing_systems,
+    list_recent_send_times,
+)
 from axis.store.engine import transaction
-from axis.store.lock import is_held
-from axis.store.notifications import systems_receiving_by
-from axis.store.pending_packages import unjudged
-from axis.store.systems import queued_systems, systems_named, unconnected_offices
+from axis.store.lock import is_role_lock_held
+from axis.store.notifications import select_systems_by_method
+from axis.store.pending_packages import list_pending_packages
+from axis.store.systems import find_systems, find_unconnected_offices, list_queued_systems
 
 #: The sample size for a system's usual sending rate, and the minimum sample size.
-_PACKAGES: Final = 200
-_HABIT: Final = 20
+_RATE_SAMPLE_SIZE: Final = 200
+_MIN_RATE_SAMPLE_SIZE: Final = 20
 #: The maximum number of offices listed by name; the others are only counted.
-_NAMED: Final = 5
+_MAX_NAMED_OFFICES: Final = 5
 #: The working hours in which silence is measured.
-_BEGINS, _ENDS = time(7, 30), time(17, 0)
-_DAYS_MOST: Final = 60
+_WORKDAY_START, _WORKDAY_END = time(7, 30), time(17, 0)
+_MAX_COUNTED_DAYS: Final = 60
 #: A package that waits longer than this for its verdict is reported.
-_SOON: Final = timedelta(minutes=10)
+_MAX_VALIDATION_DELAY: Final = timedelta(minutes=10)
 #: A PDF file that waits longer than this for its signature check is reported.
-_CHECK_DELAY: Final = timedelta(hours=1)
+_MAX_PDF_CHECK_DELAY: Final = timedelta(hours=1)
 
 
-def clock(context: CheckContext, findings: Findings) -> None:
+def check_scheduler(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the scheduler process (``axis clock``) is running.
 
     The scheduler retries and expires deliveries, and sends reminders and alerts.
     """
-    runs = is_held(context.engine, "clock")
+    runs = is_role_lock_held(context.engine, "clock")
     findings.note(runs="yes" if runs else "no")
     if not runs:
         findings.add(AxisError("doctor.process-away", process="clock"))
 
 
-def deliveries(context: CheckContext, findings: Findings) -> None:
+def check_deliveries(context: CheckContext, findings: CheckFindings) -> None:
     """Check that no delivery is parked and that every receiver is notified in time."""
     now, limits = context.now(), context.settings.doctor
     with transaction(context.engine) as connection:
-        parked_groups = parked(connection)
-        held = parked(connection, State.HELD)
-        systems = sorted(queued_systems(connection))
-        unnotified = oldest_untold(connection, systems) if systems else {}
+        parked_groups = count_parked_by_reason(connection)
+        held = count_parked_by_reason(connection, DeliveryState.HELD)
+        systems = sorted(list_queued_systems(connection))
+        unnotified = find_oldest_unnotified(connection, systems) if systems else {}
     findings.note(
         parked=sum(group.deliveries for group in parked_groups),
         held=sum(group.deliveries for group in held),
@@ -73,21 +78,21 @@ def deliveries(context: CheckContext, findings: Findings) -> None:
     for lane, oldest in unnotified.items():
         waited = (now - oldest).total_seconds()
         findings.note(**{f"{lane.value}_untold_s": int(waited)})
-        if waited > (limits.express_s if lane is Lane.EXPRESS else limits.normal_s):
+        if waited > (limits.express_s if lane is PriorityLane.EXPRESS else limits.normal_s):
             findings.add(AxisError("doctor.untold", lane=lane.value, minutes=int(waited // 60)))
 
 
-def attachments(context: CheckContext, findings: Findings) -> None:
+def check_attachments(context: CheckContext, findings: CheckFindings) -> None:
     """Check the quarantine of executables, the virus scanner and the PDF check backlog."""
     settings = context.settings.attachments
     with transaction(context.engine) as connection:
         is_upgraded = find_upgrade_time(connection) is not None
-        oldest = find_oldest_unchecked(connection)
+        oldest = find_oldest_check_due_time(connection)
     quarantines = settings.quarantines_executables(is_upgraded=is_upgraded)
     findings.note(executables="quarantine" if quarantines else "warn")
     if not quarantines and settings.executables == "auto":
         findings.add(AxisError("doctor.quarantine-off"))
-    if oldest is not None and (waited := context.now() - oldest) > _CHECK_DELAY:
+    if oldest is not None and (waited := context.now() - oldest) > _MAX_PDF_CHECK_DELAY:
         minutes = int(waited.total_seconds() // 60)
         findings.add(AxisError("doctor.attachments-unchecked", minutes=minutes))
     if settings.clamd:
@@ -98,31 +103,31 @@ def attachments(context: CheckContext, findings: Findings) -> None:
             findings.add(error)
 
 
-def packages(context: CheckContext, findings: Findings) -> None:
+def check_pending_packages(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every received package is validated in time."""
     now = context.now()
     with transaction(context.engine) as connection:
-        pending = unjudged(connection)
+        pending = list_pending_packages(connection)
     parked_causes = Counter(package.cause for package in pending if package.cause)
     since = [package.notice.received_at for package in pending if not package.cause]
     findings.note(unjudged=len(since), set_aside=parked_causes.total())
     for cause, count in sorted(parked_causes.items()):
         findings.add(AxisError("doctor.packages-set-aside", count=count, cause=cause))
-    if since and now - min(since) > _SOON:
+    if since and now - min(since) > _MAX_VALIDATION_DELAY:
         minutes = int((now - min(since)).total_seconds() // 60)
         findings.add(AxisError("doctor.packages-unjudged", count=len(since), minutes=minutes))
 
 
-def systems(context: CheckContext, findings: Findings) -> None:
+def check_systems(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every system is reachable, accepts notifications and sends as usual."""
     now, limits = context.now(), context.settings.doctor
     with transaction(context.engine) as connection:
-        failed = failing(connection)
-        sent = sent_lately(connection, most=_PACKAGES)
-        silent = silent_systems(connection, context.settings.clock, now=now)
-        by_amqp = sorted(systems_receiving_by(connection, ReceivesBy.AMQP))
+        failed = list_failing_systems(connection)
+        sent = list_recent_send_times(connection, most=_RATE_SAMPLE_SIZE)
+        silent = list_silent_systems(connection, context.settings.clock, now=now)
+        by_amqp = sorted(select_systems_by_method(connection, ReceiveMethod.AMQP))
         known = {*sent, *by_amqp, *(f.system_id for f in failed), *(s.system_id for s in silent)}
-        directory = systems_named(connection, known)
+        directory = find_systems(connection, known)
 
     def add(code: str, system_id: str, **facts: Any) -> None:
         name = directory[system_id].name if system_id in directory else ""
@@ -136,16 +141,21 @@ def systems(context: CheckContext, findings: Findings) -> None:
             failures=system.failures,
             reason=system.reason,
         )
-    for system_id in _without_account(context, by_amqp):
+    for system_id in _find_missing_accounts(context, by_amqp):
         add("doctor.system-without-account", system_id)
     findings.note(systems=len(sent), silent_offices=sum(system.offices for system in silent))
-    days = Workdays.of(context.settings.workdays)
+    days = WorkdayCalendar.from_settings(context.settings.workdays)
     for unreachable in silent:
-        hours = worked(unreachable.since, now, days) // timedelta(hours=1)
+        hours = compute_working_time(unreachable.since, now, days) // timedelta(hours=1)
         if hours:  # at night, many offices turn off their computers
-            add("doctor.system-unreached", unreachable.system_id, hours=hours, offices=unreachable.offices)
+            add(
+                "doctor.system-unreached",
+                unreachable.system_id,
+                hours=hours,
+                offices=unreachable.offices,
+            )
     for system_id, timestamps in sent.items():
-        silence = silent_for(
+        silence = find_unusual_silence(
             timestamps,
             now,
             factor=limits.quiet_factor,
@@ -157,7 +167,7 @@ def systems(context: CheckContext, findings: Findings) -> None:
             add("doctor.system-quiet", system_id, hours=str(quiet), usual=str(usual))
 
 
-def _without_account(context: CheckContext, systems: Sequence[str]) -> Sequence[str]:
+def _find_missing_accounts(context: CheckContext, systems: Sequence[str]) -> Sequence[str]:
     """Return the systems that use the AMQP API but have no RabbitMQ account."""
     if not systems:
         return ()
@@ -168,13 +178,13 @@ def _without_account(context: CheckContext, systems: Sequence[str]) -> Sequence[
     if vhosts is None:
         return ()  # the RabbitMQ check reports this error
     prefix = context.settings.hub.prefix
-    return [name for name in systems if account_of(name, prefix) not in vhosts]
+    return [name for name in systems if get_amqp_account_name(name, prefix) not in vhosts]
 
 
-def offices(context: CheckContext, findings: Findings) -> None:
+def check_offices(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every office has a system that receives its documents."""
     with transaction(context.engine) as connection:
-        count, first = unconnected_offices(connection, context.now(), limit=_NAMED)
+        count, first = find_unconnected_offices(connection, context.now(), limit=_MAX_NAMED_OFFICES)
     findings.note(without_system=count)
     if count:
         names = ", ".join(f"{office.name} ({office.code})" for office in first)
@@ -182,13 +192,13 @@ def offices(context: CheckContext, findings: Findings) -> None:
         findings.add(AxisError("doctor.offices-unconnected", count=count, names=names))
 
 
-def silent_for(
+def find_unusual_silence(
     sent: Sequence[datetime],
     now: datetime,
     *,
     factor: float,
     least: timedelta,
-    days: Workdays,
+    days: WorkdayCalendar,
 ) -> tuple[timedelta, timedelta] | None:
     """Return a system's current and usual idle time, or None if the idle time is normal.
 
@@ -199,24 +209,24 @@ def silent_for(
         least: the minimum idle time to report.
         days: the working days.
     """
-    if len(sent) < _HABIT:
+    if len(sent) < _MIN_RATE_SAMPLE_SIZE:
         return None
-    gaps = sorted(worked(earlier, later, days) for later, earlier in pairwise(sent))
+    gaps = sorted(compute_working_time(earlier, later, days) for later, earlier in pairwise(sent))
     usual = gaps[int(len(gaps) * 0.95)]
-    quiet = worked(sent[0], now, days)
+    quiet = compute_working_time(sent[0], now, days)
     return (quiet, usual) if quiet > max(least, usual * factor) else None
 
 
-def worked(start: datetime, end: datetime, days: Workdays) -> timedelta:
+def compute_working_time(start: datetime, end: datetime, days: WorkdayCalendar) -> timedelta:
     """Return the working time between two timestamps, counting at most the first 60 days."""
-    start, end = start.astimezone(VIETNAM), end.astimezone(VIETNAM)
+    start, end = start.astimezone(VIETNAM_TIMEZONE), end.astimezone(VIETNAM_TIMEZONE)
     total, day = timedelta(0), start.date()
-    for _ in range(_DAYS_MOST):
+    for _ in range(_MAX_COUNTED_DAYS):
         if day > end.date():
             break
-        if days.is_working(day):
-            begins = max(start, datetime.combine(day, _BEGINS, VIETNAM))
-            ends = min(end, datetime.combine(day, _ENDS, VIETNAM))
+        if days.is_working_day(day):
+            begins = max(start, datetime.combine(day, _WORKDAY_START, VIETNAM_TIMEZONE))
+            ends = min(end, datetime.combine(day, _WORKDAY_END, VIETNAM_TIMEZONE))
             total += max(timedelta(0), ends - begins)
         day += timedelta(days=1)
     return total

@@ -18,32 +18,37 @@ from cryptography.x509.ocsp import OCSPCertStatus
 
 from axis.directory.values import SystemState
 from axis.errors import AxisError
-from axis.operations.doctor.values import CheckContext, Findings
-from axis.services.certificates.registry import PathChecker
+from axis.operations.doctor.values import CheckContext, CheckFindings
+from axis.services.certificates.registry import CertificatePathChecker
 from axis.services.certificates.trust_source import TrustSource
 from axis.services.ledger.cosigning import parse_witness
-from axis.services.ledger.witness_monitor import demand_cosigned
-from axis.store.access import list_tokens
-from axis.store.checkpoints import cosigned_size, first_checkpoint_above
-from axis.store.checks import unsigned
+from axis.services.ledger.witness_monitor import require_cosignatures
+from axis.store.access import select_tokens
+from axis.store.checkpoints import find_cosigned_size, find_first_checkpoint_above
+from axis.store.checks import select_notary_backlog
 from axis.store.engine import transaction
-from axis.store.ledger import latest_log
-from axis.store.lock import is_held
-from axis.store.revocation import list_answered
-from axis.store.systems import system_states
-from axis.store.trust import list_certificates
-from axis.trust.certificates import holder_of, issuer_of, read_all, subject_of
+from axis.store.ledger import find_latest_log
+from axis.store.lock import is_role_lock_held
+from axis.store.revocation import list_valid_ocsp_digests
+from axis.store.systems import list_system_states
+from axis.store.trust import select_registered_certificates
+from axis.trust.certificates import (
+    format_issuer,
+    format_subject,
+    get_common_name,
+    parse_certificates,
+)
 from axis.trust.file_problems import find_file_problems
 from axis.trust.material import TrustFolder
 from axis.trust.registry import CertificateState, RegisteredCertificate
 
 _DAY: Final = timedelta(days=1)
 #: The maximum number of certificates to report individually; ``axis cert expiring`` lists all.
-_MOST: Final = 50
-_PATHS_SHARE: Final = 0.3  #: the share of the doctor's time in which paths are validated
+_MAX_FINDINGS: Final = 50
+_PATH_CHECK_TIME_SHARE: Final = 0.3  #: the share of the doctor's time in which paths are validated
 
 
-def certificates(context: CheckContext, findings: Findings) -> None:
+def check_certificates(context: CheckContext, findings: CheckFindings) -> None:
     """Check that no certificate expires soon without a successor.
 
     This covers the certificates of offices, authorities, the gateway and the seal.
@@ -53,8 +58,8 @@ def certificates(context: CheckContext, findings: Findings) -> None:
     with transaction(context.engine) as connection:
         known = [
             certificate
-            for certificate in list_certificates(connection)
-            if _counts(certificate, now)
+            for certificate in select_registered_certificates(connection)
+            if _is_in_use(certificate, now)
         ]
     findings.note(registered=len(known))
     lasting = {
@@ -69,47 +74,47 @@ def certificates(context: CheckContext, findings: Findings) -> None:
         for certificate in known
         if any(b.holds(now) and b.office_id not in lasting for b in certificate.bindings)
     ]
-    for subject, name, end in [*ends, *_of_files(context)]:
-        if end > horizon or len(findings.troubles) >= _MOST:
+    for subject, name, end in [*ends, *_list_file_certificates(context)]:
+        if end > horizon or len(findings.troubles) >= _MAX_FINDINGS:
             continue
         left = (end - now) // _DAY
-        stage = _stage(days, left)
+        stage = _find_warning_threshold(days, left)
         code = "doctor.certificate-urgent" if stage == min(days) else "doctor.certificate-ends"
         mark = f"{name} {stage} d"
-        holder = holder_of(subject)
+        holder = get_common_name(subject)
         findings.add(AxisError(code, subject=holder, name=name, days=left, mark=mark))
 
 
-def tokens(context: CheckContext, findings: Findings) -> None:
+def check_tokens(context: CheckContext, findings: CheckFindings) -> None:
     """Check that no system's last token expires soon; revoked tokens are ignored."""
     now, days = context.now(), sorted(context.settings.doctor.certificate_days)
     horizon = max(days, default=0) * _DAY
     last: dict[str, tuple[datetime, str]] = {}
     with transaction(context.engine) as connection:
-        for token in list_tokens(connection):
+        for token in select_tokens(connection):
             if token.term.revoked_at is None:
                 end = token.term.expires_at or datetime.max.replace(tzinfo=UTC)
                 last[token.system_id] = max(
                     last.get(token.system_id, (end, token.id)), (end, token.id)
                 )
-        states = system_states(connection)
+        states = list_system_states(connection)
     findings.note(systems=len(last))
     for system_id, (end, token_id) in sorted(last.items(), key=itemgetter(1)):
         is_soon = now - horizon < end < now + horizon
         if (
             is_soon
             and states.get(system_id) == SystemState.ACTIVE
-            and len(findings.troubles) < _MOST
+            and len(findings.troubles) < _MAX_FINDINGS
         ):
             left = (end - now) // _DAY
-            mark = f"{token_id} {_stage(days, left)} d"
+            mark = f"{token_id} {_find_warning_threshold(days, left)} d"
             at = end.isoformat(timespec="minutes")
             findings.add(
                 AxisError("doctor.token-ends", system_id=system_id, name=token_id, at=at, mark=mark)
             )
 
 
-def _stage(days: list[int], left: int) -> int:
+def _find_warning_threshold(days: list[int], left: int) -> int:
     """Return the latest expiry warning threshold, in days, that has been reached.
 
     Each threshold is reported once.
@@ -117,16 +122,20 @@ def _stage(days: list[int], left: int) -> int:
     return min((limit for limit in days if left <= limit), default=max(days))
 
 
-def _counts(certificate: RegisteredCertificate, now: datetime) -> bool:
+def _is_in_use(certificate: RegisteredCertificate, now: datetime) -> bool:
     bound = any(binding.holds(now) for binding in certificate.bindings)
     return bound and certificate.state(now) in (CertificateState.ACTIVE, CertificateState.EXPIRED)
 
 
-def _of_files(context: CheckContext) -> list[tuple[str, str, datetime]]:
+def _list_file_certificates(context: CheckContext) -> list[tuple[str, str, datetime]]:
     settings = context.settings
-    material = _source(context).folder.load().material
+    material = _get_trust_source(context).folder.load().material
     certificates = [
-        (subject_of(certificate), _named(certificate), certificate.not_valid_after_utc)
+        (
+            format_subject(certificate),
+            _format_fingerprint(certificate),
+            certificate.not_valid_after_utc,
+        )
         for certificate in (*material.anchors, *material.intermediates)
     ]
     for name, key in (
@@ -135,15 +144,15 @@ def _of_files(context: CheckContext) -> list[tuple[str, str, datetime]]:
     ):
         path = settings.path(name)
         if name and path.is_file():
-            chain = read_all(path.read_bytes(), source=str(path))
+            chain = parse_certificates(path.read_bytes(), source=str(path))
             certificates += [
-                (subject_of(certificate), key, certificate.not_valid_after_utc)
+                (format_subject(certificate), key, certificate.not_valid_after_utc)
                 for certificate in chain[:1]
             ]
     return certificates
 
 
-def _named(certificate: x509.Certificate) -> str:
+def _format_fingerprint(certificate: x509.Certificate) -> str:
     return f"sha256:{certificate.fingerprint(SHA256()).hex()[:12]}"
 
 
@@ -153,15 +162,15 @@ def _open_source(engine: sa.Engine, folders: tuple[Path, Path, Path]) -> TrustSo
     return TrustSource(engine, TrustFolder(*folders))
 
 
-def _source(context: CheckContext) -> TrustSource:
+def _get_trust_source(context: CheckContext) -> TrustSource:
     path, trust = context.settings.path, context.settings.trust
     folders = path(trust.anchors), path(trust.intermediates), path(trust.crls)
     return _open_source(context.engine, folders)
 
 
-def check_trust_files(context: CheckContext, findings: Findings) -> None:
+def check_trust_files(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every file in the trust folders can be used."""
-    loaded = _source(context).folder.load()
+    loaded = _get_trust_source(context).folder.load()
     findings.note(
         anchors=len(loaded.material.anchors), intermediates=len(loaded.material.intermediates)
     )
@@ -169,20 +178,20 @@ def check_trust_files(context: CheckContext, findings: Findings) -> None:
         findings.add(problem)
 
 
-def check_paths(context: CheckContext, findings: Findings) -> None:
+def check_paths(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every office signing certificate has a valid, unrevoked path.
 
     Certificates with the same issuer and cause are reported as one finding. The issuers are checked
     in round-robin order, so each is covered even if time runs out.
     """
     now = context.now()
-    deadline = time.monotonic() + context.settings.doctor.answer_s * _PATHS_SHARE
+    deadline = time.monotonic() + context.settings.doctor.answer_s * _PATH_CHECK_TIME_SHARE
     by_issuer: dict[str, list[RegisteredCertificate]] = defaultdict(list)
     with transaction(context.engine) as connection:
-        for certificate in list_certificates(connection):
-            if _counts(certificate, now) and certificate.state(now) is CertificateState.ACTIVE:
+        for certificate in select_registered_certificates(connection):
+            if _is_in_use(certificate, now) and certificate.state(now) is CertificateState.ACTIVE:
                 by_issuer[certificate.issuer].append(certificate)
-    checker = PathChecker(_source(context), now=now)
+    checker = CertificatePathChecker(_get_trust_source(context), now=now)
     failed: dict[tuple[str, str], list[tuple[RegisteredCertificate, AxisError]]] = defaultdict(list)
     checked = weak = 0
     for turn in zip_longest(*by_issuer.values()):
@@ -196,14 +205,14 @@ def check_paths(context: CheckContext, findings: Findings) -> None:
             break
     total = sum(map(len, by_issuer.values()))
     findings.note(checked=checked, weak=weak)
-    for (issuer, cause), group in islice(failed.items(), _MOST):
+    for (issuer, cause), group in islice(failed.items(), _MAX_FINDINGS):
         first, error = group[0]
         findings.add(
             AxisError(
                 "doctor.path-invalid",
                 count=len(group),
                 name=f"sha256:{first.sha256.hex()[:12]}",
-                mark=f"{cause} {holder_of(issuer)}",
+                mark=f"{cause} {get_common_name(issuer)}",
                 **error.describe_cause(),
             )
         )
@@ -211,15 +220,15 @@ def check_paths(context: CheckContext, findings: Findings) -> None:
         findings.add(AxisError("doctor.paths-unchecked", checked=checked, total=total))
 
 
-def lists(context: CheckContext, findings: Findings) -> None:
+def check_revocation_data(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every authority in use has a current CRL or current OCSP responses."""
     now = context.now()
     soon = now + timedelta(hours=context.settings.doctor.list_hours)
-    material = _source(context).current(skip_unreadable=True)
+    material = _get_trust_source(context).get_material(skip_unreadable=True)
     newest: dict[str, datetime] = {}
     for crl in material.crls:
         if crl.next_update_utc is not None:
-            issuer = issuer_of(crl)
+            issuer = format_issuer(crl)
             newest[issuer] = max(newest.get(issuer, crl.next_update_utc), crl.next_update_utc)
     covered = {
         response.single.serial_number
@@ -230,10 +239,10 @@ def lists(context: CheckContext, findings: Findings) -> None:
     with transaction(context.engine) as connection:
         known = [
             certificate
-            for certificate in list_certificates(connection)
-            if _counts(certificate, now)
+            for certificate in select_registered_certificates(connection)
+            if _is_in_use(certificate, now)
         ]
-        stored = list_answered(connection, at=now)
+        stored = list_valid_ocsp_digests(connection, at=now)
     serials_by_issuer: dict[str, set[int]] = defaultdict(set)
     for registered in known:
         serial = int(registered.serial, 16)
@@ -256,15 +265,15 @@ def lists(context: CheckContext, findings: Findings) -> None:
         findings.add(AxisError(code, kind="CRL", issuer=issuer, until=shown))
 
 
-def notary(context: CheckContext, findings: Findings) -> None:
+def check_notary(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the notary is running and signs new ledger entries in time."""
     with transaction(context.engine) as connection:
-        behind = unsigned(connection)
+        behind = select_notary_backlog(connection)
     findings.note(
         unsigned=behind.entries,
         signed_at=behind.signed_at.isoformat(timespec="seconds") if behind.signed_at else None,
     )
-    if not is_held(context.engine, "notary"):
+    if not is_role_lock_held(context.engine, "notary"):
         findings.add(AxisError("doctor.process-away", process="notary"))
     if behind.oldest is not None:
         waited = (context.now() - behind.oldest).total_seconds()
@@ -274,32 +283,32 @@ def notary(context: CheckContext, findings: Findings) -> None:
             )
 
 
-def witnesses(context: CheckContext, findings: Findings) -> None:
+def check_witnesses(context: CheckContext, findings: CheckFindings) -> None:
     """Check that witnesses cosign the ledger in time and that no split view was detected."""
     settings = context.settings.notary
-    for path in sorted(_evidence(Path(context.settings.home))):
+    for path in sorted(_find_evidence_files(Path(context.settings.home))):
         findings.add(AxisError("doctor.split-view", path=str(path)))
     findings.note(witnesses=len(settings.witnesses), quorum=settings.witness_quorum)
     with transaction(context.engine) as connection:
-        log = latest_log(connection)
+        log = find_latest_log(connection)
     if log is None:
         return
     for text in settings.witnesses:
         name = parse_witness(text).key.name
         with transaction(context.engine) as connection:
-            size = cosigned_size(connection, log, name) or 0
-            oldest = first_checkpoint_above(connection, log, size)
+            size = find_cosigned_size(connection, log, name) or 0
+            oldest = find_first_checkpoint_above(connection, log, size)
         late = (context.now() - oldest.signed_at).total_seconds() if oldest else 0
         findings.note(**{name: size})
         if late > settings.witness_within_s:
             findings.add(AxisError("doctor.witness-late", witness=name, seconds=int(late)))
     try:
-        demand_cosigned(context.engine, context.settings, log=log, now=context.now())
+        require_cosignatures(context.engine, context.settings, log=log, now=context.now())
     except AxisError as error:
         findings.add(error)
 
 
-def _evidence(home: Path) -> list[Path]:
+def _find_evidence_files(home: Path) -> list[Path]:
     """Return the evidence files that a ledger monitor wrote in ``home`` or a subfolder."""
     names = ("*.split.json", "*.rolled-back")
     return [path for name in names for below in ("", "*/") for path in home.glob(below + name)]

@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING
 
 import sqlalchemy as sa
 
-from axis.errors import AxisError, Fact, catalogue
+from axis.errors import AxisError, Fact, load_error_catalogue
 from axis.settings import Settings
 
 if TYPE_CHECKING:
-    from axis.operations.doctor.broker import Broker
+    from axis.operations.doctor.broker import BrokerState
 
 
-class Verdict(StrEnum):
+class CheckStatus(StrEnum):
     """The status of a health check, determined by its worst finding."""
 
     GOOD = "good"
@@ -30,24 +30,30 @@ class Verdict(StrEnum):
 
 
 #: From best to worst.
-ORDER = (Verdict.GOOD, Verdict.REMARK, Verdict.UNKNOWN, Verdict.WARNING, Verdict.WRONG)
+STATUS_ORDER = (
+    CheckStatus.GOOD,
+    CheckStatus.REMARK,
+    CheckStatus.UNKNOWN,
+    CheckStatus.WARNING,
+    CheckStatus.WRONG,
+)
 
 
-def verdict_of(error: AxisError) -> Verdict:
+def get_problem_status(error: AxisError) -> CheckStatus:
     """Return the severity of a problem; errors without a severity count as ``WRONG``."""
-    return Verdict(catalogue()[error.code].verdict or Verdict.WRONG)
+    return CheckStatus(load_error_catalogue()[error.code].verdict or CheckStatus.WRONG)
 
 
-def subject_of(error: AxisError) -> str:
+def get_problem_subject(error: AxisError) -> str:
     """Return the object that a problem affects.
 
     Problems with the same code and subject form one alarm.
     """
-    return str(error.facts.get(catalogue()[error.code].about or "") or "axis")
+    return str(error.facts.get(load_error_catalogue()[error.code].about or "") or "axis")
 
 
 @dataclass(slots=True)
-class Findings:
+class CheckFindings:
     """The facts and problems that one check collects."""
 
     facts: dict[str, Fact] = field(default_factory=dict)
@@ -72,7 +78,7 @@ class CheckContext:
         self._lock = Lock()
 
     @property
-    def broker(self) -> Broker:
+    def broker(self) -> BrokerState:
         """The state of RabbitMQ and of the axis's queues, read once.
 
         Raises:
@@ -82,22 +88,22 @@ class CheckContext:
             return self._broker
 
     @cached_property
-    def _broker(self) -> Broker:
-        from axis.operations.doctor.broker import look
+    def _broker(self) -> BrokerState:
+        from axis.operations.doctor.broker import read_broker_state
 
-        return look(self.settings, self.engine, self.now)
+        return read_broker_state(self.settings, self.engine, self.now)
 
-    def seen(self, broker: Broker) -> None:
+    def set_broker_state(self, broker: BrokerState) -> None:
         """Use the given RabbitMQ state instead of reading it from the server."""
         vars(self)["_broker"] = broker
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Check:
+class HealthCheck:
     """The definition of a health check."""
 
     name: str
-    look: Callable[[CheckContext, Findings], None]
+    look: Callable[[CheckContext, CheckFindings], None]
     en: str  #: the description of the check
     vi: str
     why_en: str  #: the reason why the check matters
@@ -106,11 +112,11 @@ class Check:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class CheckOutcome:
     """The outcome of one health check, with its status, facts and problems."""
 
-    check: Check
-    verdict: Verdict
+    check: HealthCheck
+    verdict: CheckStatus
     facts: Mapping[str, Fact]
     troubles: tuple[AxisError, ...]
     took_s: float

@@ -5,12 +5,12 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from axis.operations.embedded.lease import Lease
+from axis.operations.embedded.lease import ServerLease
 
 
-def end_servers(folder: Path) -> int:
+def stop_private_servers(folder: Path) -> int:
     """Stop all private servers below ``folder`` and return their number."""
-    candidates = [Lease.join(lock.parent) for lock in folder.rglob("keeper.lock")]
+    candidates = [ServerLease.join(lock.parent) for lock in folder.rglob("keeper.lock")]
     leases = [lease for lease in candidates if lease is not None]
     for lease in leases:
         lease.stop()
@@ -18,4 +18,4 @@ def end_servers(folder: Path) -> int:
 
 
 if __name__ == "__main__":
-    end_servers(Path(sys.argv[1]))
+    stop_private_servers(Path(sys.argv[1]))

@@ -24,10 +24,10 @@ import time
 from pathlib import Path
 from typing import Any
 
-ORDER_STOP = b"s"  #: shut the server down in an orderly way; kill it only after the grace period
-ORDER_KILL = b"k"  #: kill all processes (SIGKILL), as in a power failure
+COMMAND_STOP = b"s"  #: shut the server down in an orderly way; kill it only after the grace period
+COMMAND_KILL = b"k"  #: kill all processes (SIGKILL), as in a power failure
 
-_LEASE = 0
+_LEASE_FD = 0
 _PR_SET_CHILD_SUBREAPER = 36
 
 
@@ -43,20 +43,20 @@ def main() -> int:
     abandoned = False
     try:
         for program in spec["programs"]:
-            programs.append(_start(program))  # noqa: PERF401 - those already started must be known
-        command = _wait_for_end(programs, wake)
+            programs.append(_start_program(program))  # noqa: PERF401 - those already started must be known
+        command = _wait_for_command(programs, wake)
         abandoned = command == b""
-        if command == ORDER_STOP or (abandoned and not spec["disposable"]):
-            _ask_to_end(programs[-1], int(spec["stop_signal"]), float(spec["grace_s"]))
+        if command == COMMAND_STOP or (abandoned and not spec["disposable"]):
+            _stop_gracefully(programs[-1], int(spec["stop_signal"]), float(spec["grace_s"]))
     finally:
-        _end_all(programs)
+        _kill_all_descendants(programs)
         if abandoned:
             for folder in spec["remove"]:
                 shutil.rmtree(folder, ignore_errors=True)
     return programs[-1].returncode or 0
 
 
-def _start(program: dict[str, Any]) -> subprocess.Popen[bytes]:
+def _start_program(program: dict[str, Any]) -> subprocess.Popen[bytes]:
     account: dict[str, Any] = {}
     if program["user"]:
         account = {"user": program["user"], "group": program["group"], "extra_groups": []}
@@ -73,22 +73,22 @@ def _start(program: dict[str, Any]) -> subprocess.Popen[bytes]:
         )
 
 
-def _wait_for_end(programs: list[subprocess.Popen[bytes]], wake: int) -> bytes | None:
+def _wait_for_command(programs: list[subprocess.Popen[bytes]], wake: int) -> bytes | None:
     """Wait for a command byte on the lease and return it.
 
     The result is empty if the last lease holder has exited, and None if the server has exited.
     """
     while programs[-1].poll() is None:
-        ready, _, _ = select.select([_LEASE, wake], [], [])
+        ready, _, _ = select.select([_LEASE_FD, wake], [], [])
         if wake in ready and signal.SIGTERM in os.read(wake, 512):
-            return ORDER_STOP
-        if _LEASE in ready:
-            return os.read(_LEASE, 1)
-        _reap([program.pid for program in programs])
+            return COMMAND_STOP
+        if _LEASE_FD in ready:
+            return os.read(_LEASE_FD, 1)
+        _reap_orphans([program.pid for program in programs])
     return None
 
 
-def _ask_to_end(server: subprocess.Popen[bytes], stop_signal: int, grace_s: float) -> None:
+def _stop_gracefully(server: subprocess.Popen[bytes], stop_signal: int, grace_s: float) -> None:
     """Send the stop signal until the server ends or the grace period is over.
 
     The signal is repeated because a server that is just starting may miss it.
@@ -103,7 +103,7 @@ def _ask_to_end(server: subprocess.Popen[bytes], stop_signal: int, grace_s: floa
         return
 
 
-def _end_all(programs: list[subprocess.Popen[bytes]]) -> None:
+def _kill_all_descendants(programs: list[subprocess.Popen[bytes]]) -> None:
     """Kill and reap all descendants, including those that became daemons."""
     program_ids = [program.pid for program in programs]
     deadline = time.monotonic() + 30
@@ -111,17 +111,17 @@ def _end_all(programs: list[subprocess.Popen[bytes]]) -> None:
         for program in programs:
             if program.poll() is None:
                 os.killpg(program.pid, signal.SIGKILL)
-        strays = _descendants()
+        strays = _list_descendants()
         for pid, is_zombie in strays.items():
             if not is_zombie:
-                _kill(pid)
+                _kill_process(pid)
         if not strays and all(program.poll() is not None for program in programs):
             return
-        _reap(program_ids)
+        _reap_orphans(program_ids)
         time.sleep(0.01)
 
 
-def _processes() -> dict[int, tuple[int, bool]]:
+def _list_processes() -> dict[int, tuple[int, bool]]:
     """Map the PID of every process to (parent PID, is zombie); empty without /proc."""
     processes: dict[int, tuple[int, bool]] = {}
     for stat in Path("/proc").glob("[0-9]*/stat"):
@@ -133,9 +133,9 @@ def _processes() -> dict[int, tuple[int, bool]]:
     return processes
 
 
-def _descendants() -> dict[int, bool]:
+def _list_descendants() -> dict[int, bool]:
     """Map the PID of every descendant of this process to whether it is a zombie."""
-    processes = _processes()
+    processes = _list_processes()
     descendants: dict[int, bool] = {}
     for pid, (parent, is_zombie) in processes.items():
         ancestor = parent
@@ -146,9 +146,9 @@ def _descendants() -> dict[int, bool]:
     return descendants
 
 
-def _reap(program_ids: list[int]) -> None:
+def _reap_orphans(program_ids: list[int]) -> None:
     """Reap adopted orphans, but not the started programs: Popen needs their exit codes."""
-    for pid, (parent, is_zombie) in _processes().items():
+    for pid, (parent, is_zombie) in _list_processes().items():
         if is_zombie and parent == os.getpid() and pid not in program_ids:
             try:
                 os.waitpid(pid, os.WNOHANG)
@@ -156,7 +156,7 @@ def _reap(program_ids: list[int]) -> None:
                 continue
 
 
-def _kill(pid: int) -> None:
+def _kill_process(pid: int) -> None:
     try:
         os.kill(pid, signal.SIGKILL)
     except ProcessLookupError:

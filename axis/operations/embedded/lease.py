@@ -17,12 +17,12 @@ from signal import Signals
 from axis.errors import AxisError
 from axis.operations.embedded import keeper
 
-_FIFO = "lease"
-_LOCK = "keeper.lock"
+_FIFO_NAME = "lease"
+_LOCK_FILE_NAME = "keeper.lock"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Program:
+class ProgramSpec:
     """The specification of a process that the supervisor runs."""
 
     argv: Sequence[str]
@@ -33,7 +33,7 @@ class Program:
     group: int | None = None
 
 
-class Lease:
+class ServerLease:
     """A lease on a private server, which runs until the last holder calls :meth:`leave`."""
 
     def __init__(self, folder: Path, descriptor: int) -> None:
@@ -44,14 +44,14 @@ class Lease:
     def start(
         cls,
         folder: Path,
-        programs: Sequence[Program],
+        programs: Sequence[ProgramSpec],
         *,
         server: str,
         stop_signal: Signals,
         grace_s: float = 20.0,
         disposable: bool = False,
         remove: Sequence[str] = (),
-    ) -> Lease:
+    ) -> ServerLease:
         """Start a supervisor process for ``programs``, the last of which is the server.
 
         Args:
@@ -66,10 +66,10 @@ class Lease:
         Raises:
             AxisError: ``sandbox.in-use``: another keeper runs in the folder.
         """
-        lock = _lock(folder, patience_s=1.0)  # is_kept() also holds it for a moment
+        lock = _lock_folder(folder, patience_s=1.0)  # is_kept() also holds it for a moment
         if lock is None:
             raise AxisError("sandbox.in-use", server=server, folder=str(folder))
-        fifo = folder / _FIFO
+        fifo = folder / _FIFO_NAME
         fifo.unlink(missing_ok=True)
         os.mkfifo(fifo, 0o600)
         reading = os.open(fifo, os.O_RDONLY | os.O_NONBLOCK)
@@ -104,26 +104,26 @@ class Lease:
         return lease
 
     @classmethod
-    def join(cls, folder: Path) -> Lease | None:
+    def join(cls, folder: Path) -> ServerLease | None:
         """Join the server that another process started in ``folder``; None if there is none."""
-        if not is_kept(folder):
+        if not is_keeper_running(folder):
             return None
         try:
-            return cls(folder, os.open(folder / _FIFO, os.O_WRONLY | os.O_NONBLOCK))
+            return cls(folder, os.open(folder / _FIFO_NAME, os.O_WRONLY | os.O_NONBLOCK))
         except OSError:  # the keeper has just exited
             return None
 
-    def is_kept(self) -> bool:
+    def is_keeper_running(self) -> bool:
         """Return whether the supervisor, and therefore the server, is still running."""
-        return is_kept(self._folder)
+        return is_keeper_running(self._folder)
 
     def stop(self) -> None:
         """Shut the server down in an orderly way; wait until all its processes have ended."""
-        self._order(keeper.ORDER_STOP)
+        self._send_command(keeper.COMMAND_STOP)
 
     def kill(self) -> None:
         """Kill all processes of the server (SIGKILL), as in a power failure."""
-        self._order(keeper.ORDER_KILL)
+        self._send_command(keeper.COMMAND_KILL)
 
     def leave(self) -> None:
         """Release the lease; the server ends when the last holder has released it."""
@@ -131,41 +131,41 @@ class Lease:
             os.close(self._descriptor)
             self._descriptor = None
 
-    def _order(self, command: bytes) -> None:
+    def _send_command(self, command: bytes) -> None:
         if self._descriptor is not None:
             with contextlib.suppress(BrokenPipeError):
                 os.write(self._descriptor, command)
         self.leave()
-        wait_until_gone(self._folder)
+        wait_for_keeper_exit(self._folder)
 
 
-def is_kept(folder: Path) -> bool:
+def is_keeper_running(folder: Path) -> bool:
     """Return whether a supervisor process is running in ``folder``."""
-    if not (folder / _LOCK).exists():
+    if not (folder / _LOCK_FILE_NAME).exists():
         return False
-    lock = _lock(folder)
+    lock = _lock_folder(folder)
     if lock is None:
         return True
     os.close(lock)
     return False
 
 
-def wait_until_gone(folder: Path, timeout_s: float = 90.0) -> None:
+def wait_for_keeper_exit(folder: Path, timeout_s: float = 90.0) -> None:
     """Wait until no supervisor process is running in ``folder``.
 
     Raises:
         TimeoutError: the supervisor is still running after the time-out.
     """
     deadline = time.monotonic() + timeout_s
-    while is_kept(folder):
+    while is_keeper_running(folder):
         if time.monotonic() > deadline:
             raise TimeoutError(f"the keeper in {folder} did not end in {timeout_s} s")
         time.sleep(0.02)
 
 
-def _lock(folder: Path, patience_s: float = 0.0) -> int | None:
+def _lock_folder(folder: Path, patience_s: float = 0.0) -> int | None:
     """Lock the folder for a supervisor and return the descriptor, or None if it is in use."""
-    descriptor = os.open(folder / _LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+    descriptor = os.open(folder / _LOCK_FILE_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     deadline = time.monotonic() + patience_s
     while True:
         try:

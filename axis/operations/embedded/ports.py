@@ -7,17 +7,17 @@ import socket
 
 #: Below the ports that systems use for outgoing connections, and low enough for the offset that
 #: RabbitMQ adds for its tools (+10000).
-_RANGE = range(20000, 32000)
+_PORT_RANGE = range(20000, 32000)
 
 
-def free_ports(count: int) -> list[int]:
+def find_free_ports(count: int) -> list[int]:
     """Return ``count`` different ports that are free now.
 
     Another process may take one before it is used; the caller must then retry with new ports.
     """
     bound: list[socket.socket] = []
     try:
-        for port in random.SystemRandom().sample(_RANGE, len(_RANGE)):
+        for port in random.SystemRandom().sample(_PORT_RANGE, len(_PORT_RANGE)):
             candidate = socket.socket()
             try:
                 candidate.bind(("127.0.0.1", port))
@@ -30,4 +30,4 @@ def free_ports(count: int) -> list[int]:
     finally:
         for candidate in bound:
             candidate.close()
-    raise OSError(f"no {count} free ports between {_RANGE.start} and {_RANGE.stop}")
+    raise OSError(f"no {count} free ports between {_PORT_RANGE.start} and {_PORT_RANGE.stop}")

@@ -25,12 +25,12 @@ from urllib.parse import quote
 
 from axis.errors import AxisError
 from axis.operations.embedded.errors import NoRabbitMQError, ServerCommandError
-from axis.operations.embedded.lease import Lease, Program
-from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.lease import ProgramSpec, ServerLease
+from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.server import PrivateServer
-from axis.trust.file_modes import close_to_others
+from axis.trust.file_modes import restrict_to_owner
 
-_HOMES = (
+_INSTALL_PATTERNS = (
     "/usr/lib/rabbitmq/lib/rabbitmq_server-*",
     "/opt/homebrew/opt/rabbitmq",
     "/usr/local/opt/rabbitmq",
@@ -63,13 +63,13 @@ _MAX_MESSAGE_SIZE = 4 * 1024 * 1024
 #: is too much for tests.
 _WAL_SIZE = 64 * 1024 * 1024
 #: A path in the file of a quorum queue: Erlang strings, or a list of characters.
-_DATA_DIR = re.compile(r'(?P<name>\b(?:wal_)?data_dir =>\s*)(?:(?:"[^"]*"\s*)+|\[[^]]*\])')
-_MANAGEMENT = """\
+_DATA_DIR_PATTERN = re.compile(r'(?P<name>\b(?:wal_)?data_dir =>\s*)(?:(?:"[^"]*"\s*)+|\[[^]]*\])')
+_MANAGEMENT_CONFIGURATION = """\
 management.tcp.ip = 127.0.0.1
 management.tcp.port = {management}
 management_agent.disable_metrics_collector = true
 """
-_TLS = """\
+_TLS_CONFIGURATION = """\
 listeners.ssl.default = 127.0.0.1:{tls}
 ssl_options.cacertfile = {authority}
 ssl_options.certfile = {certificate}
@@ -100,7 +100,7 @@ def find_rabbitmq() -> Path:
     Raises:
         NoRabbitMQError: RabbitMQ is neither in the usual folders nor on the PATH.
     """
-    for pattern in _HOMES:
+    for pattern in _INSTALL_PATTERNS:
         for home in sorted(Path("/").glob(pattern.lstrip("/")), reverse=True):
             if (home / "sbin" / "rabbitmq-server").exists():
                 return home / "sbin"
@@ -141,7 +141,7 @@ class PrivateRabbitMQ(PrivateServer):
     @property
     def url(self) -> str:
         """The AMQP URL of the default virtual host."""
-        return self._url("")
+        return self._build_url("")
 
     @property
     def management_url(self) -> str:
@@ -166,13 +166,15 @@ class PrivateRabbitMQ(PrivateServer):
             AxisError: ``sandbox.stopped``: the server does not run.
         """
         if self._state["management"]:
-            self._ask("PUT", f"/api/vhosts/{quote(name, safe='')}", {})
+            self._call_management_api("PUT", f"/api/vhosts/{quote(name, safe='')}", {})
             everything = {"configure": ".*", "write": ".*", "read": ".*"}
-            self._ask("PUT", f"/api/permissions/{quote(name, safe='')}/{_USER}", everything)
+            self._call_management_api(
+                "PUT", f"/api/permissions/{quote(name, safe='')}/{_USER}", everything
+            )
         else:
             self.rabbitmqctl("add_vhost", name)
             self.rabbitmqctl("set_permissions", "-p", name, _USER, ".*", ".*", ".*")
-        return self._url(name)
+        return self._build_url(name)
 
     def delete_vhost(self, name: str) -> None:
         """Delete a virtual host with everything in it.
@@ -182,7 +184,7 @@ class PrivateRabbitMQ(PrivateServer):
             AxisError: ``sandbox.stopped``: the server does not run.
         """
         if self._state["management"]:
-            self._ask("DELETE", f"/api/vhosts/{quote(name, safe='')}", None)
+            self._call_management_api("DELETE", f"/api/vhosts/{quote(name, safe='')}", None)
         else:
             self.rabbitmqctl("delete_vhost", name)
 
@@ -193,10 +195,10 @@ class PrivateRabbitMQ(PrivateServer):
             ServerCommandError: the command failed.
             AxisError: ``sandbox.stopped``: the server does not run.
         """
-        self._demand_running()
+        self._require_running()
         result = subprocess.run(
             [find_rabbitmq() / "rabbitmqctl", *args],
-            env=self._environment(),
+            env=self._build_environment(),
             cwd=self.folder,
             stdin=subprocess.DEVNULL,
             capture_output=True,
@@ -208,19 +210,19 @@ class PrivateRabbitMQ(PrivateServer):
             raise ServerCommandError(server=self.name, command=args[0], reason=reason)
         return result.stdout
 
-    def _launch(self) -> Lease:
+    def _launch(self) -> ServerLease:
         scripts = find_rabbitmq()
-        close_to_others(self.folder)  # messages hold documents
+        restrict_to_owner(self.folder)  # messages hold documents
         home = self.folder / "home"
         for folder in (home, self.folder / "log", self.folder / "data", self.folder / "conf.d"):
             folder.mkdir(exist_ok=True)
-        _follow_move(self.folder / "data")
+        _update_queue_paths(self.folder / "data")
         # If Erlang creates the cookie, a node on a busy machine may read it while it is too short.
         cookie = home / ".erlang.cookie"
         if not cookie.exists():
             cookie.touch(mode=0o600)
             cookie.write_text(secrets.token_hex(20))
-        amqp, management, dist, epmd, tls = free_ports(5)
+        amqp, management, dist, epmd, tls = find_free_ports(5)
         self._state = {
             "amqp": amqp,
             "management": management if self._has_management else None,
@@ -231,7 +233,7 @@ class PrivateRabbitMQ(PrivateServer):
         }
         configuration = self.folder / "rabbitmq.conf"
         configuration.touch(mode=0o600)
-        template = _CONFIGURATION + (_MANAGEMENT if self._has_management else "")
+        template = _CONFIGURATION + (_MANAGEMENT_CONFIGURATION if self._has_management else "")
         values = {
             **self._state,
             "user": _USER,
@@ -239,20 +241,20 @@ class PrivateRabbitMQ(PrivateServer):
             "wal_size": _WAL_SIZE,
         }
         if self._tls is not None:
-            template += _TLS
+            template += _TLS_CONFIGURATION
             values |= {name: getattr(self._tls, name) for name in TlsFiles.__slots__}
         configuration.write_text(template.format(**values))
         (self.folder / "environment.conf").touch()
         plugins = ["rabbitmq_management"] if self._has_management else []
         plugins += ["rabbitmq_auth_mechanism_ssl"] if self._tls else []
         (self.folder / "enabled_plugins").write_text(f"[{','.join(plugins)}].\n")
-        environment = self._environment()
+        environment = self._build_environment()
         # Run our own epmd in the foreground: the system's is not used, and none is left behind.
         programs = [[find_epmd(environment["PATH"])], [str(scripts / "rabbitmq-server")]]
-        return Lease.start(
+        return ServerLease.start(
             self.folder,
             [
-                Program(
+                ProgramSpec(
                     argv=argv,
                     env=environment,
                     folder=str(home),
@@ -274,7 +276,7 @@ class PrivateRabbitMQ(PrivateServer):
                 if probe.recv(1) != b"\x01":
                     return False
             if self._has_management:
-                self._ask("GET", "/api/whoami", None)
+                self._call_management_api("GET", "/api/whoami", None)
         except (OSError, http.client.HTTPException):
             return False
         except ServerCommandError as error:
@@ -283,16 +285,16 @@ class PrivateRabbitMQ(PrivateServer):
                 server=self.name,
                 folder=str(self.folder),
                 reason=str(error),
-                log=self.log_tail(),
+                log=self.read_log_tail(),
             ) from error
         return True
 
-    def _url(self, vhost: str) -> str:
+    def _build_url(self, vhost: str) -> str:
         secret, port = self._state["password"], self._state["amqp"]
         return f"amqp://{_USER}:{secret}@127.0.0.1:{port}/{quote(vhost, safe='')}"
 
-    def _ask(self, method: str, path: str, body: object) -> None:
-        self._demand_running()
+    def _call_management_api(self, method: str, path: str, body: object) -> None:
+        self._require_running()
         secret = base64.b64encode(f"{_USER}:{self._state['password']}".encode()).decode()
         connection = http.client.HTTPConnection("127.0.0.1", self._state["management"], timeout=60)
         try:
@@ -311,7 +313,7 @@ class PrivateRabbitMQ(PrivateServer):
                 server=self.name, command=f"{method} {path}", reason=f"{response.status} {text}"
             )
 
-    def _environment(self) -> dict[str, str]:
+    def _build_environment(self) -> dict[str, str]:
         folder = str(self.folder)
         loopback = "-kernel inet_dist_use_interface {127,0,0,1}"
         return {
@@ -338,7 +340,7 @@ class PrivateRabbitMQ(PrivateServer):
         }
 
 
-def _follow_move(data: Path) -> None:
+def _update_queue_paths(data: Path) -> None:
     """Update the absolute paths stored by quorum queues after their folder was moved.
 
     After a move or copy, RabbitMQ would otherwise use the old location, and no queue would work.
@@ -349,7 +351,7 @@ def _follow_move(data: Path) -> None:
             continue
         # A path written as a list of character codes needs no quoting.
         letters = ",".join(str(ord(letter)) for letter in place)
-        file.write_text(_DATA_DIR.sub(rf"\g<name>[{letters}]", text), encoding="utf-8")
+        file.write_text(_DATA_DIR_PATTERN.sub(rf"\g<name>[{letters}]", text), encoding="utf-8")
 
 
 def find_epmd(path: str) -> str:

@@ -11,10 +11,10 @@ from types import TracebackType
 from typing import Any, ClassVar, Self
 
 from axis.errors import AxisError
-from axis.operations.embedded.lease import Lease, is_kept, wait_until_gone
+from axis.operations.embedded.lease import ServerLease, is_keeper_running, wait_for_keeper_exit
 
-_STATE = "server.json"
-_ATTEMPTS = 3
+_STATE_FILE_NAME = "server.json"
+_MAX_START_ATTEMPTS = 3
 
 
 class PrivateServer(ABC):
@@ -35,7 +35,7 @@ class PrivateServer(ABC):
     def __init__(self, folder: Path, *, disposable: bool = False) -> None:
         self.folder = folder.absolute()
         self.disposable = disposable
-        self._lease: Lease | None = None
+        self._lease: ServerLease | None = None
         self._logged: dict[Path, int] = {}  # sizes of the log files at the last start
         self._state: dict[str, Any] = {}
 
@@ -65,7 +65,7 @@ class PrivateServer(ABC):
         """The log file of the server."""
 
     @abstractmethod
-    def _launch(self) -> Lease:
+    def _launch(self) -> ServerLease:
         """Choose ports (in ``self._state``), write the configuration and start a supervisor."""
 
     @abstractmethod
@@ -75,7 +75,7 @@ class PrivateServer(ABC):
     @property
     def is_running(self) -> bool:
         """Return whether this process holds a lease and the server is running."""
-        return self._lease is not None and self._lease.is_kept()
+        return self._lease is not None and self._lease.is_keeper_running()
 
     def start(self) -> None:
         """Start the server and wait until it is ready.
@@ -89,8 +89,10 @@ class PrivateServer(ABC):
         """
         self.folder.mkdir(parents=True, exist_ok=True)
         self._state = self._read_state()
-        for attempt in range(1, _ATTEMPTS + 1):
-            self._logged = {path: path.stat().st_size for path in self._logs() if path.exists()}
+        for attempt in range(1, _MAX_START_ATTEMPTS + 1):
+            self._logged = {
+                path: path.stat().st_size for path in self._list_log_files() if path.exists()
+            }
             self._lease = self._launch()
             try:
                 reason = self._wait_until_ready()
@@ -100,10 +102,10 @@ class PrivateServer(ABC):
             except BaseException:
                 self.kill()
                 raise
-            tail = self.log_tail()
+            tail = self.read_log_tail()
             self.kill()
             lost_port = "eaddrinuse" in tail or "Address already in use" in tail
-            if not lost_port or attempt == _ATTEMPTS:
+            if not lost_port or attempt == _MAX_START_ATTEMPTS:
                 raise AxisError(
                     "sandbox.not-started",
                     server=self.name,
@@ -114,7 +116,7 @@ class PrivateServer(ABC):
 
     def join(self) -> bool:
         """Join the server that another process runs in the folder; False if there is none."""
-        lease = Lease.join(self.folder)
+        lease = ServerLease.join(self.folder)
         if lease is None:
             return False
         self._lease, self._state = lease, self._read_state()
@@ -150,21 +152,21 @@ class PrivateServer(ABC):
             TimeoutError: another process still holds the server.
         """
         self.kill()
-        if is_kept(self.folder):
-            wait_until_gone(self.folder)
+        if is_keeper_running(self.folder):
+            wait_for_keeper_exit(self.folder)
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def log_tail(self, lines: int = 60) -> str:
+    def read_log_tail(self, lines: int = 60) -> str:
         """Return the last ``lines`` lines that the server has logged since its last start."""
         text = ""
-        for path in self._logs():
+        for path in self._list_log_files():
             if path.exists():
                 with path.open(encoding="utf-8", errors="replace") as log:
                     log.seek(self._logged.get(path, 0))
                     text += log.read()
         return "\n".join([line for line in text.splitlines() if line.strip()][-lines:])
 
-    def _logs(self) -> list[Path]:
+    def _list_log_files(self) -> list[Path]:
         return [self.folder / "output.log", *({self.log} - {self.folder / "output.log"})]
 
     def _wait_until_ready(self) -> str | None:
@@ -178,16 +180,16 @@ class PrivateServer(ABC):
             time.sleep(0.05)
         return f"it was not ready after {self.start_timeout_s:.0f} s"
 
-    def _demand_running(self) -> None:
+    def _require_running(self) -> None:
         if not self.is_running:
             raise AxisError("sandbox.stopped", server=self.name, folder=str(self.folder))
 
     def _read_state(self) -> dict[str, Any]:
-        path = self.folder / _STATE
+        path = self.folder / _STATE_FILE_NAME
         state: dict[str, Any] = json.loads(path.read_text()) if path.exists() else {}
         return state
 
     def _write_state(self) -> None:
-        path = self.folder / _STATE
+        path = self.folder / _STATE_FILE_NAME
         path.touch(mode=0o600)
         path.write_text(json.dumps(self._state))

@@ -18,27 +18,27 @@ from sqlalchemy.exc import DBAPIError
 
 from axis.delivery.values import Package
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.services.accounts.admin_actions import Order, demand_role
-from axis.services.ledger.entries import entry_named
-from axis.services.search.trace.history import packages_called, shown_with
+from axis.ledger.entry import EntrySealer
+from axis.services.accounts.admin_actions import AdminCommand, require_role
+from axis.services.ledger.entries import look_up_entry
+from axis.services.search.trace.history import find_packages_by_id_or_name, list_history_packages
 from axis.store.access_log import (
-    Reading,
-    add_readings,
-    is_about,
-    list_readings,
-    packages_of_deliveries,
+    AccessLogEntry,
+    build_package_filter,
+    find_delivery_package_ids,
+    insert_access_log_entries,
+    list_access_log_entries,
 )
-from axis.store.administrators import roles_of_all
-from axis.store.engine import reading, transaction
-from axis.store.search import MOST_WORDS, words_of
-from axis.trust.roles import Role
+from axis.store.administrators import list_account_roles
+from axis.store.engine import open_read_connection, transaction
+from axis.store.search import MAX_QUERY_WORDS, extract_search_words
+from axis.trust.roles import AdminRole
 
-_WORD_BYTES: Final = 8
+_WORD_DIGEST_BYTES: Final = 8
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Look:
+class DocumentAccess:
     """A user's request to view or search documents, for the access log."""
 
     who: str
@@ -54,8 +54,13 @@ class Look:
     why: str | None = None
 
 
-def begin_reading(
-    engine: sa.Engine, sealer: Sealer | None, look: Look, *, role: Role, now: datetime
+def authorize_and_log_access(
+    engine: sa.Engine,
+    sealer: EntrySealer | None,
+    look: DocumentAccess,
+    *,
+    role: AdminRole,
+    now: datetime,
 ) -> None:
     """Check that an account may view documents with a command, and log the access.
 
@@ -66,15 +71,17 @@ def begin_reading(
         AxisError: ``admin.not-recorded``: the access cannot be recorded.
         DatabaseUnavailableError: the access cannot be recorded now; try again later.
     """
-    order = Order(who=look.who, role=role, command=look.action, arguments={}, why=look.why)
-    with _demanding_record(), transaction(engine) as connection:
-        demand_role(connection, order)
-        if role is not Role.READER and not look.why and roles_of_all(connection):
+    order = AdminCommand(who=look.who, role=role, command=look.action, arguments={}, why=look.why)
+    with _translate_logging_errors(), transaction(engine) as connection:
+        require_role(connection, order)
+        if role is not AdminRole.READER and not look.why and list_account_roles(connection):
             raise AxisError("admin.no-reason", command=look.action)
-        _add_look(connection, sealer, look, now=now)
+        _add_access_entries(connection, sealer, look, now=now)
 
 
-def record_look(engine: sa.Engine, sealer: Sealer | None, look: Look, *, now: datetime) -> None:
+def record_access(
+    engine: sa.Engine, sealer: EntrySealer | None, look: DocumentAccess, *, now: datetime
+) -> None:
     """Record in the access log the documents that a user is about to see.
 
     Without a sealer, no digests of the search words are stored. This serves accounts that may not
@@ -84,60 +91,67 @@ def record_look(engine: sa.Engine, sealer: Sealer | None, look: Look, *, now: da
         AxisError: ``admin.not-recorded``: the access cannot be recorded.
         DatabaseUnavailableError: the access cannot be recorded now; try again later.
     """
-    with _demanding_record(), reading(engine) as connection:  # one statement: one round trip
-        _add_look(connection, sealer, look, now=now)
+    with (
+        _translate_logging_errors(),
+        open_read_connection(engine) as connection,
+    ):  # one statement: one round trip
+        _add_access_entries(connection, sealer, look, now=now)
 
 
-def _add_look(
-    connection: sa.Connection, sealer: Sealer | None, access: Look, *, now: datetime
+def _add_access_entries(
+    connection: sa.Connection, sealer: EntrySealer | None, access: DocumentAccess, *, now: datetime
 ) -> None:
     """Add an access log entry per document shown, or a single entry if none is known."""
     shown, text = list(access.packages), access.text
     if access.document:
-        shown += shown_with(connection, access.document)
+        shown += list_history_packages(connection, access.document)
         text = text if shown else access.document
     elif text:
-        shown += packages_called(connection, text.strip())
-    if access.entry is not None and (entry := entry_named(connection, access.entry, log=access.log)):
-        shown += packages_called(connection, str(entry.package_id))
+        shown += find_packages_by_id_or_name(connection, text.strip())
+    if access.entry is not None and (
+        entry := look_up_entry(connection, access.entry, log=access.log)
+    ):
+        shown += find_packages_by_id_or_name(connection, str(entry.package_id))
     first = {package.document_id or package.id: package.id for package in reversed(shown)}
     package_ids = set(first.values())
     if access.delivery_ids:
-        package_ids |= packages_of_deliveries(connection, access.delivery_ids)
-    words = words_of(text)[:MOST_WORDS] if sealer else ()
+        package_ids |= find_delivery_package_ids(connection, access.delivery_ids)
+    words = extract_search_words(text)[:MAX_QUERY_WORDS] if sealer else ()
     log_entries = []
     for package_id in package_ids or (None,):
         entry_id = uuid4()
         log_entries.append(
-            Reading(
+            AccessLogEntry(
                 id=entry_id,
                 at=now,
                 who=access.who,
                 action=access.action,
                 package_id=package_id,
                 criteria=" ".join(access.criteria),
-                words=" ".join(_digest(sealer, entry_id, word) for word in words if sealer),
+                words=" ".join(
+                    _hash_search_word(sealer, entry_id, word) for word in words if sealer
+                ),
                 why=access.why,
             )
         )
-    add_readings(connection, log_entries)
+    insert_access_log_entries(connection, log_entries)
 
 
-def looks_at(engine: sa.Engine, name: str, *, limit: int) -> list[Reading]:
+def list_document_accesses(engine: sa.Engine, name: str, *, limit: int) -> list[AccessLogEntry]:
     """Return the access log entries of a document, newest first.
 
-    See :func:`is_of_document` for the packages that belong to a document.
+    See :func:`build_document_filter` for the packages that belong to a document.
 
     Raises:
         AxisError: ``document.unknown``: no document or package has this name.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        package = is_of_document(connection, name)
-        return list(list_readings(connection, package=package, limit=limit))
+        package = build_document_filter(connection, name)
+        return list(list_access_log_entries(connection, package=package, limit=limit))
 
 
-def is_of_document(connection: sa.Connection, name: str) -> sa.ColumnElement[bool]:
+def build_document_filter(connection: sa.Connection, name: str) -> sa.ColumnElement[bool]:
     """Return an SQL condition that selects the packages of a document by its DocumentId.
 
     Args:
@@ -147,29 +161,29 @@ def is_of_document(connection: sa.Connection, name: str) -> sa.ColumnElement[boo
     Raises:
         AxisError: ``document.unknown``: no document or package has this name.
     """
-    named = packages_called(connection, name.strip())
+    named = find_packages_by_id_or_name(connection, name.strip())
     if not named:
         raise AxisError("document.unknown", name=name)
     document_ids = {package.document_id for package in named if package.document_id}
-    return is_about([package.id for package in named], document_ids)
+    return build_package_filter([package.id for package in named], document_ids)
 
 
-def has_searched(sealer: Sealer, record: Reading, words: Sequence[str]) -> bool:
+def has_searched(sealer: EntrySealer, record: AccessLogEntry, words: Sequence[str]) -> bool:
     """Return whether an access log entry records a search for all of the given words.
 
-    The words must be normalised with :func:`words_of`.
+    The words must be normalised with :func:`extract_search_words`.
     """
     digests = record.words.split()
-    return all(_digest(sealer, record.id, word) in digests for word in words)
+    return all(_hash_search_word(sealer, record.id, word) in digests for word in words)
 
 
-def _digest(sealer: Sealer, entry_id: UUID, word: str) -> str:
+def _hash_search_word(sealer: EntrySealer, entry_id: UUID, word: str) -> str:
     # Including the entry's id gives the same word a different digest in each search.
-    return sealer.digest(entry_id.bytes + word.encode(), size=_WORD_BYTES).hex()
+    return sealer.digest(entry_id.bytes + word.encode(), size=_WORD_DIGEST_BYTES).hex()
 
 
 @contextmanager
-def _demanding_record() -> Iterator[None]:
+def _translate_logging_errors() -> Iterator[None]:
     """Convert a database error, such as a read-only user, into ``admin.not-recorded``."""
     try:
         yield

@@ -15,57 +15,57 @@ from uuid import NAMESPACE_URL, uuid5
 
 import sqlalchemy as sa
 
-from axis.delivery.workdays import VIETNAM
+from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.entry import Entry, Sealer, parse_leaf
-from axis.ledger.events import Event
+from axis.ledger.entry import EntrySealer, LedgerEntry, parse_leaf
+from axis.ledger.events import LedgerEvent
 from axis.settings import RetentionSettings
 from axis.store.access_log import (
-    Reading,
-    count_readings,
-    first_reading,
-    readings_between,
-    remove_readings,
+    AccessLogEntry,
+    count_access_log_entries,
+    delete_access_log_entries,
+    find_oldest_access_time,
+    list_access_log_for_digest,
 )
 from axis.store.engine import transaction
-from axis.store.ledger import append, entries_of
+from axis.store.ledger import append_ledger_entries, list_package_entries
 
 #: Used in place of a package id in the ledger entries about the access log.
-READINGS_ID: Final = uuid5(NAMESPACE_URL, "urn:axis:readings")
+ACCESS_LOG_ID: Final = uuid5(NAMESPACE_URL, "urn:axis:readings")
 #: How long after midnight an access of the previous day may still be recorded.
-SETTLE: Final = timedelta(hours=1)
+DAY_CLOSE_DELAY: Final = timedelta(hours=1)
 
 
-def close_days(engine: sa.Engine, sealer: Sealer, *, now: datetime) -> int:
+def record_daily_digests(engine: sa.Engine, sealer: EntrySealer, *, now: datetime) -> int:
     """Record the access log digest of each completed day, and return the number added.
 
     Raises:
         DatabaseUnavailableError: the next call records the remaining days.
     """
-    today = (now - SETTLE).astimezone(VIETNAM).date()
+    today = (now - DAY_CLOSE_DELAY).astimezone(VIETNAM_TIMEZONE).date()
     with transaction(engine) as connection:
-        first = first_reading(connection)
-        closed, _ = _recorded(connection)
+        first = find_oldest_access_time(connection)
+        closed, _ = _load_daily_digests(connection)
     if closed:
         day = max(closed) + timedelta(days=1)
     elif first:
-        day = first.astimezone(VIETNAM).date()
+        day = first.astimezone(VIETNAM_TIMEZONE).date()
     else:
         return 0
     missing = [day + timedelta(days=more) for more in range((today - day).days)]
     for day in missing:
         with transaction(engine) as connection:
-            count, digest = _digest_of(connection, day)
+            count, digest = _compute_daily_digest(connection, day)
             facts: dict[str, str | int] = {
                 "day": day.isoformat(),
                 "count": count,
                 "sha256": digest,
             }
-            _append(connection, sealer, Event.READINGS_RECORDED, facts, now)
+            _append_ledger_entry(connection, sealer, LedgerEvent.READINGS_RECORDED, facts, now)
     return len(missing)
 
 
-def changed_days(engine: sa.Engine) -> Iterator[date]:
+def find_tampered_days(engine: sa.Engine) -> Iterator[date]:
     """Yield the days whose access log does not match a digest in the ledger.
 
     Purged days can no longer be compared, and the most recent days have no ledger entry yet.
@@ -74,74 +74,80 @@ def changed_days(engine: sa.Engine) -> Iterator[date]:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        closed, kept_from = _recorded(connection)
-        first = first_reading(connection)
+        closed, kept_from = _load_daily_digests(connection)
+        first = find_oldest_access_time(connection)
     if not closed:
         return
-    days = {*closed, *([first.astimezone(VIETNAM).date()] if first else [])}
+    days = {*closed, *([first.astimezone(VIETNAM_TIMEZONE).date()] if first else [])}
     day = max(min(days), kept_from)
     while day <= max(closed):
         with transaction(engine) as connection:
-            if closed.get(day, (0, _digest(()))) != _digest_of(connection, day):
+            if closed.get(day, (0, _hash_entries(()))) != _compute_daily_digest(connection, day):
                 yield day
         day += timedelta(days=1)
 
 
-def count_old(engine: sa.Engine, settings: RetentionSettings, *, now: datetime) -> int:
+def count_expired_accesses(engine: sa.Engine, settings: RetentionSettings, *, now: datetime) -> int:
     """Return the number of access log entries that are past their retention period."""
-    before = _first_kept(settings, now)
+    before = _get_first_retained_day(settings, now)
     if before is None:
         return 0
     with transaction(engine) as connection:
-        return count_readings(connection, before=_begin(before))
+        return count_access_log_entries(connection, before=_get_start_of_day(before))
 
 
-def purge_readings(
-    engine: sa.Engine, sealer: Sealer, settings: RetentionSettings, *, now: datetime
+def purge_access_log(
+    engine: sa.Engine, sealer: EntrySealer, settings: RetentionSettings, *, now: datetime
 ) -> int:
     """Delete expired access log entries, record the purge, and return their number.
 
     Raises:
         DatabaseUnavailableError: nothing was removed.
     """
-    before = _first_kept(settings, now)
+    before = _get_first_retained_day(settings, now)
     if before is None:
         return 0
-    close_days(engine, sealer, now=now)  # an entry is deleted only after the ledger covers it
+    record_daily_digests(
+        engine, sealer, now=now
+    )  # an entry is deleted only after the ledger covers it
     with transaction(engine) as connection:
-        removed = remove_readings(connection, before=_begin(before))
+        removed = delete_access_log_entries(connection, before=_get_start_of_day(before))
         if removed:
             facts: dict[str, str | int] = {"before": before.isoformat(), "count": removed}
-            _append(connection, sealer, Event.READINGS_PURGE, facts, now)
+            _append_ledger_entry(connection, sealer, LedgerEvent.READINGS_PURGE, facts, now)
     return removed
 
 
-def _first_kept(settings: RetentionSettings, now: datetime) -> date | None:
+def _get_first_retained_day(settings: RetentionSettings, now: datetime) -> date | None:
     days = settings.readings_days
-    return now.astimezone(VIETNAM).date() - timedelta(days=max(days, 2)) if days else None
+    return now.astimezone(VIETNAM_TIMEZONE).date() - timedelta(days=max(days, 2)) if days else None
 
 
-def _recorded(connection: sa.Connection) -> tuple[dict[date, tuple[int, str]], date]:
+def _load_daily_digests(connection: sa.Connection) -> tuple[dict[date, tuple[int, str]], date]:
     """Return the ledger's count and digest for each day, and the first day not purged."""
     closed = {}
     kept_from = date.min
-    for entry in entries_of(connection, [READINGS_ID]):
+    for entry in list_package_entries(connection, [ACCESS_LOG_ID]):
         leaf = parse_leaf(entry.leaf)
         facts = leaf.facts if isinstance(leaf.facts, dict) else {}
-        if leaf.event == Event.READINGS_RECORDED:
+        if leaf.event == LedgerEvent.READINGS_RECORDED:
             day = date.fromisoformat(str(facts["day"]))
             closed[day] = (int(facts["count"]), str(facts["sha256"]))
-        elif leaf.event == Event.READINGS_PURGE:
+        elif leaf.event == LedgerEvent.READINGS_PURGE:
             kept_from = max(kept_from, date.fromisoformat(str(facts["before"])))
     return closed, kept_from
 
 
-def _digest_of(connection: sa.Connection, day: date) -> tuple[int, str]:
-    records = list(readings_between(connection, _begin(day), _begin(day + timedelta(days=1))))
-    return len(records), _digest(records)
+def _compute_daily_digest(connection: sa.Connection, day: date) -> tuple[int, str]:
+    records = list(
+        list_access_log_for_digest(
+            connection, _get_start_of_day(day), _get_start_of_day(day + timedelta(days=1))
+        )
+    )
+    return len(records), _hash_entries(records)
 
 
-def _digest(records: Iterable[Reading]) -> str:
+def _hash_entries(records: Iterable[AccessLogEntry]) -> str:
     """Return the SHA-256 of access log entries, encoded as lines of canonical JSON.
 
     The entries must be ordered by time and id.
@@ -162,17 +168,19 @@ def _digest(records: Iterable[Reading]) -> str:
     return hasher.hexdigest()
 
 
-def _append(
+def _append_ledger_entry(
     connection: sa.Connection,
-    sealer: Sealer,
-    event: Event,
+    sealer: EntrySealer,
+    event: LedgerEvent,
     facts: Mapping[str, str | int],
     now: datetime,
 ) -> None:
     occurrence = str(facts.get("day") or facts["before"])
-    entry = Entry(event=event, at=now, package_id=READINGS_ID, occurrence=occurrence, facts=facts)
-    append(connection, [sealer.seal(entry)])
+    entry = LedgerEntry(
+        event=event, at=now, package_id=ACCESS_LOG_ID, occurrence=occurrence, facts=facts
+    )
+    append_ledger_entries(connection, [sealer.seal(entry)])
 
 
-def _begin(day: date) -> datetime:
-    return datetime.combine(day, time.min, VIETNAM).astimezone(UTC)
+def _get_start_of_day(day: date) -> datetime:
+    return datetime.combine(day, time.min, VIETNAM_TIMEZONE).astimezone(UTC)

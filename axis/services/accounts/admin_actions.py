@@ -19,29 +19,29 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.entry import Entry, LoggedEntry, Sealer, parse_leaf
-from axis.ledger.events import Event
+from axis.ledger.entry import EntrySealer, LedgerEntry, StoredLedgerEntry, parse_leaf
+from axis.ledger.events import LedgerEvent
 from axis.store.administrators import (
-    Act,
-    Request,
-    acts,
-    add_act,
-    add_request,
-    answer_request,
-    give_roles,
-    request_of_digest,
-    requests_waiting,
-    roles_of_all,
-    use_request,
+    AdminAction,
+    ApprovalRequest,
+    insert_admin_action,
+    insert_approval_request,
+    list_account_roles,
+    list_pending_approvals,
+    lock_approval_request,
+    mark_approval_used,
+    save_account_roles,
+    save_approval_decision,
+    select_admin_actions,
 )
 from axis.store.engine import transaction
-from axis.store.ledger import append, entries_of
-from axis.trust.roles import Role, may
+from axis.store.ledger import append_ledger_entries, list_package_entries
+from axis.trust.roles import AdminRole, has_role
 
 #: An unanswered request or an unused approval expires after this time.
-REQUEST_LIVES: Final = timedelta(days=1)
+APPROVAL_LIFETIME: Final = timedelta(days=1)
 #: Commands whose secrets earlier versions recorded; migration 0023 removed them.
-_ONCE_WITH_SECRETS: Final = frozenset(
+_REDACTED_COMMANDS: Final = frozenset(
     {
         "cert register",
         "system secret new",
@@ -50,15 +50,15 @@ _ONCE_WITH_SECRETS: Final = frozenset(
         "admin refuse",
     }
 )
-_CHUNK: Final = 500
+_BATCH_SIZE: Final = 500
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Order:
+class AdminCommand:
     """A command with its arguments and the account that runs it."""
 
     who: str  #: operating system account
-    role: Role  #: the role that the command requires
+    role: AdminRole  #: the role that the command requires
     command: str  #: such as ``cert revoke``
     arguments: Mapping[str, Any]  #: JSON values without floats; for files their digests
     why: str | None = None
@@ -74,7 +74,7 @@ class Order:
         return hashlib.sha256(encode_canonical(fields)).digest()
 
 
-def demand(engine: sa.Engine, order: Order) -> None:
+def authorize_command(engine: sa.Engine, order: AdminCommand) -> None:
     """Check that an account has the role that a command requires, without recording it.
 
     Raises:
@@ -82,20 +82,20 @@ def demand(engine: sa.Engine, order: Order) -> None:
         DatabaseUnavailableError: the role cannot be checked now.
     """
     with transaction(engine) as connection:
-        demand_role(connection, order)
+        require_role(connection, order)
 
 
-def demand_role(connection: sa.Connection, order: Order) -> None:
+def require_role(connection: sa.Connection, order: AdminCommand) -> None:
     """Check within a transaction that an account has the role that a command requires."""
-    if not may(roles_of_all(connection), order.who, order.role):
+    if not has_role(list_account_roles(connection), order.who, order.role):
         raise AxisError(
             "admin.not-permitted", account=order.who, command=order.command, role=order.role.value
         )
 
 
-def begin(
-    engine: sa.Engine, sealer: Sealer, order: Order, *, two_persons: bool, now: datetime
-) -> Act:
+def begin_admin_action(
+    engine: sa.Engine, sealer: EntrySealer, order: AdminCommand, *, two_persons: bool, now: datetime
+) -> AdminAction:
     """Authorise an admin command and record it in the database and the ledger.
 
     Raises:
@@ -105,25 +105,25 @@ def begin(
         DatabaseUnavailableError: nothing was recorded, and the command must not run.
     """
     with transaction(engine) as connection:
-        demand_role(connection, order)
-        request = _approval(connection, order, now) if two_persons else None
+        require_role(connection, order)
+        request = _consume_approval(connection, order, now) if two_persons else None
         if not two_persons or (request and request.approved):
-            return _record(connection, sealer, order, request, now)
+            return _record_admin_action(connection, sealer, order, request, now)
         if request is None:
-            request = _ask(connection, order, now)
+            request = _request_approval(connection, order, now)
     raise AxisError("admin.approval-needed", command=order.command, request=str(request.id))
 
 
-def answer(
+def decide_approval_request(
     engine: sa.Engine,
-    sealer: Sealer,
+    sealer: EntrySealer,
     request_id: UUID,
     *,
     approved: bool,
     who: str,
     why: str | None,
     now: datetime,
-) -> Request:
+) -> ApprovalRequest:
     """Record a second user's approval or refusal of a request, and return the request.
 
     Raises:
@@ -132,7 +132,7 @@ def answer(
         AxisError: ``admin.not-permitted``: the approver does not have the command's role.
     """
     with transaction(engine) as connection:
-        pending = requests_waiting(connection, since=now - REQUEST_LIVES)
+        pending = list_pending_approvals(connection, since=now - APPROVAL_LIFETIME)
         request = next((request for request in pending if request.id == request_id), None)
         if request is None:
             raise AxisError("admin.request-unknown", request=str(request_id))
@@ -142,48 +142,50 @@ def answer(
             )
         command = "admin approve" if approved else "admin refuse"
         arguments = {"request": str(request_id), "digest": request.digest.hex()}
-        invocation = Order(who=who, role=request.role, command=command, arguments=arguments, why=why)
-        demand_role(connection, invocation)
-        answer_request(connection, request_id, approved=approved, by=who, now=now)
-        _record(connection, sealer, invocation, None, now)
+        invocation = AdminCommand(
+            who=who, role=request.role, command=command, arguments=arguments, why=why
+        )
+        require_role(connection, invocation)
+        save_approval_decision(connection, request_id, approved=approved, by=who, now=now)
+        _record_admin_action(connection, sealer, invocation, None, now)
     return request
 
 
-def list_acts(
+def list_admin_actions(
     engine: sa.Engine, *, who: str | None, command: str | None, since: datetime | None, limit: int
-) -> Sequence[Act]:
+) -> Sequence[AdminAction]:
     """Return the recorded admin actions, newest first.
 
     A ``command`` of one word, such as ``cert``, selects all commands of that group.
     """
     with transaction(engine) as connection:
-        return acts(connection, who=who, command=command, since=since, limit=limit)
+        return select_admin_actions(connection, who=who, command=command, since=since, limit=limit)
 
 
-def list_requests(engine: sa.Engine, now: datetime) -> Sequence[Request]:
+def list_approval_requests(engine: sa.Engine, now: datetime) -> Sequence[ApprovalRequest]:
     """Return the pending approval requests, oldest first."""
     with transaction(engine) as connection:
-        return requests_waiting(connection, since=now - REQUEST_LIVES)
+        return list_pending_approvals(connection, since=now - APPROVAL_LIFETIME)
 
 
-def list_roles(engine: sa.Engine) -> Mapping[str, Collection[Role]]:
+def list_roles(engine: sa.Engine) -> Mapping[str, Collection[AdminRole]]:
     """Return the roles of each account.
 
     If no account has a role, every account may run every command.
     """
     with transaction(engine) as connection:
-        return roles_of_all(connection)
+        return list_account_roles(connection)
 
 
 def set_roles(
     engine: sa.Engine,
     account: str,
-    roles: Collection[Role],
+    roles: Collection[AdminRole],
     *,
     keep: bool = False,
     by: str,
     now: datetime,
-) -> Collection[Role]:
+) -> Collection[AdminRole]:
     """Replace an account's roles, or add to them with ``keep``, and return the new roles.
 
     An account that is left without roles is removed.
@@ -195,36 +197,40 @@ def set_roles(
     """
     with transaction(engine) as connection:
         if keep:
-            roles = {*roles, *roles_of_all(connection).get(account, ())}
+            roles = {*roles, *list_account_roles(connection).get(account, ())}
         replace_roles(connection, account, roles, by=by, now=now)
     return roles
 
 
 def replace_roles(
-    connection: sa.Connection, account: str, roles: Collection[Role], *, by: str, now: datetime
+    connection: sa.Connection, account: str, roles: Collection[AdminRole], *, by: str, now: datetime
 ) -> None:
     """Replace the roles of an account within a transaction.
 
     See :func:`set_roles` for the errors.
     """
-    before = roles_of_all(connection)
+    before = list_account_roles(connection)
     if not roles and account not in before:
         raise AxisError("admin.unknown", account=account)
     after = {**before, account: roles}
-    if not any(Role.ADMINISTRATOR in have for have in after.values()):
+    if not any(AdminRole.ADMINISTRATOR in have for have in after.values()):
         raise AxisError("admin.last" if before else "admin.first", account=account)
-    give_roles(connection, account, roles, by=by, now=now)
+    save_account_roles(connection, account, roles, by=by, now=now)
 
 
-def _approval(connection: sa.Connection, invocation: Order, now: datetime) -> Request | None:
-    request = request_of_digest(connection, invocation.digest, since=now - REQUEST_LIVES)
+def _consume_approval(
+    connection: sa.Connection, invocation: AdminCommand, now: datetime
+) -> ApprovalRequest | None:
+    request = lock_approval_request(connection, invocation.digest, since=now - APPROVAL_LIFETIME)
     if request is not None and request.approved:
-        use_request(connection, request.id, now=now)
+        mark_approval_used(connection, request.id, now=now)
     return request
 
 
-def _ask(connection: sa.Connection, invocation: Order, now: datetime) -> Request:
-    request = Request(
+def _request_approval(
+    connection: sa.Connection, invocation: AdminCommand, now: datetime
+) -> ApprovalRequest:
+    request = ApprovalRequest(
         id=uuid4(),
         at=now,
         who=invocation.who,
@@ -234,28 +240,28 @@ def _ask(connection: sa.Connection, invocation: Order, now: datetime) -> Request
         digest=invocation.digest,
         why=invocation.why,
     )
-    add_request(connection, request)
+    insert_approval_request(connection, request)
     return request
 
 
-def record_of_system(
-    connection: sa.Connection, sealer: Sealer, order: Order, *, now: datetime
-) -> Act:
+def record_system_action(
+    connection: sa.Connection, sealer: EntrySealer, order: AdminCommand, *, now: datetime
+) -> AdminAction:
     """Record a system's change to its own configuration, in the caller's transaction.
 
     The system's credential authorises the change. No operating system account is involved.
     """
-    return _record(connection, sealer, order, None, now)
+    return _record_admin_action(connection, sealer, order, None, now)
 
 
-def _record(
+def _record_admin_action(
     connection: sa.Connection,
-    sealer: Sealer,
-    invocation: Order,
-    request: Request | None,
+    sealer: EntrySealer,
+    invocation: AdminCommand,
+    request: ApprovalRequest | None,
     now: datetime,
-) -> Act:
-    action = Act(
+) -> AdminAction:
+    action = AdminAction(
         id=uuid4(),
         at=now,
         who=invocation.who,
@@ -265,12 +271,12 @@ def _record(
         why=invocation.why,
         approved_by=request.answered_by if request else None,
     )
-    add_act(connection, action)
-    append(connection, [sealer.seal(entry_of(action))])
+    insert_admin_action(connection, action)
+    append_ledger_entries(connection, [sealer.seal(build_admin_action_entry(action))])
     return action
 
 
-def entry_of(act: Act) -> Entry:
+def build_admin_action_entry(act: AdminAction) -> LedgerEntry:
     """Build the ledger entry of an admin action, with private values as commitments."""
     fields = [
         str(act.id),
@@ -282,8 +288,8 @@ def entry_of(act: Act) -> Entry:
         act.why or "",
         act.approved_by or "",
     ]
-    return Entry(
-        event=Event.ADMINISTRATIVE_ACT,
+    return LedgerEntry(
+        event=LedgerEvent.ADMINISTRATIVE_ACT,
         at=act.at,
         package_id=act.id,
         body_sha256=hashlib.sha256(encode_canonical(fields)).digest(),
@@ -293,7 +299,7 @@ def entry_of(act: Act) -> Entry:
     )
 
 
-def changed_acts(engine: sa.Engine) -> Iterator[tuple[str, UUID]]:
+def find_tampered_admin_actions(engine: sa.Engine) -> Iterator[tuple[str, UUID]]:
     """Yield the problem code and id of each admin action that does not match the ledger.
 
     An earlier version recorded secrets with a few commands, and those secrets have since been
@@ -303,32 +309,42 @@ def changed_acts(engine: sa.Engine) -> Iterator[tuple[str, UUID]]:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        recorded = acts(connection, limit=None)
-    for start in range(0, len(recorded), _CHUNK):
-        chunk = recorded[start : start + _CHUNK]
+        recorded = select_admin_actions(connection, limit=None)
+    for start in range(0, len(recorded), _BATCH_SIZE):
+        chunk = recorded[start : start + _BATCH_SIZE]
         with transaction(engine) as connection:
             entries = {
                 entry.package_id: entry
-                for entry in entries_of(connection, [action.id for action in chunk])
+                for entry in list_package_entries(connection, [action.id for action in chunk])
             }
         for action in chunk:
             entry = entries.get(action.id)
             if entry is None:
                 yield "act-without-evidence", action.id
-            elif not _is_as_recorded(action, entry):
+            elif not _matches_ledger_entry(action, entry):
                 yield "act-changed", action.id
 
 
-def _is_as_recorded(action: Act, entry: LoggedEntry) -> bool:
-    expected, opened = entry_of(action), msgspec.json.decode(entry.opening, type=dict[str, str])
-    if action.command in _ONCE_WITH_SECRETS and _lacks_secret(action.arguments):
+def _matches_ledger_entry(action: AdminAction, entry: StoredLedgerEntry) -> bool:
+    expected, opened = (
+        build_admin_action_entry(action),
+        msgspec.json.decode(entry.opening, type=dict[str, str]),
+    )
+    if action.command in _REDACTED_COMMANDS and _has_redacted_secret(action.arguments):
         facts = parse_leaf(entry.leaf).facts
-        return (facts, opened.get("who"), opened.get("why")) == (expected.facts, expected.who, expected.why)
-    return expected.body_sha256 is not None and opened.get("body") == f"sha256:{expected.body_sha256.hex()}"
+        return (facts, opened.get("who"), opened.get("why")) == (
+            expected.facts,
+            expected.who,
+            expected.why,
+        )
+    return (
+        expected.body_sha256 is not None
+        and opened.get("body") == f"sha256:{expected.body_sha256.hex()}"
+    )
 
 
-def _lacks_secret(arguments: object) -> bool:
+def _has_redacted_secret(arguments: object) -> bool:
     """Return whether the arguments contain the marker ``{"removed": true}`` at any depth."""
     if not isinstance(arguments, Mapping):
         return False
-    return arguments.get("removed") is True or any(map(_lacks_secret, arguments.values()))
+    return arguments.get("removed") is True or any(map(_has_redacted_secret, arguments.values()))

@@ -19,27 +19,27 @@ import sqlalchemy as sa
 from axis.errors import AxisError
 from axis.services.accounts.admin_actions import replace_roles
 from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
-from axis.services.accounts.openid import Person
+from axis.services.accounts.openid import OpenIDIdentity
 from axis.services.accounts.passwords import (
-    LEAST,
+    MIN_PASSWORD_LENGTH,
+    find_totp_step,
+    generate_password,
+    generate_totp_secret,
     hash_password,
-    is_password,
-    new_password,
-    new_totp,
-    step_of_code,
+    verify_password,
 )
 from axis.store import console
-from axis.store.administrators import roles_of_all
+from axis.store.administrators import list_account_roles
 from axis.store.console import AccountRecord
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.trust.access.sealing import open_secret, seal_secret
-from axis.trust.roles import Role
+from axis.trust.access.sealing import decrypt_secret, encrypt_secret
+from axis.trust.roles import AdminRole
 
-_SEAL: Final = "console"
+_SECRET_OWNER: Final = "console"  # noqa: S105
 
 
-class Kind(StrEnum):
+class ConsoleAccountKind(StrEnum):
     """The type of a console account, which determines the pages that it can see."""
 
     OPERATOR = "operator"  #: sees everything and can run operator actions
@@ -48,7 +48,7 @@ class Kind(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class NewSecrets:
+class AccountCredentials:
     """New credentials of a console account, which are shown to the user only once."""
 
     name: str
@@ -59,13 +59,13 @@ class NewSecrets:
 def add_account(
     engine: sa.Engine,
     name: str,
-    kind: Kind,
+    kind: ConsoleAccountKind,
     *,
     office: str | None,
     key: bytes | None,
     by: str,
     now: datetime,
-) -> NewSecrets | None:
+) -> AccountCredentials | None:
     """Create a console account and return its initial credentials.
 
     Without a key to encrypt them, the account has no credentials and can sign in only through the
@@ -79,20 +79,24 @@ def add_account(
     with transaction(engine) as connection:
         office_id = None
         if office is not None:
-            office_id = load_directory(connection).office_with(office, now).office_id
-        account = open_openid_account(connection, name, kind, office_id=office_id, by=by, now=now)
+            office_id = load_directory(connection).require_office(office, now).office_id
+        account = create_openid_account(connection, name, kind, office_id=office_id, by=by, now=now)
         credentials = _renew_credentials(connection, account, key) if key is not None else None
-        all_roles = roles_of_all(connection)
-        if all_roles and kind is Kind.OPERATOR and Role.OPERATOR not in all_roles.get(name, ()):
-            roles = {*all_roles.get(name, ()), Role.OPERATOR}
+        all_roles = list_account_roles(connection)
+        if (
+            all_roles
+            and kind is ConsoleAccountKind.OPERATOR
+            and AdminRole.OPERATOR not in all_roles.get(name, ())
+        ):
+            roles = {*all_roles.get(name, ()), AdminRole.OPERATOR}
             replace_roles(connection, name, roles, by=by, now=now)
     return credentials
 
 
-def open_openid_account(
+def create_openid_account(
     connection: sa.Connection,
     name: str,
-    kind: Kind,
+    kind: ConsoleAccountKind,
     *,
     office_id: str | None,
     by: str,
@@ -103,7 +107,7 @@ def open_openid_account(
     Raises:
         AxisError: ``signin.account-taken``: an account with this name exists.
     """
-    before = console.account_named(connection, name)
+    before = console.find_account(connection, name)
     if before is not None and before.removed_at is None:
         raise AxisError("signin.account-taken", name=name)
     account = AccountRecord(
@@ -118,29 +122,31 @@ def open_openid_account(
         created_by=by,
     )
     if before is None:
-        console.add_account(connection, account)
+        console.insert_account(connection, account)
         return account
-    if not console.add_account_again(connection, account):
+    if not console.replace_removed_account(connection, account):
         raise AxisError("signin.account-taken", name=name)
-    console.end_sessions(connection, name)  # a session may have started during the removal
+    console.delete_account_sessions(
+        connection, name
+    )  # a session may have started during the removal
     return account
 
 
 def list_accounts(engine: sa.Engine) -> Sequence[AccountRecord]:
     """Return the active console accounts, ordered by name."""
     with transaction(engine) as connection:
-        return console.list_accounts(connection)
+        return console.select_accounts(connection)
 
 
-def reset_account(engine: sa.Engine, name: str, *, key: bytes) -> NewSecrets:
+def reset_account(engine: sa.Engine, name: str, *, key: bytes) -> AccountCredentials:
     """Give an account a new password and authenticator secret, and end its sessions.
 
     Raises:
         AxisError: ``signin.account-unknown``: no account has this name.
     """
     with transaction(engine) as connection:
-        credentials = _renew_credentials(connection, _demand_account(connection, name), key)
-        console.end_sessions(connection, name)
+        credentials = _renew_credentials(connection, _require_account(connection, name), key)
+        console.delete_account_sessions(connection, name)
     return credentials
 
 
@@ -152,12 +158,12 @@ def close_account(engine: sa.Engine, name: str, *, by: str, now: datetime) -> No
     """
     with transaction(engine) as connection:
         without = {"password": None, "totp": None}
-        if not console.change_account(connection, name, removed_at=now, removed_by=by, **without):
+        if not console.update_account(connection, name, removed_at=now, removed_by=by, **without):
             raise AxisError("signin.account-unknown", name=name)
-        console.end_sessions(connection, name)
+        console.delete_account_sessions(connection, name)
 
 
-def openid_account(engine: sa.Engine, person: Person) -> AccountRecord:
+def resolve_openid_account(engine: sa.Engine, person: OpenIDIdentity) -> AccountRecord:
     """Return the console account of a user whom the OpenID provider has authenticated.
 
     The first sign-in binds the account to this user, because some providers let users change the
@@ -169,15 +175,15 @@ def openid_account(engine: sa.Engine, person: Person) -> AccountRecord:
         DatabaseUnavailableError: this cannot be checked now.
     """
     with transaction(engine) as connection:
-        account = _demand_account(connection, person.name, "signin.openid-stranger")
-        if not console.bind_person(
+        account = _require_account(connection, person.name, "signin.openid-stranger")
+        if not console.bind_openid_identity(
             connection, person.name, issuer=person.issuer, subject=person.subject
         ):
             raise AxisError("signin.openid-stranger", name=person.name)
     return account
 
 
-def prove(
+def authenticate_with_password(
     engine: sa.Engine,
     name: str,
     password: str,
@@ -193,18 +199,20 @@ def prove(
         DatabaseUnavailableError: this cannot be checked now.
     """
     with transaction(engine) as connection:
-        account = console.account_named(connection, name)
+        account = console.find_account(connection, name)
     password_hash = account.password if account is not None and account.removed_at is None else None
     # Check a password even if there is no account: the response time must not reveal names.
-    is_correct = is_password(password_hash, password)
+    is_correct = verify_password(password_hash, password)
     if account is None or account.totp is None or not is_correct:
         raise SigninDeniedError
-    secret = open_secret(key(), account.totp, secret_id=account.name, system_id=_SEAL).decode()
-    step = step_of_code(secret, "".join(code.split()), now)
+    secret = decrypt_secret(
+        key(), account.totp, secret_id=account.name, system_id=_SECRET_OWNER
+    ).decode()
+    step = find_totp_step(secret, "".join(code.split()), now)
     if step is None:
         raise SigninDeniedError
     with transaction(engine) as connection:
-        if not console.use_step(connection, account, step):
+        if not console.mark_totp_step_used(connection, account, step):
             raise SigninDeniedError  # the code was already used, perhaps by an observer
     return account
 
@@ -226,38 +234,44 @@ def change_password(
         PasswordWeakError: the new password is too short, or the same as before.
     """
     with transaction(engine) as connection:
-        password_hash = _demand_account(connection, name).password
-    if password_hash is None or not is_password(password_hash, before):
+        password_hash = _require_account(connection, name).password
+    if password_hash is None or not verify_password(password_hash, before):
         raise SigninDeniedError
     if secrets.compare_digest(before.encode(), after.encode()):
-        raise PasswordWeakError(least=LEAST)
+        raise PasswordWeakError(least=MIN_PASSWORD_LENGTH)
     hashed = hash_password(after)
     with transaction(engine) as connection:
-        if not console.change_account(
+        if not console.update_account(
             connection, name, if_password=password_hash, password=hashed, must_change=False
         ):
             raise SigninDeniedError
-        console.end_sessions(connection, name, but=digest_of_session(session))
+        console.delete_account_sessions(connection, name, but=hash_session_secret(session))
 
 
-def digest_of_session(secret: str) -> bytes:
+def hash_session_secret(secret: str) -> bytes:
     """Return the SHA-256 of a session secret, which is the form that is stored."""
     return hashlib.sha256(secret.encode()).digest()
 
 
-def _demand_account(
+def _require_account(
     connection: sa.Connection, name: str, unknown: str = "signin.account-unknown"
 ) -> AccountRecord:
-    found = console.account_named(connection, name)
+    found = console.find_account(connection, name)
     if found is None or found.removed_at is not None:
         raise AxisError(unknown, name=name)
     return found
 
 
-def _renew_credentials(connection: sa.Connection, account: AccountRecord, key: bytes) -> NewSecrets:
-    credentials = NewSecrets(name=account.name, password=new_password(), totp=new_totp())
-    sealed = seal_secret(key, credentials.totp.encode(), secret_id=account.name, system_id=_SEAL)
-    if not console.change_account(
+def _renew_credentials(
+    connection: sa.Connection, account: AccountRecord, key: bytes
+) -> AccountCredentials:
+    credentials = AccountCredentials(
+        name=account.name, password=generate_password(), totp=generate_totp_secret()
+    )
+    sealed = encrypt_secret(
+        key, credentials.totp.encode(), secret_id=account.name, system_id=_SECRET_OWNER
+    )
+    if not console.update_account(
         connection,
         account.name,
         password=hash_password(credentials.password),

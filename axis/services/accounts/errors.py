@@ -11,7 +11,7 @@ class SigninDeniedError(AxisError):
     code = "signin.denied"
 
 
-class SessionOverError(AxisError):
+class SessionExpiredError(AxisError):
     """The user is not signed in, or the session has expired."""
 
     code = "signin.session-over"

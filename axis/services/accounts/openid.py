@@ -27,13 +27,13 @@ from axis.errors import AxisError
 #: Accepted signature algorithms of ID tokens; never ``none``, never a shared secret.
 ALGORITHMS: Final = ("RS256", "PS256", "ES256", "EdDSA", "Ed25519")
 _TIMEOUT_S: Final = 10.0
-_MOST_BYTES: Final = 256 * 1024
+_MAX_RESPONSE_BYTES: Final = 256 * 1024
 #: The tolerated clock skew, in seconds.
 _LEEWAY_S: Final = 60
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Provider:
+class OpenIDProvider:
     """The settings of an OpenID provider."""
 
     issuer: str
@@ -44,7 +44,7 @@ class Provider:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Person:
+class OpenIDIdentity:
     """A user whom the OpenID provider has authenticated."""
 
     name: str  #: the name of the console account; the user may be able to change it
@@ -53,21 +53,21 @@ class Person:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Begun:
+class OpenIDRedirect:
     """The redirect URL of a started OpenID sign-in, and the state for the browser to store."""
 
     url: str
     kept: str
 
 
-def begin(provider: Provider) -> Begun:
+def start_openid_signin(provider: OpenIDProvider) -> OpenIDRedirect:
     """Start an OpenID sign-in and return the redirect URL and state.
 
     Raises:
         AxisError: ``signin.openid-unavailable``: the provider cannot be reached, or is not the
             configured one.
     """
-    endpoints = _discover(provider)
+    endpoints = _fetch_discovery_document(provider)
     state, nonce, verifier = (secrets.token_urlsafe(32) for _ in range(3))
     challenge = hashlib.sha256(verifier.encode()).digest()
     query = {
@@ -80,16 +80,18 @@ def begin(provider: Provider) -> Begun:
         "code_challenge": base64.urlsafe_b64encode(challenge).decode().rstrip("="),
         "code_challenge_method": "S256",
     }
-    url = f"{_endpoint(endpoints, 'authorization_endpoint')}?{urlencode(query)}"
-    return Begun(url=url, kept=f"{state}.{nonce}.{verifier}")
+    url = f"{_get_endpoint_url(endpoints, 'authorization_endpoint')}?{urlencode(query)}"
+    return OpenIDRedirect(url=url, kept=f"{state}.{nonce}.{verifier}")
 
 
-def finish(provider: Provider, kept: str, *, state: str, code: str, now: datetime) -> Person:
+def complete_openid_signin(
+    provider: OpenIDProvider, kept: str, *, state: str, code: str, now: datetime
+) -> OpenIDIdentity:
     """Complete an OpenID sign-in and return the authenticated user.
 
     Args:
         provider: the provider's settings.
-        kept: the state from :func:`begin` that the browser kept.
+        kept: the state from :func:`start_openid_signin` that the browser kept.
         state: the ``state`` parameter of the redirect.
         code: the ``code`` parameter of the redirect.
         now: the current time.
@@ -100,10 +102,12 @@ def finish(provider: Provider, kept: str, *, state: str, code: str, now: datetim
         AxisError: ``signin.openid-unavailable``: the provider cannot be reached.
     """
     state_fields = kept.split(".")
-    if len(state_fields) != 3 or not secrets.compare_digest(state_fields[0].encode(), state.encode()):
+    if len(state_fields) != 3 or not secrets.compare_digest(
+        state_fields[0].encode(), state.encode()
+    ):
         raise AxisError("signin.openid-refused", reason="state")
     _, nonce, verifier = state_fields
-    endpoints = _discover(provider)
+    endpoints = _fetch_discovery_document(provider)
     form = {
         "grant_type": "authorization_code",
         "code": code,
@@ -113,21 +117,25 @@ def finish(provider: Provider, kept: str, *, state: str, code: str, now: datetim
     }
     # Each part is form-encoded before Basic joins them (RFC 6749 §2.3.1).
     client_id, secret = quote_plus(provider.client_id), quote_plus(provider.secret)
-    with _client() as client:
+    with _create_http_client() as client:
         basic = httpx.BasicAuth(client_id, secret) if secret else None
-        response = _json(
-            client, "POST", _endpoint(endpoints, "token_endpoint"), data=form, auth=basic
+        response = _request_json(
+            client, "POST", _get_endpoint_url(endpoints, "token_endpoint"), data=form, auth=basic
         )
-        keys = _json(client, "GET", _endpoint(endpoints, "jwks_uri"))
-    claims = _verified(provider, str(response.get("id_token", "")), keys, nonce=nonce, now=now)
+        keys = _request_json(client, "GET", _get_endpoint_url(endpoints, "jwks_uri"))
+    claims = _verify_id_token(
+        provider, str(response.get("id_token", "")), keys, nonce=nonce, now=now
+    )
     for claim in (provider.claim, "sub"):
         if not isinstance(claims.get(claim), str) or not claims[claim]:
             raise AxisError("signin.openid-refused", reason=f"no claim {claim}")
-    return Person(name=claims[provider.claim], issuer=provider.issuer, subject=claims["sub"])
+    return OpenIDIdentity(
+        name=claims[provider.claim], issuer=provider.issuer, subject=claims["sub"]
+    )
 
 
-def _verified(
-    provider: Provider, token: str, keys: Mapping[str, Any], *, nonce: str, now: datetime
+def _verify_id_token(
+    provider: OpenIDProvider, token: str, keys: Mapping[str, Any], *, nonce: str, now: datetime
 ) -> dict[str, Any]:
     """Verify an ID token and return its claims (OpenID Connect Core §3.1.3.7)."""
     try:
@@ -151,16 +159,16 @@ def _verified(
     return claims
 
 
-def _discover(provider: Provider) -> Mapping[str, Any]:
+def _fetch_discovery_document(provider: OpenIDProvider) -> Mapping[str, Any]:
     url = f"{provider.issuer.rstrip('/')}/.well-known/openid-configuration"
-    with _client() as client:
-        found = _json(client, "GET", url)
+    with _create_http_client() as client:
+        found = _request_json(client, "GET", url)
     if found.get("issuer") != provider.issuer:
         raise AxisError("signin.openid-unavailable", issuer=provider.issuer, reason="issuer")
     return found
 
 
-def _endpoint(endpoints: Mapping[str, Any], name: str) -> str:
+def _get_endpoint_url(endpoints: Mapping[str, Any], name: str) -> str:
     """Return the URL of a provider endpoint, requiring HTTPS except on localhost."""
     url = str(endpoints.get(name, ""))
     parts = urlsplit(url)
@@ -171,18 +179,18 @@ def _endpoint(endpoints: Mapping[str, Any], name: str) -> str:
     return url
 
 
-def _client() -> httpx.Client:
+def _create_http_client() -> httpx.Client:
     return httpx.Client(timeout=_TIMEOUT_S, follow_redirects=False)
 
 
-def _json(client: httpx.Client, method: str, url: str, **options: Any) -> Mapping[str, Any]:
+def _request_json(client: httpx.Client, method: str, url: str, **options: Any) -> Mapping[str, Any]:
     host = urlsplit(url).hostname or "–"
     try:
         response = client.request(method, url, headers={"accept": "application/json"}, **options)
         if response.status_code in (400, 401):
             raise AxisError("signin.openid-refused", reason="code")
         response.raise_for_status()
-        found = response.json() if len(response.content) <= _MOST_BYTES else None
+        found = response.json() if len(response.content) <= _MAX_RESPONSE_BYTES else None
     except (httpx.HTTPError, httpx.InvalidURL, ValueError) as error:
         raise AxisError(
             "signin.openid-unavailable", issuer=host, reason=type(error).__name__

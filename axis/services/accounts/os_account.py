@@ -6,7 +6,7 @@ import os
 from getpass import getuser
 
 
-def account() -> str:
+def get_os_account() -> str:
     """Return the operating system account of this process, or the user who ran ``sudo``."""
     if os.name != "posix":
         return getuser()

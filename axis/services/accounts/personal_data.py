@@ -9,22 +9,22 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import Lang
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import has_searched
 from axis.settings import RetentionSettings
-from axis.store import personal_data as counts
-from axis.store.access_log import list_readings
+from axis.store import personal_data
+from axis.store.access_log import list_access_log_entries
 from axis.store.engine import transaction
-from axis.store.search import count_with_words, words_of
+from axis.store.search import count_documents_with_words, extract_search_words
 
 #: The action name under which the access log records this command.
-ACTION: Final = "admin personal-data"
+PERSONAL_DATA_ACTION: Final = "admin personal-data"
 #: A text in English and Vietnamese.
-Pair = tuple[str, str]
+BilingualText = tuple[str, str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Holding:
+class PersonalDataCategory:
     """One category of personal data, with its record count, purpose and retention period."""
 
     what: str
@@ -33,14 +33,14 @@ class Holding:
     kept: str  #: the retention period
 
 
-_FOR_EVER: Final = ("no end is set", "không đặt thời hạn")
-_ACCOUNTABLE: Final = (
+_UNLIMITED_RETENTION: Final = ("no end is set", "không đặt thời hạn")
+_ACCOUNTABILITY_PURPOSE: Final = (
     "to show later who changed what; the ledger commits to it",
     "để sau này chứng minh ai đã thay đổi gì; sổ cái có cam kết về dữ liệu này",
 )
 
 #: The description and the purpose of each category of data.
-KINDS: Final[Mapping[str, tuple[Pair, Pair]]] = {
+DATA_CATEGORIES: Final[Mapping[str, tuple[BilingualText, BilingualText]]] = {
     "subjects": (
         ("documents whose subject has all words of the name",
          "văn bản có trích yếu chứa đủ các từ của họ tên"),
@@ -66,7 +66,8 @@ KINDS: Final[Mapping[str, tuple[Pair, Pair]]] = {
          "vai trò, tài khoản bảng điều khiển và các phiên đăng nhập"),
         ("to control who may do what", "để kiểm soát ai được làm gì"),
     ),
-    "acts": (("what the account changed or decided", "việc tài khoản đã làm"), _ACCOUNTABLE),
+    "acts": (("what the account changed or decided", "việc tài khoản đã làm"),
+             _ACCOUNTABILITY_PURPOSE),
     "readings": (
         ("documents and searches that the account looked at",
          "văn bản và kết quả tìm kiếm mà tài khoản đã xem"),
@@ -75,16 +76,16 @@ KINDS: Final[Mapping[str, tuple[Pair, Pair]]] = {
 }  # fmt: skip
 
 
-def personal_data(
+def summarize_personal_data(
     engine: sa.Engine,
-    sealer: Sealer,
+    sealer: EntrySealer,
     retention: RetentionSettings,
     *,
     name: str,
     account: str | None,
     email: str | None,
     lang: Lang,
-) -> list[Holding]:
+) -> list[PersonalDataCategory]:
     """Return the personal data stored under a name and, optionally, an account and e-mail.
 
     The contents of documents are not read, because they belong to the offices that wrote them.
@@ -92,32 +93,34 @@ def personal_data(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    words = words_of(name)
+    words = extract_search_words(name)
     found: dict[str, int] = {}
     with transaction(engine) as connection:
         if words:
-            found["subjects"] = count_with_words(connection, words)
-            found["certificates"] = counts.count_certificates(connection, words)
+            found["subjects"] = count_documents_with_words(connection, words)
+            found["certificates"] = personal_data.count_certificates_by_name(connection, words)
             found["searches"] = sum(
                 has_searched(sealer, record, words)
-                for record in list_readings(connection, only_searches=True)
-                if record.action != ACTION  # exclude this query itself
+                for record in list_access_log_entries(connection, only_searches=True)
+                if record.action != PERSONAL_DATA_ACTION  # exclude this query itself
             )
         if email:
-            found["contacts"] = counts.count_contacts(connection, email)
+            found["contacts"] = personal_data.count_email_references(connection, email)
         if account:
-            found["account"] = counts.count_account(connection, account)
-            found["acts"] = counts.count_acts(connection, account)
-            found["readings"] = counts.count_looks(connection, account)
+            found["account"] = personal_data.count_account_rows(connection, account)
+            found["acts"] = personal_data.count_account_actions(connection, account)
+            found["readings"] = personal_data.count_account_accesses(connection, account)
     language_index = lang == "vi"
     days = retention.readings_days
-    limited = (f"{days} days", f"{days} ngày") if days else _FOR_EVER
+    limited = (f"{days} days", f"{days} ngày") if days else _UNLIMITED_RETENTION
     return [
-        Holding(
-            what=KINDS[kind][0][language_index],
+        PersonalDataCategory(
+            what=DATA_CATEGORIES[kind][0][language_index],
             records=records,
-            why=KINDS[kind][1][language_index],
-            kept=(limited if kind in ("searches", "readings") else _FOR_EVER)[language_index],
+            why=DATA_CATEGORIES[kind][1][language_index],
+            kept=(limited if kind in ("searches", "readings") else _UNLIMITED_RETENTION)[
+                language_index
+            ],
         )
         for kind, records in found.items()
     ]

@@ -17,24 +17,24 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.services.accounts.console_accounts import Kind, digest_of_session
-from axis.services.accounts.errors import SessionOverError
+from axis.services.accounts.console_accounts import ConsoleAccountKind, hash_session_secret
+from axis.services.accounts.errors import SessionExpiredError
 from axis.store.console import (
-    account_named,
-    add_session,
-    end_session,
-    forget_sessions,
-    session_of,
+    delete_expired_sessions,
+    delete_session,
+    find_account,
+    find_session,
+    insert_session,
     touch_session,
 )
-from axis.store.engine import reading, transaction
+from axis.store.engine import open_read_connection, transaction
 
 #: How often the last use of a session is stored.
-TOUCHED_EVERY: Final = timedelta(minutes=1)
+SESSION_TOUCH_INTERVAL: Final = timedelta(minutes=1)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Terms:
+class SessionTimeouts:
     """The idle timeout and the maximum lifetime of a session."""
 
     idle: timedelta
@@ -42,11 +42,11 @@ class Terms:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Person:
+class ConsoleUser:
     """The user who is signed in to the console."""
 
     name: str
-    kind: Kind
+    kind: ConsoleAccountKind
     office_id: str | None
     must_change: bool
     secret: str  #: the session secret
@@ -54,40 +54,42 @@ class Person:
     @property
     def form_token(self) -> str:
         """The CSRF token of this session's forms."""
-        return form_token(self.secret)
+        return derive_csrf_token(self.secret)
 
 
-def begin_session(engine: sa.Engine, name: str, *, terms: Terms, now: datetime) -> str:
+def begin_session(engine: sa.Engine, name: str, *, terms: SessionTimeouts, now: datetime) -> str:
     """Start a session, delete expired sessions, and return the new session's secret."""
     secret = secrets.token_urlsafe(32)
     with transaction(engine) as connection:
-        forget_sessions(connection, idle=now - terms.idle, whole=now - terms.whole)
-        add_session(connection, digest_of_session(secret), name, at=now)
+        delete_expired_sessions(connection, idle=now - terms.idle, whole=now - terms.whole)
+        insert_session(connection, hash_session_secret(secret), name, at=now)
     return secret
 
 
-def person_of(engine: sa.Engine, secret: str | None, *, terms: Terms, now: datetime) -> Person:
+def authenticate_session(
+    engine: sa.Engine, secret: str | None, *, terms: SessionTimeouts, now: datetime
+) -> ConsoleUser:
     """Return the signed-in user for a session secret.
 
     Raises:
-        SessionOverError: there is no such session, or it has ended.
+        SessionExpiredError: there is no such session, or it has ended.
         DatabaseUnavailableError: this cannot be checked now.
     """
     if not secret:
-        raise SessionOverError
-    with reading(engine) as connection:
-        session = session_of(connection, digest_of_session(secret))
-        account = account_named(connection, session.account) if session else None
+        raise SessionExpiredError
+    with open_read_connection(engine) as connection:
+        session = find_session(connection, hash_session_secret(secret))
+        account = find_account(connection, session.account) if session else None
     if session is None or account is None or account.removed_at is not None:
-        raise SessionOverError
+        raise SessionExpiredError
     if now - session.seen_at > terms.idle or now - session.created_at > terms.whole:
-        raise SessionOverError
-    if now - session.seen_at > TOUCHED_EVERY:
+        raise SessionExpiredError
+    if now - session.seen_at > SESSION_TOUCH_INTERVAL:
         with transaction(engine) as connection:
-            touch_session(connection, digest_of_session(secret), at=now)
-    return Person(
+            touch_session(connection, hash_session_secret(secret), at=now)
+    return ConsoleUser(
         name=account.name,
-        kind=Kind(account.kind),
+        kind=ConsoleAccountKind(account.kind),
         office_id=account.office_id,
         must_change=account.must_change,
         secret=secret,
@@ -97,19 +99,19 @@ def person_of(engine: sa.Engine, secret: str | None, *, terms: Terms, now: datet
 def sign_out(engine: sa.Engine, secret: str) -> None:
     """End a session."""
     with transaction(engine) as connection:
-        end_session(connection, digest_of_session(secret))
+        delete_session(connection, hash_session_secret(secret))
 
 
-def form_token(secret: str) -> str:
+def derive_csrf_token(secret: str) -> str:
     """Return the CSRF token for forms, derived from the cookie's secret."""
     return hmac.new(secret.encode(), b"axis console form", hashlib.sha256).hexdigest()
 
 
-def demand_token(secret: str, token: str) -> None:
+def require_csrf_token(secret: str, token: str) -> None:
     """Check a form's CSRF token against the cookie's secret.
 
     Raises:
         AxisError: ``signin.form-forged``: the form was not sent from a page of this session.
     """
-    if not secret or not hmac.compare_digest(form_token(secret).encode(), token.encode()):
+    if not secret or not hmac.compare_digest(derive_csrf_token(secret).encode(), token.encode()):
         raise AxisError("signin.form-forged")

@@ -5,11 +5,11 @@ records which system uploaded it, and only packages of that system can refer to 
 refers to it, it is removed after ``[parts] keep_hours``. Otherwise it is removed with the last such
 package.
 
-* :func:`store_part` stores a whole attachment from a stream.
-* :func:`find_part` checks whether an attachment is stored.
+* :func:`store_attachment` stores a whole attachment from a stream.
+* :func:`find_attachment` checks whether an attachment is stored.
 * :func:`create_upload` starts a resumable upload.
 * :func:`append_upload` adds bytes at the upload's offset.
-* :func:`show_upload` returns that offset, even after a restart.
+* :func:`get_upload_state` returns that offset, even after a restart.
 * :func:`complete_upload` turns the upload into a stored attachment.
 * :func:`cancel_upload` discards the upload.
 
@@ -18,24 +18,24 @@ All functions take the id of the authenticated system, which can access only its
 
 from __future__ import annotations
 
-from axis.services.attachments.storage import StoredPart, find_part, store_part
+from axis.services.attachments.storage import StoredAttachment, find_attachment, store_attachment
 from axis.services.attachments.uploads import (
-    Upload,
+    UploadState,
     append_upload,
     cancel_upload,
     complete_upload,
     create_upload,
-    show_upload,
+    get_upload_state,
 )
 
 __all__ = [
-    "StoredPart",
-    "Upload",
+    "StoredAttachment",
+    "UploadState",
     "append_upload",
     "cancel_upload",
     "complete_upload",
     "create_upload",
-    "find_part",
-    "show_upload",
-    "store_part",
+    "find_attachment",
+    "get_upload_state",
+    "store_attachment",
 ]

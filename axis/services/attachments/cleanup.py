@@ -15,23 +15,23 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.settings import PartSettings
-from axis.store.bodies import Bodies
-from axis.store.bodies.store import remove_unneeded
+from axis.settings import DetachedAttachmentSettings
+from axis.store.bodies import BodyStore
+from axis.store.bodies.store import remove_unreferenced_body
 from axis.store.detached_attachments import (
-    end_unneeded,
-    ended_parts,
-    forget_part,
-    forget_upload,
-    idle_uploads,
+    delete_expired_attachment,
+    delete_upload_record,
+    expire_unused_attachments,
+    list_expired_attachments,
+    list_idle_uploads,
 )
 from axis.store.engine import transaction
 
-CHUNK: Final = 200
+BATCH_SIZE: Final = 200
 
 
 @dataclass(slots=True)
-class Collected:
+class AttachmentCleanupResult:
     """The numbers of uploads, attachments and files that a cleanup removed."""
 
     uploads: int = 0  #: abandoned uploads that were removed
@@ -39,14 +39,14 @@ class Collected:
     removed: int = 0  #: deleted files
 
 
-def collect(
+def clean_up_attachments(
     engine: sa.Engine,
-    bodies: Bodies,
-    settings: PartSettings,
+    bodies: BodyStore,
+    settings: DetachedAttachmentSettings,
     *,
     now: datetime,
     wall: Callable[[], float] = time.time,
-) -> Collected:
+) -> AttachmentCleanupResult:
     """Remove unused detached attachments and abandoned uploads.
 
     An interrupted cleanup is completed as well.
@@ -54,50 +54,56 @@ def collect(
     Raises:
         DatabaseUnavailableError, BodyStoreFullError: finished steps are kept; call it again.
     """
-    result = Collected()
+    result = AttachmentCleanupResult()
     before = now - timedelta(hours=settings.keep_hours)
-    _end_uploads(engine, bodies, result, before)
+    _remove_idle_uploads(engine, bodies, result, before)
     # 1. Mark unused attachments as expired, so that no package can refer to them. After a crash the
     #    files still exist, and the next cleanup deletes them.
     while True:
         with transaction(engine) as connection:
-            expired = end_unneeded(connection, before=before, now=now, limit=CHUNK)
+            expired = expire_unused_attachments(
+                connection, before=before, now=now, limit=BATCH_SIZE
+            )
         result.ended += expired
-        if expired < CHUNK:
+        if expired < BATCH_SIZE:
             break
-    _remove(engine, bodies, result, wall)
+    _remove_expired_attachments(engine, bodies, result, wall)
     return result
 
 
-def _end_uploads(engine: sa.Engine, bodies: Bodies, result: Collected, before: datetime) -> None:
+def _remove_idle_uploads(
+    engine: sa.Engine, bodies: BodyStore, result: AttachmentCleanupResult, before: datetime
+) -> None:
     while True:
         with transaction(engine) as connection:
-            idle = idle_uploads(connection, before=before, limit=CHUNK)
+            idle = list_idle_uploads(connection, before=before, limit=BATCH_SIZE)
         for upload_id in idle:
             # Delete the file first. After a crash the row still exists, so the next run retries.
             bodies.uploads.remove(upload_id)
             with transaction(engine) as connection:
-                forget_upload(connection, upload_id)
+                delete_upload_record(connection, upload_id)
         result.uploads += len(idle)
-        if len(idle) < CHUNK:
+        if len(idle) < BATCH_SIZE:
             return
 
 
-def _remove(engine: sa.Engine, bodies: Bodies, result: Collected, wall: Callable[[], float]) -> None:
+def _remove_expired_attachments(
+    engine: sa.Engine, bodies: BodyStore, result: AttachmentCleanupResult, wall: Callable[[], float]
+) -> None:
     last: tuple[str, bytes] | None = None
     while True:
         with transaction(engine) as connection:
-            expired = ended_parts(connection, after=last, limit=CHUNK)
+            expired = list_expired_attachments(connection, after=last, limit=BATCH_SIZE)
         if not expired:
             return
         for system_id, digest, needed in expired:
             # 2. Delete the file, unless another attachment or a package has the same bytes. After a
             #    crash the row still exists, so this step is repeated.
             if not needed:
-                if not remove_unneeded(bodies, digest, wall):
+                if not remove_unreferenced_body(bodies, digest, wall):
                     continue  # too new; a later clean-up tries again
                 result.removed += 1
             # 3. Delete the row.
             with transaction(engine) as connection:
-                forget_part(connection, system_id, digest)
+                delete_expired_attachment(connection, system_id, digest)
         last = expired[-1][:2]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from axis.errors import AxisError
 
 
-class PartMismatchError(AxisError):
+class AttachmentMismatchError(AxisError):
     """The digest of an uploaded attachment differs from the announced digest."""
 
     code = "part.mismatch"

@@ -13,41 +13,45 @@ from uuid import uuid4
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.services.attachments.errors import PartMismatchError
-from axis.services.attachments.reservations import LEASE, Reservation, begin_upload
-from axis.settings import PartSettings
-from axis.store.bodies import Bodies, StoredBody
+from axis.services.attachments.errors import AttachmentMismatchError
+from axis.services.attachments.reservations import (
+    RESERVATION_LEASE,
+    UploadReservation,
+    begin_upload,
+)
+from axis.settings import DetachedAttachmentSettings
+from axis.store.bodies import BodyStore, StoredBody
 from axis.store.detached_attachments import (
-    PartRecord,
+    DetachedAttachmentRecord,
     UploadRecord,
-    forget_upload,
-    parts_brought,
-    record_part,
+    delete_upload_record,
+    find_uploaded_attachments,
+    save_detached_attachment,
 )
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StoredPart:
+class StoredAttachment:
     """A durably stored attachment, to which the uploading system's packages may refer."""
 
     digest: bytes  #: SHA-256 of the exact bytes (32 bytes)
     size_bytes: int
 
 
-async def store_part(
+async def store_attachment(
     pieces: AsyncIterable[bytes],
     *,
     system_id: str,
     engine: sa.Engine,
-    bodies: Bodies,
-    settings: PartSettings,
+    bodies: BodyStore,
+    settings: DetachedAttachmentSettings,
     now: datetime,
     size_bytes: int | None = None,
     expected: bytes | None = None,
     also: Collection[str] = (),
-) -> StoredPart:
+) -> StoredAttachment:
     """Store a detached attachment for an authenticated system, idempotently.
 
     Args:
@@ -63,7 +67,7 @@ async def store_part(
 
     Raises:
         AxisError: ``part.too-large``: it is over the size limit; the rest of it was not read.
-        PartMismatchError: its digest differs from the announced digest; nothing is stored.
+        AttachmentMismatchError: its digest differs from the announced digest; nothing is stored.
         AxisError: ``part.too-many-waiting``: the system has too many bytes of unreferenced
             attachments.
         BodyStoreFullError, DatabaseUnavailableError: it cannot be stored now; upload it again.
@@ -75,51 +79,53 @@ async def store_part(
         digest=expected,
         created_at=now,
         touched_at=now,
-        expires_at=now + LEASE,
+        expires_at=now + RESERVATION_LEASE,
     )
     # 1. Reserve its bytes. After a crash the reservation expires by itself.
     upload = await asyncio.to_thread(begin_upload, engine, upload, settings, now)
     try:
         # 2. Store the bytes. A crash leaves a file that nothing refers to.
-        reservation = Reservation(engine, upload, settings, now)
-        stored, digests = await _receive(pieces, bodies, reservation, settings, expected, also)
+        reservation = UploadReservation(engine, upload, settings, now)
+        stored, digests = await _receive_body(pieces, bodies, reservation, settings, expected, also)
         # 3. Record which system uploaded it.
-        return await asyncio.to_thread(record_stored, engine, system_id, stored, digests, now)
+        return await asyncio.to_thread(
+            record_stored_attachment, engine, system_id, stored, digests, now
+        )
     finally:
         with suppress(DatabaseUnavailableError):
-            await asyncio.to_thread(_release, engine, upload)
+            await asyncio.to_thread(_release_reservation, engine, upload)
 
 
-async def _receive(
+async def _receive_body(
     pieces: AsyncIterable[bytes],
-    bodies: Bodies,
-    reservation: Reservation,
-    settings: PartSettings,
+    bodies: BodyStore,
+    reservation: UploadReservation,
+    settings: DetachedAttachmentSettings,
     expected: bytes | None,
     also: Collection[str],
 ) -> tuple[StoredBody, Mapping[str, bytes]]:
     hashers = {name: hashlib.new(name) for name in also}
-    with await asyncio.to_thread(bodies.writer) as writer:
+    with await asyncio.to_thread(bodies.create_writer) as writer:
         async for piece in pieces:
             size = writer.size_bytes + len(piece)
             if size > settings.part_bytes:
                 raise AxisError("part.too-large", limit=settings.part_bytes, got=size)
-            await reservation.cover(size, most=settings.part_bytes)
+            await reservation.ensure_capacity(size, most=settings.part_bytes)
             await asyncio.to_thread(writer.write, piece)
             for hasher in hashers.values():
                 hasher.update(piece)
         if expected is not None and writer.digest != expected:
-            raise PartMismatchError(expected=expected.hex(), got=writer.digest.hex())
+            raise AttachmentMismatchError(expected=expected.hex(), got=writer.digest.hex())
         stored = await asyncio.to_thread(writer.commit)
     return stored, {name: hasher.digest() for name, hasher in hashers.items()}
 
 
-def _release(engine: sa.Engine, upload: UploadRecord) -> None:
+def _release_reservation(engine: sa.Engine, upload: UploadRecord) -> None:
     with transaction(engine) as connection:
-        forget_upload(connection, upload.id)
+        delete_upload_record(connection, upload.id)
 
 
-def find_part(engine: sa.Engine, system_id: str, digest: bytes) -> StoredPart | None:
+def find_attachment(engine: sa.Engine, system_id: str, digest: bytes) -> StoredAttachment | None:
     """Return the attachment with this SHA-256 if the system has uploaded it, or None.
 
     Raises:
@@ -127,22 +133,22 @@ def find_part(engine: sa.Engine, system_id: str, digest: bytes) -> StoredPart | 
     """
     wanted = ("sha256", digest)
     with transaction(engine) as connection:
-        attachment = parts_brought(connection, system_id, [wanted]).get(wanted)
-    return StoredPart(digest=digest, size_bytes=attachment.size_bytes) if attachment else None
+        attachment = find_uploaded_attachments(connection, system_id, [wanted]).get(wanted)
+    return StoredAttachment(digest=digest, size_bytes=attachment.size_bytes) if attachment else None
 
 
-def record_stored(
+def record_stored_attachment(
     engine: sa.Engine,
     system_id: str,
     stored: StoredBody,
     digests: Mapping[str, bytes],
     now: datetime,
-) -> StoredPart:
+) -> StoredAttachment:
     """Record that a system has uploaded a durably stored attachment, and return it.
 
     ``digests`` maps algorithms to the additional digests by which an envelope may refer to it.
     """
-    attachment = PartRecord(
+    attachment = DetachedAttachmentRecord(
         system_id=system_id,
         digest=stored.digest,
         size_bytes=stored.size_bytes,
@@ -151,5 +157,5 @@ def record_stored(
         sha512=digests.get("sha512"),
     )
     with transaction(engine) as connection:
-        record_part(connection, attachment)
-    return StoredPart(digest=stored.digest, size_bytes=stored.size_bytes)
+        save_detached_attachment(connection, attachment)
+    return StoredAttachment(digest=stored.digest, size_bytes=stored.size_bytes)

@@ -16,28 +16,28 @@ from uuid import UUID, uuid4
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.services.attachments.errors import PartMismatchError
-from axis.services.attachments.reservations import Reservation, begin_upload
-from axis.services.attachments.storage import StoredPart, record_stored
-from axis.settings import PartSettings
-from axis.store.bodies import Bodies, StoredBody
-from axis.store.bodies.disk_space import Room
+from axis.services.attachments.errors import AttachmentMismatchError
+from axis.services.attachments.reservations import UploadReservation, begin_upload
+from axis.services.attachments.storage import StoredAttachment, record_stored_attachment
+from axis.settings import DetachedAttachmentSettings
+from axis.store.bodies import BodyStore, StoredBody
+from axis.store.bodies.disk_space import DiskSpaceGuard
 from axis.store.bodies.errors import UploadGoneError
-from axis.store.bodies.store import Appending
-from axis.store.bodies.threads import in_threads
+from axis.store.bodies.store import UploadAppender
+from axis.store.bodies.threads import enter_in_thread
 from axis.store.detached_attachments import (
     UploadRecord,
-    forget_upload,
-    mark_completed,
-    set_upload_size,
+    delete_upload_record,
+    mark_upload_completed,
+    select_upload,
     touch_upload,
-    upload_of,
+    update_upload_size,
 )
 from axis.store.engine import transaction
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Upload:
+class UploadState:
     """The state of a resumable upload."""
 
     id: UUID
@@ -51,15 +51,15 @@ class Upload:
 
 def create_upload(
     engine: sa.Engine,
-    bodies: Bodies,
+    bodies: BodyStore,
     *,
     system_id: str,
-    settings: PartSettings,
+    settings: DetachedAttachmentSettings,
     now: datetime,
     size_bytes: int | None = None,
     expected: bytes | None = None,
     metadata: str | None = None,
-) -> Upload:
+) -> UploadState:
     """Start a resumable upload for an authenticated system.
 
     Args:
@@ -89,37 +89,39 @@ def create_upload(
         touched_at=now,
         metadata=metadata,
     )
-    bodies.room.demand()
+    bodies.room.require_space()
     upload = begin_upload(engine, upload, settings, now)
     bodies.uploads.create(upload.id)
-    return _upload(upload, 0)
+    return _to_upload_state(upload, 0)
 
 
-def show_upload(engine: sa.Engine, bodies: Bodies, *, system_id: str, upload_id: UUID) -> Upload:
+def get_upload_state(
+    engine: sa.Engine, bodies: BodyStore, *, system_id: str, upload_id: UUID
+) -> UploadState:
     """Return the state of an upload.
 
     Raises:
         UploadGoneError: this system has no such upload.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    upload = _find(engine, system_id, upload_id)
+    upload = _require_upload(engine, system_id, upload_id)
     if upload.completed is not None and bodies.has(upload.completed):
-        return _upload(upload, bodies.size_of(upload.completed))
-    return _upload(upload, bodies.uploads.size(upload_id))
+        return _to_upload_state(upload, bodies.get_size(upload.completed))
+    return _to_upload_state(upload, bodies.uploads.size(upload_id))
 
 
 async def append_upload(
     pieces: AsyncIterable[bytes],
     *,
     engine: sa.Engine,
-    bodies: Bodies,
+    bodies: BodyStore,
     system_id: str,
     upload_id: UUID,
     offset: int,
-    settings: PartSettings,
+    settings: DetachedAttachmentSettings,
     now: datetime,
     size_bytes: int | None = None,
-) -> Upload:
+) -> UploadState:
     """Append bytes to an upload and store them durably, even if the stream breaks off.
 
     Args:
@@ -142,9 +144,9 @@ async def append_upload(
         AxisError: ``part.too-many-waiting``: the system has exceeded its quota; append later.
         BodyStoreFullError, DatabaseUnavailableError: it cannot be stored now.
     """
-    upload = await asyncio.to_thread(_find, engine, system_id, upload_id)
-    reservation = Reservation(engine, upload, settings, now)
-    async with in_threads(bodies.uploads.opened(upload_id)) as file:
+    upload = await asyncio.to_thread(_require_upload, engine, system_id, upload_id)
+    reservation = UploadReservation(engine, upload, settings, now)
+    async with enter_in_thread(bodies.uploads.open_for_append(upload_id)) as file:
         position = file.tell()
         if position != offset:
             raise AxisError("part.upload-offset", expected=position, got=offset)
@@ -155,31 +157,31 @@ async def append_upload(
                     limit=min(size_bytes, settings.part_bytes),
                     got=max(size_bytes, position),
                 )
-            await reservation.cover(size_bytes, most=size_bytes)
+            await reservation.ensure_capacity(size_bytes, most=size_bytes)
             # Store the size first, so that the sender need not repeat it after a disconnect.
-            await asyncio.to_thread(_announce, engine, upload_id, size_bytes)
+            await asyncio.to_thread(_set_announced_size, engine, upload_id, size_bytes)
             upload = replace(upload, size_bytes=size_bytes)
         max_bytes = settings.part_bytes if upload.size_bytes is None else upload.size_bytes
         async for piece in pieces:
             if position + len(piece) > max_bytes:
                 raise AxisError("part.too-large", limit=max_bytes, got=position + len(piece))
-            await reservation.cover(position + len(piece), most=max_bytes)
-            await asyncio.to_thread(_write, file, piece, bodies.room)
+            await reservation.ensure_capacity(position + len(piece), most=max_bytes)
+            await asyncio.to_thread(_write_chunk, file, piece, bodies.room)
             position += len(piece)
-    await asyncio.to_thread(_touch, engine, upload_id, now)
-    return _upload(upload, position)
+    await asyncio.to_thread(_mark_upload_active, engine, upload_id, now)
+    return _to_upload_state(upload, position)
 
 
 def complete_upload(
     engine: sa.Engine,
-    bodies: Bodies,
+    bodies: BodyStore,
     *,
     system_id: str,
     upload_id: UUID,
     now: datetime,
     expected: bytes | None = None,
     also: Collection[str] = (),
-) -> StoredPart:
+) -> StoredAttachment:
     """Complete an upload and store it as a detached attachment, idempotently.
 
     The stored bytes are read once to compute their digest.
@@ -197,49 +199,49 @@ def complete_upload(
         UploadGoneError: this system has no such upload.
         AxisError: ``part.upload-offset``: there are fewer bytes than announced; append the rest.
         AxisError: ``part.upload-busy``: another call is writing to it.
-        PartMismatchError: the digest is not the announced one; the upload is discarded.
+        AttachmentMismatchError: the digest is not the announced one; the upload is discarded.
         BodyStoreFullError, DatabaseUnavailableError: it cannot be stored now; complete it again.
     """
-    upload = _find(engine, system_id, upload_id)
+    upload = _require_upload(engine, system_id, upload_id)
     wanted = expected if expected is not None else upload.digest
     try:
-        with bodies.uploads.finished(upload_id, also=also) as (stored, digests):
+        with bodies.uploads.finish_upload(upload_id, also=also) as (stored, digests):
             if upload.size_bytes is not None and stored.size_bytes != upload.size_bytes:
                 raise AxisError(
                     "part.upload-offset", expected=stored.size_bytes, got=upload.size_bytes
                 )
             if wanted is not None and stored.digest != wanted:
-                raise PartMismatchError(expected=wanted.hex(), got=stored.digest.hex())
+                raise AttachmentMismatchError(expected=wanted.hex(), got=stored.digest.hex())
             # 1. Record the digest before the file is renamed to it. After a crash the file has its
             #    old or its new name; completing again finds it under either.
             with transaction(engine) as connection:
-                mark_completed(connection, upload_id, stored.digest, at=now)
-    except PartMismatchError:
+                mark_upload_completed(connection, upload_id, stored.digest, at=now)
+    except AttachmentMismatchError:
         cancel_upload(engine, bodies, system_id=system_id, upload_id=upload_id)
         raise
     except UploadGoneError:
         if upload.completed is None or not bodies.has(upload.completed):
             raise
-        stored, digests = _again(bodies, upload.completed, also)
+        stored, digests = _rehash_completed_upload(bodies, upload.completed, also)
     # 2. The bytes are stored under their digest. Record them as this system's attachment.
-    return record_stored(engine, system_id, stored, digests, now)
+    return record_stored_attachment(engine, system_id, stored, digests, now)
 
 
-def cancel_upload(engine: sa.Engine, bodies: Bodies, *, system_id: str, upload_id: UUID) -> None:
+def cancel_upload(engine: sa.Engine, bodies: BodyStore, *, system_id: str, upload_id: UUID) -> None:
     """Discard an upload.
 
     Raises:
         UploadGoneError: this system has no such upload.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    _find(engine, system_id, upload_id)
+    _require_upload(engine, system_id, upload_id)
     bodies.uploads.remove(upload_id)
     with transaction(engine) as connection:
-        forget_upload(connection, upload_id)
+        delete_upload_record(connection, upload_id)
 
 
-def _again(
-    bodies: Bodies, digest: bytes, also: Collection[str]
+def _rehash_completed_upload(
+    bodies: BodyStore, digest: bytes, also: Collection[str]
 ) -> tuple[StoredBody, Mapping[str, bytes]]:
     """Recompute the size and digests of a completed upload, for a retried request."""
     hashers = {name: hashlib.new(name) for name in also}
@@ -252,34 +254,34 @@ def _again(
     return StoredBody(digest=digest, size_bytes=size), digests
 
 
-def _write(file: Appending, piece: bytes, room: Room) -> None:
-    room.demand()
+def _write_chunk(file: UploadAppender, piece: bytes, room: DiskSpaceGuard) -> None:
+    room.require_space()
     view = memoryview(piece)
     while view:
         view = view[file.write(view) :]
 
 
-def _find(engine: sa.Engine, system_id: str, upload_id: UUID) -> UploadRecord:
+def _require_upload(engine: sa.Engine, system_id: str, upload_id: UUID) -> UploadRecord:
     with transaction(engine) as connection:
-        upload = upload_of(connection, upload_id, system_id)
+        upload = select_upload(connection, upload_id, system_id)
     if upload is None:
         raise UploadGoneError(upload_id=str(upload_id))
     return upload
 
 
-def _announce(engine: sa.Engine, upload_id: UUID, size_bytes: int) -> None:
+def _set_announced_size(engine: sa.Engine, upload_id: UUID, size_bytes: int) -> None:
     with transaction(engine) as connection:
-        if not set_upload_size(connection, upload_id, size_bytes):
+        if not update_upload_size(connection, upload_id, size_bytes):
             raise AxisError("part.upload-length", got=size_bytes)
 
 
-def _touch(engine: sa.Engine, upload_id: UUID, now: datetime) -> None:
+def _mark_upload_active(engine: sa.Engine, upload_id: UUID, now: datetime) -> None:
     with transaction(engine) as connection:
         touch_upload(connection, upload_id, at=now)
 
 
-def _upload(upload: UploadRecord, offset: int) -> Upload:
-    return Upload(
+def _to_upload_state(upload: UploadRecord, offset: int) -> UploadState:
+    return UploadState(
         id=upload.id,
         offset=offset,
         size_bytes=upload.size_bytes,

@@ -18,19 +18,19 @@ from uuid import NAMESPACE_URL, uuid5
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.ledger.entry import Entry, Sealer
-from axis.ledger.events import Event
-from axis.services.accounts.admin_actions import Order, demand_role
-from axis.services.accounts.os_account import account
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.services.accounts.admin_actions import AdminCommand, require_role
+from axis.services.accounts.os_account import get_os_account
 from axis.services.installation.key_files import read_key_file
 from axis.settings import AuditSettings, Settings
-from axis.store.engine import Right, right_of
-from axis.store.exports import record_export
-from axis.trust.roles import Role
+from axis.store.engine import RoleMembership, select_role_membership
+from axis.store.exports import insert_export_entry
+from axis.trust.roles import AdminRole
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Auditor:
+class AuditorIdentity:
     """The user who requests an audit export, and the stated reason."""
 
     who: str  #: the operating system account
@@ -38,7 +38,9 @@ class Auditor:
     user: str  #: database user; empty on SQLite
 
 
-def admit_auditor(connection: sa.Connection, settings: AuditSettings, why: str) -> Auditor:
+def authorize_auditor(
+    connection: sa.Connection, settings: AuditSettings, why: str
+) -> AuditorIdentity:
     """Check that the current account and database user may audit, and return the auditor.
 
     Raises:
@@ -48,33 +50,35 @@ def admit_auditor(connection: sa.Connection, settings: AuditSettings, why: str) 
     """
     if not why.strip():
         raise AxisError("audit.no-reason")
-    who = account()
+    who = get_os_account()
     if settings.people and who not in settings.people:
         raise AxisError("audit.not-an-auditor", who=who, due="[audit] people")
     if not settings.role:
         if not settings.people:
-            invocation = Order(who=who, role=Role.READER, command="audit", arguments={})
-            demand_role(connection, invocation)
-        return Auditor(who=who, why=why, user="")
-    privileges: Right = right_of(connection, settings.role)
+            invocation = AdminCommand(who=who, role=AdminRole.READER, command="audit", arguments={})
+            require_role(connection, invocation)
+        return AuditorIdentity(who=who, why=why, user="")
+    privileges: RoleMembership = select_role_membership(connection, settings.role)
     if not privileges.has_role or privileges.is_superuser:
         raise AxisError("audit.not-an-auditor", who=privileges.user, due=settings.role)
-    return Auditor(who=who, why=why, user=privileges.user)
+    return AuditorIdentity(who=who, why=why, user=privileges.user)
 
 
-def export_sealer(settings: Settings) -> Sealer:
+def create_export_sealer(settings: Settings) -> EntrySealer:
     """Return the sealer for the ledger entries of exports.
 
     Raises:
         AxisError: the key cannot be used.
     """
-    return Sealer(read_key_file(settings.path(settings.audit.salt_key or settings.notary.salt_key)))
+    return EntrySealer(
+        read_key_file(settings.path(settings.audit.salt_key or settings.notary.salt_key))
+    )
 
 
-def record(
+def record_audit_export(
     connection: sa.Connection,
-    sealer: Sealer,
-    auditor: Auditor,
+    sealer: EntrySealer,
+    auditor: AuditorIdentity,
     *,
     digest: bytes,
     facts: Mapping[str, str | int],
@@ -91,8 +95,8 @@ def record(
         now: the current time.
     """
     name = f"{digest.hex()}{auditor.who}\0{auditor.why}"
-    entry = Entry(
-        event=Event.LEDGER_EXPORT,
+    entry = LedgerEntry(
+        event=LedgerEvent.LEDGER_EXPORT,
         at=now,
         package_id=uuid5(NAMESPACE_URL, name),
         system=auditor.user or None,
@@ -100,4 +104,4 @@ def record(
         why=auditor.why,
         facts={"sha256": digest.hex(), **facts},
     )
-    record_export(connection, sealer.seal(entry))
+    insert_export_entry(connection, sealer.seal(entry))

@@ -11,18 +11,23 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.values import Package
-from axis.ledger.entry import Sealer
-from axis.services.accounts.access_log import Look, has_searched, is_of_document, record_look
-from axis.services.audit.access import admit_auditor
+from axis.ledger.entry import EntrySealer
+from axis.services.accounts.access_log import (
+    DocumentAccess,
+    build_document_filter,
+    has_searched,
+    record_access,
+)
+from axis.services.audit.access import authorize_auditor
 from axis.settings import AuditSettings
-from axis.store.access_log import Reading, list_readings
+from axis.store.access_log import AccessLogEntry, list_access_log_entries
 from axis.store.engine import transaction
-from axis.store.packages import packages_by_id
-from axis.store.search import words_of
+from axis.store.packages import find_packages
+from axis.store.search import extract_search_words
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Asked:
+class AccessLogQuery:
     """A filter for access log entries, in which unset fields match every entry."""
 
     document: str | None = None  #: a DocumentId, a number/notation or a package id
@@ -32,16 +37,16 @@ class Asked:
     until: datetime | None = None
 
 
-def find_readings(
+def query_access_log(
     engine: sa.Engine,
     settings: AuditSettings,
-    asked: Asked,
+    asked: AccessLogQuery,
     *,
     why: str,
-    sealer: Callable[[], Sealer],
+    sealer: Callable[[], EntrySealer],
     limit: int,
     now: datetime,
-) -> list[tuple[Reading, str | None]]:
+) -> list[tuple[AccessLogEntry, str | None]]:
     """Return matching access log entries, newest first, each with its document number.
 
     The query itself is recorded in the access log.
@@ -61,15 +66,15 @@ def find_readings(
         AxisError: ``document.unknown``: no document or package has this name.
         AxisError: the key cannot be read.
     """
-    words = words_of(asked.searched)
+    words = extract_search_words(asked.searched)
     with transaction(engine) as connection:
-        auditor = admit_auditor(connection, settings, why)
-    criteria = [name for name in Asked.__slots__ if getattr(asked, name)]
-    access = Look(who=auditor.who, action="audit readings", criteria=criteria, why=why)
-    record_look(engine, None, access, now=now)
+        auditor = authorize_auditor(connection, settings, why)
+    criteria = [name for name in AccessLogQuery.__slots__ if getattr(asked, name)]
+    access = DocumentAccess(who=auditor.who, action="audit readings", criteria=criteria, why=why)
+    record_access(engine, None, access, now=now)
     with transaction(engine) as connection:
-        document = is_of_document(connection, asked.document) if asked.document else None
-        found = list_readings(
+        document = build_document_filter(connection, asked.document) if asked.document else None
+        found = list_access_log_entries(
             connection,
             package=document,
             who=asked.who,
@@ -83,10 +88,10 @@ def find_readings(
             found = (record for record in found if has_searched(key, record, words))
         records = list(islice(found, limit))
         ids = {record.package_id for record in records if record.package_id}
-        packages = packages_by_id(connection, ids)
-    return [(record, _sign(packages, record.package_id)) for record in records]
+        packages = find_packages(connection, ids)
+    return [(record, _get_document_number(packages, record.package_id)) for record in records]
 
 
-def _sign(packages: Mapping[UUID, Package], package_id: UUID | None) -> str | None:
+def _get_document_number(packages: Mapping[UUID, Package], package_id: UUID | None) -> str | None:
     package = packages.get(package_id) if package_id else None
     return (package.sign or package.document_id) if package else None

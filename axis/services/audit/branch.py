@@ -12,12 +12,12 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from axis.directory.snapshot import Directory
-from axis.directory.values import micros
+from axis.directory.values import to_micros
 from axis.ledger.canonical import encode_canonical
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Branch:
+class DirectoryBranch:
     """The ids and codes of an office and all its subordinate offices."""
 
     code: str  #: code of the top office
@@ -32,31 +32,33 @@ class Branch:
         named = f" as of {self.as_of}" if self.as_of else ""
         return f"{self.code}{named}: {len(self.office_ids)} offices, sha256:{digest}"
 
-    def has(self, name: str, at: datetime) -> bool:
+    def has_office(self, name: str, at: datetime) -> bool:
         """Return whether an office id, or a code at a given time, belongs to the branch."""
-        t = micros(at)
+        t = to_micros(at)
         return name in self.office_ids or any(
             start <= t < end for start, end in self.codes.get(name, ())
         )
 
 
-def branch_of(directory: Directory, code: str, at: datetime, *, as_of: str = "") -> Branch:
+def build_directory_branch(
+    directory: Directory, code: str, at: datetime, *, as_of: str = ""
+) -> DirectoryBranch:
     """Return the office that has ``code`` at time ``at``, with all its subordinates.
 
     Raises:
         OfficeUnknownError: no office has the code then.
     """
-    head = directory.office_with(code, at)
+    head = directory.require_office(code, at)
     office_ids = {head.office_id: None}  # an ordered set
     stack = [head.office_id]
     while stack:
-        for child_id in directory.children(stack.pop(), at):
+        for child_id in directory.iter_children(stack.pop(), at):
             if child_id not in office_ids:
                 office_ids[child_id] = None
                 stack.append(child_id)
     codes: dict[str, tuple[tuple[int, int], ...]] = {}
     for office_id in office_ids:
-        record = directory.record(office_id)
+        record = directory.get_record(office_id)
         for fact in record.codes if record else ():
             codes[fact.code] = (*codes.get(fact.code, ()), (fact.start, fact.end))
-    return Branch(code=code, as_of=as_of, office_ids=frozenset(office_ids), codes=codes)
+    return DirectoryBranch(code=code, as_of=as_of, office_ids=frozenset(office_ids), codes=codes)

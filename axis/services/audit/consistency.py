@@ -24,24 +24,28 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.topology import PARKED_QUEUE, UNROUTED_QUEUE, declare_topology
-from axis.ledger.entry import Sealer
-from axis.ledger.events import Event
-from axis.ledger.merkle import leaf_hash
-from axis.services.accounts.access_log_days import changed_days
-from axis.services.accounts.admin_actions import changed_acts
+from axis.ledger.entry import EntrySealer
+from axis.ledger.events import LedgerEvent
+from axis.ledger.merkle import hash_leaf
+from axis.services.accounts.access_log_days import find_tampered_days
+from axis.services.accounts.admin_actions import find_tampered_admin_actions
 from axis.settings import Settings
-from axis.store.bodies import Bodies
+from axis.store.bodies import BodyStore
 from axis.store.bodies.errors import BodyCorruptError, BodyMissingError
-from axis.store.checkpoints import checkpoints_of
-from axis.store.detached_attachments import package_parts_after
+from axis.store.checkpoints import list_checkpoints
+from axis.store.detached_attachments import list_unpurged_attachments
 from axis.store.engine import transaction
-from axis.store.invariants import contradictions, missing_entries, packages_after
-from axis.store.ledger import entries_between, head_size, latest_log
+from axis.store.invariants import (
+    find_invariant_violations,
+    find_missing_ledger_entries,
+    list_package_summaries,
+)
+from axis.store.ledger import find_latest_log, find_log_size, list_entries_in_range
 
 #: The invariant that each kind of contradiction violates.
-INVARIANTS: Final[Mapping[str, str]] = {
+INVARIANT_BY_VIOLATION: Final[Mapping[str, str]] = {
     "accepted-without-delivery": "I1",
     "delivery-without-evidence": "I1",
     "acceptance-without-evidence": "I1",
@@ -71,7 +75,7 @@ INVARIANTS: Final[Mapping[str, str]] = {
     "readings-changed": "I8",
 }
 
-_FROM_RECORDS: Final = (
+_DATABASE_CHECKS: Final = (
     "accepted-without-delivery",
     "delivery-without-evidence",
     "delivered-twice",
@@ -89,11 +93,11 @@ _FROM_RECORDS: Final = (
 
 
 #: Number of rows that are read at once.
-CHUNK: Final = 1000
+BATCH_SIZE: Final = 1000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Finding:
+class InvariantViolation:
     """A violation of a consistency invariant."""
 
     what: str
@@ -102,18 +106,18 @@ class Finding:
     @property
     def invariant(self) -> str:
         """The identifier of the violated invariant, from I1 to I8."""
-        return INVARIANTS[self.what]
+        return INVARIANT_BY_VIOLATION[self.what]
 
 
-def check(
+def check_consistency(
     engine: sa.Engine,
-    bodies: Bodies,
-    sealer: Sealer,
+    bodies: BodyStore,
+    sealer: EntrySealer,
     *,
     deep: bool = False,
     queues: Mapping[str, int] | None = None,
     told: Callable[[int], None] = lambda _count: None,
-) -> Iterator[Finding]:
+) -> Iterator[InvariantViolation]:
     """Check the database, bodies, queues and ledger, and yield each invariant violation.
 
     Args:
@@ -127,29 +131,35 @@ def check(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    for name in _FROM_RECORDS:
+    for name in _DATABASE_CHECKS:
         with transaction(engine) as connection:
-            record_ids = contradictions(connection, name)
-        yield from (Finding(what=name, name=str(record_id)) for record_id in record_ids)
-    yield from _packages(engine, bodies, sealer, deep=deep, told=told)
-    yield from _parts(engine, bodies, deep=deep)
-    yield from _ledger(engine)
-    yield from (Finding(what=what, name=str(action_id)) for what, action_id in changed_acts(engine))
-    yield from (Finding(what="readings-changed", name=str(day)) for day in changed_days(engine))
+            record_ids = find_invariant_violations(connection, name)
+        yield from (InvariantViolation(what=name, name=str(record_id)) for record_id in record_ids)
+    yield from _check_packages(engine, bodies, sealer, deep=deep, told=told)
+    yield from _check_attachments(engine, bodies, deep=deep)
+    yield from _check_ledger(engine)
+    yield from (
+        InvariantViolation(what=what, name=str(action_id))
+        for what, action_id in find_tampered_admin_actions(engine)
+    )
+    yield from (
+        InvariantViolation(what="readings-changed", name=str(day))
+        for day in find_tampered_days(engine)
+    )
     for what, count in (queues or {}).items():
         if count:
-            yield Finding(what=what, name=f"{count} notices")
+            yield InvariantViolation(what=what, name=f"{count} notices")
 
 
-def count_parked(settings: Settings) -> Mapping[str, int]:
-    """Return the number of messages in queues that should be empty, for :func:`check`.
+def count_parked_notices(settings: Settings) -> Mapping[str, int]:
+    """Return the number of messages in queues that should be empty, for :func:`check_consistency`.
 
     Raises:
         BusUnavailableError: RabbitMQ cannot be reached.
     """
 
     async def count() -> Mapping[str, int]:
-        async with connected(settings.amqp.url, name="axis audit") as connection:
+        async with open_connection(settings.amqp.url, name="axis audit") as connection:
             channel = await open_channel(connection, confirms=False)
             await declare_topology(channel)
             parked = await channel.queue_declare(PARKED_QUEUE, passive=True)
@@ -162,95 +172,105 @@ def count_parked(settings: Settings) -> Mapping[str, int]:
     return asyncio.run(count())
 
 
-def _packages(
+def _check_packages(
     engine: sa.Engine,
-    bodies: Bodies,
-    sealer: Sealer,
+    bodies: BodyStore,
+    sealer: EntrySealer,
     *,
     deep: bool,
     told: Callable[[int], None],
-) -> Iterator[Finding]:
+) -> Iterator[InvariantViolation]:
     last: UUID | None = None
     while True:
         # One short transaction per chunk: on SQLite a long one would block the relay.
-        findings: list[Finding] = []
+        findings: list[InvariantViolation] = []
         with transaction(engine) as connection:
-            rows = packages_after(connection, last, limit=CHUNK)
+            rows = list_package_summaries(connection, last, limit=BATCH_SIZE)
             for accepted, event, what in (
-                (True, Event.SUBMISSION_ACCEPTANCE, "acceptance-without-evidence"),
-                (False, Event.SUBMISSION_REJECTION, "rejection-without-evidence"),
+                (True, LedgerEvent.SUBMISSION_ACCEPTANCE, "acceptance-without-evidence"),
+                (False, LedgerEvent.SUBMISSION_REJECTION, "rejection-without-evidence"),
             ):
                 wanted = {
                     row.id: sealer.entry_id(event, row.id)
                     for row in rows
                     if row.accepted is accepted
                 }
-                missing = missing_entries(connection, wanted)
-                findings += [Finding(what=what, name=str(record_id)) for record_id in missing]
+                missing = find_missing_ledger_entries(connection, wanted)
+                findings += [
+                    InvariantViolation(what=what, name=str(record_id)) for record_id in missing
+                ]
         if not rows:
             return
         last = rows[-1].id
         yield from findings
         for row in rows:
             if row.accepted and not row.purged:
-                yield from _body(bodies, row.id, row.digest, row.size_bytes, deep=deep)
+                yield from _check_body(bodies, row.id, row.digest, row.size_bytes, deep=deep)
         told(len(rows))
 
 
-def _body(
-    bodies: Bodies, package_id: object, digest: bytes, size_bytes: int, *, deep: bool
-) -> Iterator[Finding]:
+def _check_body(
+    bodies: BodyStore, package_id: object, digest: bytes, size_bytes: int, *, deep: bool
+) -> Iterator[InvariantViolation]:
     try:
         if deep:
             bodies.read(digest)
             return
-        if bodies.size_of(digest) != size_bytes:
-            yield Finding(what="body-corrupt", name=str(package_id))
+        if bodies.get_size(digest) != size_bytes:
+            yield InvariantViolation(what="body-corrupt", name=str(package_id))
     except BodyMissingError:
-        yield Finding(what="body-missing", name=str(package_id))
+        yield InvariantViolation(what="body-missing", name=str(package_id))
     except BodyCorruptError:
-        yield Finding(what="body-corrupt", name=str(package_id))
+        yield InvariantViolation(what="body-corrupt", name=str(package_id))
 
 
-def _parts(engine: sa.Engine, bodies: Bodies, *, deep: bool) -> Iterator[Finding]:
+def _check_attachments(
+    engine: sa.Engine, bodies: BodyStore, *, deep: bool
+) -> Iterator[InvariantViolation]:
     """Check the sizes of detached attachments and, with ``deep``, their digests."""
     last: tuple[UUID, str] | None = None
     while True:
         with transaction(engine) as connection:
-            attachments = package_parts_after(connection, last, limit=CHUNK)
+            attachments = list_unpurged_attachments(connection, last, limit=BATCH_SIZE)
         if not attachments:
             return
         last = (attachments[-1].package_id, attachments[-1].content_id)
         for attachment in attachments:
             name = f"{attachment.package_id} cid:{attachment.content_id}"
             try:
-                size = bodies.check(attachment.digest) if deep else bodies.size_of(attachment.digest)
+                size = (
+                    bodies.check(attachment.digest) if deep else bodies.get_size(attachment.digest)
+                )
                 if size != attachment.size_bytes:
-                    yield Finding(what="part-corrupt", name=name)
+                    yield InvariantViolation(what="part-corrupt", name=name)
             except BodyMissingError:
-                yield Finding(what="part-missing", name=name)
+                yield InvariantViolation(what="part-missing", name=name)
             except BodyCorruptError:
-                yield Finding(what="part-corrupt", name=name)
+                yield InvariantViolation(what="part-corrupt", name=name)
 
 
-def _ledger(engine: sa.Engine) -> Iterator[Finding]:
+def _check_ledger(engine: sa.Engine) -> Iterator[InvariantViolation]:
     with transaction(engine) as connection:
-        log = latest_log(connection)
-        size = head_size(connection, log) or 0 if log is not None else 0
-        checkpoints = checkpoints_of(connection, log) if log is not None else []
+        log = find_latest_log(connection)
+        size = find_log_size(connection, log) or 0 if log is not None else 0
+        checkpoints = list_checkpoints(connection, log) if log is not None else []
     expected = 0
-    for start in range(0, size, CHUNK):
+    for start in range(0, size, BATCH_SIZE):
         with transaction(engine) as connection:
-            entries = list(entries_between(connection, log or 0, start, min(start + CHUNK, size)))
+            entries = list(
+                list_entries_in_range(connection, log or 0, start, min(start + BATCH_SIZE, size))
+            )
         for entry in entries:
             if entry.leaf_index != expected:
-                yield Finding(what="ledger-gap", name=f"{log}/{expected}")
+                yield InvariantViolation(what="ledger-gap", name=f"{log}/{expected}")
                 expected = entry.leaf_index or 0
-            if leaf_hash(entry.leaf) != entry.leaf_hash:
-                yield Finding(what="ledger-hash", name=f"{log}/{entry.leaf_index}")
+            if hash_leaf(entry.leaf) != entry.leaf_hash:
+                yield InvariantViolation(what="ledger-hash", name=f"{log}/{entry.leaf_index}")
             expected += 1
     if expected != size:
-        yield Finding(what="ledger-gap", name=f"{log}/{expected}")
+        yield InvariantViolation(what="ledger-gap", name=f"{log}/{expected}")
     for checkpoint in checkpoints:
         if checkpoint.size > size:
-            yield Finding(what="checkpoint-beyond-ledger", name=f"{log}/{checkpoint.size}")
+            yield InvariantViolation(
+                what="checkpoint-beyond-ledger", name=f"{log}/{checkpoint.size}"
+            )

@@ -18,70 +18,70 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.entry import LoggedEntry
+from axis.ledger.entry import StoredLedgerEntry
 from axis.ledger.note import VerifierKey
-from axis.services.accounts.access_log import Look, record_look
-from axis.services.audit.access import admit_auditor, export_sealer, record
-from axis.services.audit.branch import branch_of
-from axis.services.audit.formats import WRITERS
+from axis.services.accounts.access_log import DocumentAccess, record_access
+from axis.services.audit.access import authorize_auditor, create_export_sealer, record_audit_export
+from axis.services.audit.branch import build_directory_branch
+from axis.services.audit.formats import EXPORT_WRITERS
 from axis.services.audit.manifest import (
-    KIND,
-    Manifest,
-    PartFile,
-    digest_of,
-    export_signer,
+    MANIFEST_KIND,
+    ExportFile,
+    ExportManifest,
+    hash_file,
+    load_export_signer,
     sign_manifest,
 )
-from axis.services.audit.rows import Choice, Row, make_row
-from axis.services.ledger.checkpoints import choose_log, signed_checkpoint
+from axis.services.audit.rows import ExportFilter, ExportRow, build_export_row
+from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_log_year
 from axis.services.ledger.tilefolder import write_durably
 from axis.settings import Settings
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.ledger import entries_in_bulk
-from axis.store.packages import Context, contexts_of
-from axis.structs import ready
+from axis.store.ledger import select_entries_in_bulk
+from axis.store.packages import LedgerEntryContext, find_entry_contexts
+from axis.structs import prepare_struct_type
 
-_CHUNK: Final = 2_000
-_PROGRESS: Final = ".progress.json"
+_BATCH_SIZE: Final = 2_000
+_PROGRESS_FILE: Final = ".progress.json"
 
 
-class _Progress(msgspec.Struct, frozen=True):
+class _ExportProgress(msgspec.Struct, frozen=True):
     identity: str
-    files: list[PartFile]
+    files: list[ExportFile]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Order:
+class _ExportParameters:
     """The parameters of an export."""
 
     log: int
     size: int  #: size of the checkpoint that the export is based on
     root: bytes
-    choice: Choice
-    format: str  #: a key of ``WRITERS``
+    choice: ExportFilter
+    format: str  #: a key of ``EXPORT_WRITERS``
     part_rows: int
 
     @property
     def identity(self) -> str:
         """A hex digest of the parameters, to recognise an interrupted export."""
-        choice = _describe(self.choice)
+        choice = _describe_filter(self.choice)
         fields = [self.log, self.size, self.root.hex(), choice, self.format, self.part_rows]
         return hashlib.sha256(encode_canonical(fields)).hexdigest()
 
 
-class Export(NamedTuple):
+class AuditExport(NamedTuple):
     """The manifest and verifier key of a finished audit export."""
 
-    manifest: Manifest
+    manifest: ExportManifest
     key: VerifierKey  #: verifies the manifest
 
 
-def export_rows(
+def export_audit_rows(
     engine: sa.Engine,
     settings: Settings,
     folder: Path,
-    choice: Choice,
+    choice: ExportFilter,
     *,
     why: str,
     form: str,
@@ -92,7 +92,7 @@ def export_rows(
     branch_at: datetime | None = None,
     as_of: str = "",
     progress: Callable[[int, int], None] = lambda done, size: None,
-) -> Export:
+) -> AuditExport:
     """Export signed ledger entries for the current auditor, and record the export.
 
     Args:
@@ -101,7 +101,7 @@ def export_rows(
         folder: an empty folder, or one with an interrupted run of the same export.
         choice: the rows to export.
         why: the reason, for the ledger.
-        form: a key of ``WRITERS``.
+        form: a key of ``EXPORT_WRITERS``.
         now: the current time.
         log: year of the log; default: the newest.
         part_rows: the maximum number of rows per file.
@@ -121,21 +121,23 @@ def export_rows(
     """
     # 1. Authorise the auditor and log the access before reading anything, and select the rows.
     with transaction(engine) as connection:
-        auditor = admit_auditor(connection, settings.audit, why)
-        year = choose_log(connection, log)
+        auditor = authorize_auditor(connection, settings.audit, why)
+        year = resolve_log_year(connection, log)
         if branch is not None:
-            offices = branch_of(load_directory(connection), branch, branch_at or now, as_of=as_of)
+            offices = build_directory_branch(
+                load_directory(connection), branch, branch_at or now, as_of=as_of
+            )
             choice = replace(choice, branch=offices)
-        checkpoint = signed_checkpoint(connection, year)
-    access = Look(
+        checkpoint = require_latest_checkpoint(connection, year)
+    access = DocumentAccess(
         who=auditor.who,
         action="audit export",
         text=choice.document or "",
-        criteria=sorted(_describe(choice)),
+        criteria=sorted(_describe_filter(choice)),
         why=why,
     )
-    record_look(engine, None, access, now=now)
-    parameters = _Order(
+    record_access(engine, None, access, now=now)
+    parameters = _ExportParameters(
         log=year,
         size=checkpoint.size,
         root=checkpoint.root,
@@ -143,19 +145,19 @@ def export_rows(
         format=form,
         part_rows=part_rows,
     )
-    signer, sealer = export_signer(settings, year), export_sealer(settings)
+    signer, sealer = load_export_signer(settings, year), create_export_sealer(settings)
     # 2. Resume an interrupted run of the same export; complete parts are kept.
     folder.mkdir(parents=True, exist_ok=True)
-    files = _resume(folder, parameters)
+    files = _resume_export(folder, parameters)
     # 3. Write the parts; after a crash, the last, incomplete part is written again.
-    _write_parts(engine, parameters, folder, files, progress)
+    _write_part_files(engine, parameters, folder, files, progress)
     # 4. Write and sign the manifest.
-    manifest = Manifest(
-        kind=KIND,
+    manifest = ExportManifest(
+        kind=MANIFEST_KIND,
         origin=signer.verifier.name.removesuffix("/export"),
         size=parameters.size,
         root=parameters.root.hex(),
-        choice=_describe(parameters.choice),
+        choice=_describe_filter(parameters.choice),
         format=parameters.format,
         rows=sum(file.rows for file in files),
         files=files,
@@ -164,85 +166,90 @@ def export_rows(
     # 5. Record it; repeating the same export does not add a second entry.
     with transaction(engine) as connection:
         facts = {"rows": manifest.rows}
-        record(connection, sealer, auditor, digest=digest, facts=facts, now=now)
+        record_audit_export(connection, sealer, auditor, digest=digest, facts=facts, now=now)
     # Delete this last, so that if recording fails, a retry can reuse the existing part files.
-    (folder / _PROGRESS).unlink(missing_ok=True)
-    return Export(manifest, signer.verifier)
+    (folder / _PROGRESS_FILE).unlink(missing_ok=True)
+    return AuditExport(manifest, signer.verifier)
 
 
-def _write_parts(
+def _write_part_files(
     engine: sa.Engine,
-    parameters: _Order,
+    parameters: _ExportParameters,
     folder: Path,
-    files: list[PartFile],
+    files: list[ExportFile],
     progress: Callable[[int, int], None],
 ) -> None:
     """Write the remaining part files of an export, appending each to ``files`` when done."""
     start = files[-1].until if files else 0
-    source = _selected_rows(engine, parameters, start, progress)
+    source = _iter_matching_rows(engine, parameters, start, progress)
     while start < parameters.size:
         name = f"part-{len(files):05}.{parameters.format}"
-        counter = _CountedRows(islice(source, parameters.part_rows))
-        WRITERS[parameters.format](folder / f".{name}", counter)
+        counter = _RowCounter(islice(source, parameters.part_rows))
+        EXPORT_WRITERS[parameters.format](folder / f".{name}", counter)
         if not counter.count and files:
             (folder / f".{name}").unlink()
             return
         start = counter.last + 1 if counter.count == parameters.part_rows else parameters.size
         (folder / f".{name}").replace(folder / name)
-        digest = digest_of(folder / name)
-        files.append(PartFile(name=name, rows=counter.count, sha256=digest, until=start))
-        state = _Progress(identity=parameters.identity, files=files)
-        write_durably(folder / _PROGRESS, msgspec.json.encode(state))
+        digest = hash_file(folder / name)
+        files.append(ExportFile(name=name, rows=counter.count, sha256=digest, until=start))
+        state = _ExportProgress(identity=parameters.identity, files=files)
+        write_durably(folder / _PROGRESS_FILE, msgspec.json.encode(state))
 
 
-class _CountedRows:
+class _RowCounter:
     """An iterator that counts the rows written to a file."""
 
-    def __init__(self, rows: Iterator[Row]) -> None:
+    def __init__(self, rows: Iterator[ExportRow]) -> None:
         self._rows = rows
         self.count = 0
         self.last = 0
 
-    def __iter__(self) -> Iterator[Row]:
+    def __iter__(self) -> Iterator[ExportRow]:
         for row in self._rows:
             self.count += 1
             self.last = int(row["index"] or 0)
             yield row
 
 
-def _selected_rows(
-    engine: sa.Engine, parameters: _Order, start: int, progress: Callable[[int, int], None]
-) -> Iterator[Row]:
-    for low in range(start, parameters.size, _CHUNK):
-        stop = min(low + _CHUNK, parameters.size)
+def _iter_matching_rows(
+    engine: sa.Engine,
+    parameters: _ExportParameters,
+    start: int,
+    progress: Callable[[int, int], None],
+) -> Iterator[ExportRow]:
+    for low in range(start, parameters.size, _BATCH_SIZE):
+        stop = min(low + _BATCH_SIZE, parameters.size)
         with transaction(engine) as connection:
-            entries = entries_in_bulk(connection, parameters.log, low, stop)
-            contexts = contexts_of(connection, {entry.package_id for entry in entries})
+            entries = select_entries_in_bulk(connection, parameters.log, low, stop)
+            contexts = find_entry_contexts(connection, {entry.package_id for entry in entries})
         for entry in entries:
-            row = make_row(entry, _context(contexts, entry))
-            if parameters.choice.wants(row):
+            row = build_export_row(entry, _get_entry_context(contexts, entry))
+            if parameters.choice.matches(row):
                 yield row
         progress(stop, parameters.size)
 
 
-def _context(contexts: dict[object, Context], entry: LoggedEntry) -> Context:
+def _get_entry_context(
+    contexts: dict[object, LedgerEntryContext], entry: StoredLedgerEntry
+) -> LedgerEntryContext:
     context = contexts.get(entry.delivery_id) or contexts.get(entry.package_id)
-    return context or Context()
+    return context or LedgerEntryContext()
 
 
-def _resume(folder: Path, parameters: _Order) -> list[PartFile]:
-    path = folder / _PROGRESS
+def _resume_export(folder: Path, parameters: _ExportParameters) -> list[ExportFile]:
+    path = folder / _PROGRESS_FILE
     if not path.exists():
         if any(folder.glob("part-*")):
             raise AxisError("audit.other-export", folder=str(folder))
         return []
-    progress = msgspec.json.decode(path.read_bytes(), type=ready(_Progress))
+    progress = msgspec.json.decode(path.read_bytes(), type=prepare_struct_type(_ExportProgress))
     if progress.identity != parameters.identity:
         raise AxisError("audit.other-export", folder=str(folder))
     return progress.files
 
 
-def _describe(choice: Choice) -> dict[str, str]:
+def _describe_filter(choice: ExportFilter) -> dict[str, str]:
     criteria = {
         "offices": ",".join(sorted(choice.offices)),
         "branch": str(choice.branch or ""),

@@ -9,35 +9,38 @@ from typing import Final
 
 from axis.formats import writing
 from axis.ledger.canonical import encode_canonical
-from axis.services.audit.rows import COLUMNS, Row
+from axis.services.audit.rows import EXPORT_COLUMNS, ExportRow
 
-_AT_ONCE: Final = 5_000
-_NUMBERS: Final = frozenset(("log", "index"))
+_BATCH_ROWS: Final = 5_000
+_INTEGER_COLUMNS: Final = frozenset(("log", "index"))
 
 
-def write_csv(path: Path, rows: Iterable[Row]) -> None:
+def write_csv(path: Path, rows: Iterable[ExportRow]) -> None:
     """Write CSV in UTF-8 with a byte order mark, which spreadsheet programs need for Vietnamese."""
     with path.open("w", encoding="utf-8-sig", newline="") as file:
-        cells = ([row[name] for name in COLUMNS] for row in rows)
-        writing.write_csv(file, chain([COLUMNS.values()], cells))
+        cells = ([row[name] for name in EXPORT_COLUMNS] for row in rows)
+        writing.write_csv(file, chain([EXPORT_COLUMNS.values()], cells))
 
 
-def write_jsonl(path: Path, rows: Iterable[Row]) -> None:
+def write_jsonl(path: Path, rows: Iterable[ExportRow]) -> None:
     """Write one canonical JSON object per line, with the column names as keys."""
     with path.open("wb") as file:
         file.writelines(encode_canonical(row) + b"\n" for row in rows)
 
 
-def write_parquet(path: Path, rows: Iterable[Row]) -> None:
+def write_parquet(path: Path, rows: Iterable[ExportRow]) -> None:
     """Write Parquet, with the Vietnamese headings in the metadata of the columns."""
     from arro3.core import Array, DataType, Field, RecordBatch, RecordBatchReader, Schema
     from arro3.io import write_parquet as write
 
-    types = {name: DataType.int64() if name in _NUMBERS else DataType.utf8() for name in COLUMNS}
+    types = {
+        name: DataType.int64() if name in _INTEGER_COLUMNS else DataType.utf8()
+        for name in EXPORT_COLUMNS
+    }
     schema = Schema(
         [
             Field(name, types[name], nullable=True, metadata={"title": heading})
-            for name, heading in COLUMNS.items()
+            for name, heading in EXPORT_COLUMNS.items()
         ]
     )
     failures: list[BaseException] = []
@@ -45,8 +48,10 @@ def write_parquet(path: Path, rows: Iterable[Row]) -> None:
     def batches() -> Iterator[RecordBatch]:
         source = iter(rows)
         try:
-            while batch := list(islice(source, _AT_ONCE)):
-                columns = [Array([row[name] for row in batch], types[name]) for name in COLUMNS]
+            while batch := list(islice(source, _BATCH_ROWS)):
+                columns = [
+                    Array([row[name] for row in batch], types[name]) for name in EXPORT_COLUMNS
+                ]
                 yield RecordBatch.from_arrays(columns, schema=schema)
         except BaseException as error:
             failures.append(error)
@@ -54,23 +59,23 @@ def write_parquet(path: Path, rows: Iterable[Row]) -> None:
 
     reader = RecordBatchReader.from_batches(schema, batches())
     try:
-        write(reader, path, compression="zstd(1)", max_row_group_size=_AT_ONCE)
+        write(reader, path, compression="zstd(1)", max_row_group_size=_BATCH_ROWS)
     except Exception:
         if failures:  # the library wraps exceptions from the row iterator, even KeyboardInterrupt
             raise failures[0] from None
         raise
 
 
-def write_xlsx(path: Path, rows: Iterable[Row]) -> None:
+def write_xlsx(path: Path, rows: Iterable[ExportRow]) -> None:
     """Write an Excel workbook with one sheet."""
-    cells = ([row[name] for name in COLUMNS] for row in rows)
-    with writing.new_workbook(str(path), constant_memory=True) as book:
-        writing.write_sheet(book, "Sổ cái", list(COLUMNS.values()), cells)
+    cells = ([row[name] for name in EXPORT_COLUMNS] for row in rows)
+    with writing.create_workbook(str(path), constant_memory=True) as book:
+        writing.write_sheet(book, "Sổ cái", list(EXPORT_COLUMNS.values()), cells)
 
 
-Writer = Callable[[Path, Iterable[Row]], None]
+ExportWriter = Callable[[Path, Iterable[ExportRow]], None]
 
-WRITERS: Final[Mapping[str, Writer]] = {
+EXPORT_WRITERS: Final[Mapping[str, ExportWriter]] = {
     "csv": write_csv,
     "jsonl": write_jsonl,
     "parquet": write_parquet,

@@ -11,19 +11,19 @@ import msgspec
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.note import Note, NoteSigner, VerifierKey, parse_note, verify_note
+from axis.ledger.note import NoteSigner, SignedNote, VerifierKey, parse_note, verify_note
 from axis.services.installation.key_files import read_signer
-from axis.services.ledger.signing import origin_of, signer_named
+from axis.services.ledger.signing import get_log_origin, load_named_signer
 from axis.services.ledger.tilefolder import write_durably
 from axis.settings import Settings
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 
-KIND: Final = "axis-export/v1"
-_MANIFEST: Final = "manifest.json"
-_NOTE: Final = "manifest.note"
+MANIFEST_KIND: Final = "axis-export/v1"
+_MANIFEST_FILE: Final = "manifest.json"
+_NOTE_FILE: Final = "manifest.note"
 
 
-class PartFile(msgspec.Struct, frozen=True):
+class ExportFile(msgspec.Struct, frozen=True):
     """The name, row count and digest of one file of an audit export."""
 
     name: str
@@ -32,7 +32,7 @@ class PartFile(msgspec.Struct, frozen=True):
     until: int  #: log index after the last processed entry
 
 
-class Manifest(msgspec.Struct, frozen=True):
+class ExportManifest(msgspec.Struct, frozen=True):
     """The manifest of an audit export, listing its checkpoint, filter and files."""
 
     kind: str
@@ -42,32 +42,34 @@ class Manifest(msgspec.Struct, frozen=True):
     choice: dict[str, str]
     format: str
     rows: int
-    files: list[PartFile]
+    files: list[ExportFile]
 
 
-def export_signer(settings: Settings, log: int) -> NoteSigner:
+def load_export_signer(settings: Settings, log: int) -> NoteSigner:
     """Return the signer of export manifests, using the export key or else the notary's.
 
     Raises:
         AxisError: the key cannot be used.
     """
-    name = f"{origin_of(settings, log)}/export"
+    name = f"{get_log_origin(settings, log)}/export"
     if settings.audit.key:
         return read_signer(settings.path(settings.audit.key), name)
-    return signer_named(settings, name)
+    return load_named_signer(settings, name)
 
 
-def sign_manifest(folder: Path, manifest: Manifest, signer: NoteSigner) -> bytes:
+def sign_manifest(folder: Path, manifest: ExportManifest, signer: NoteSigner) -> bytes:
     """Write an export manifest and its signed note, and return the manifest's SHA-256."""
     content = encode_canonical(manifest)
-    write_durably(folder / _MANIFEST, content)
+    write_durably(folder / _MANIFEST_FILE, content)
     digest = hashlib.sha256(content).digest()
-    text = _said(digest)
-    write_durably(folder / _NOTE, str(Note(text=text, signatures=(signer.sign(text),))).encode())
+    text = _format_note_text(digest)
+    write_durably(
+        folder / _NOTE_FILE, str(SignedNote(text=text, signatures=(signer.sign(text),))).encode()
+    )
     return digest
 
 
-def verify_export(folder: Path, key: VerifierKey) -> Manifest:
+def verify_export(folder: Path, key: VerifierKey) -> ExportManifest:
     """Check an export's manifest and every file in it.
 
     Raises:
@@ -75,26 +77,26 @@ def verify_export(folder: Path, key: VerifierKey) -> Manifest:
         AxisError: ``audit.export-damaged``: a file is missing or was modified.
     """
     try:
-        content = read_file(folder / _MANIFEST)
-        note = parse_note(read_file(folder / _NOTE))
+        content = read_file(folder / _MANIFEST_FILE)
+        note = parse_note(read_file(folder / _NOTE_FILE))
     except OSError as error:
         raise AxisError("audit.export-damaged", path=str(error.filename)) from error
     verify_note(note, [key])
-    if note.text != _said(hashlib.sha256(content).digest()):
-        raise AxisError("audit.export-damaged", path=str(folder / _MANIFEST))
-    manifest = msgspec.json.decode(content, type=ready(Manifest))
+    if note.text != _format_note_text(hashlib.sha256(content).digest()):
+        raise AxisError("audit.export-damaged", path=str(folder / _MANIFEST_FILE))
+    manifest = msgspec.json.decode(content, type=prepare_struct_type(ExportManifest))
     for file in manifest.files:
         path = folder / file.name
-        if not path.is_file() or digest_of(path) != file.sha256:
+        if not path.is_file() or hash_file(path) != file.sha256:
             raise AxisError("audit.export-damaged", path=str(path))
     return manifest
 
 
-def digest_of(path: Path) -> str:
+def hash_file(path: Path) -> str:
     """Return the SHA-256 of a file in hex digits."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
-def _said(digest: bytes) -> str:
-    return f"{KIND}\n{digest.hex()}\n"
+def _format_note_text(digest: bytes) -> str:
+    return f"{MANIFEST_KIND}\n{digest.hex()}\n"

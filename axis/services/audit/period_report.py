@@ -10,18 +10,22 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import Lang
-from axis.services.audit.access import admit_auditor, export_sealer, record
-from axis.services.audit.report import write_report
-from axis.services.audit.report_pdf import write_pdf
-from axis.services.audit.report_xlsx import write_xlsx
-from axis.services.ledger.checkpoints import choose_log
+from axis.services.audit.access import authorize_auditor, create_export_sealer, record_audit_export
+from axis.services.audit.report import render_html_report
+from axis.services.audit.report_pdf import render_pdf_report
+from axis.services.audit.report_xlsx import render_xlsx_report
+from axis.services.ledger.checkpoints import resolve_log_year
 from axis.settings import Settings
-from axis.store.audit_statistics import figures, midnight
-from axis.store.checkpoints import last_checkpoint, last_cosigned, last_timestamp
+from axis.store.audit_statistics import get_local_midnight, select_audit_statistics
+from axis.store.checkpoints import (
+    find_last_checkpoint,
+    find_last_cosigned_checkpoint,
+    find_last_timestamp,
+)
 from axis.store.engine import transaction
 
 #: The labels of the ledger statistics, in the order of their values.
-_LEDGER: Final[Mapping[Lang, Sequence[str]]] = {
+_LEDGER_LABELS: Final[Mapping[Lang, Sequence[str]]] = {
     "vi": (
         "Năm",
         "Số mục đã ký",
@@ -33,7 +37,7 @@ _LEDGER: Final[Mapping[Lang, Sequence[str]]] = {
 }
 
 
-def make_report(
+def create_audit_report(
     engine: sa.Engine,
     settings: Settings,
     *,
@@ -56,13 +60,18 @@ def make_report(
         AxisError: the key for ledger entries cannot be used.
     """
     with transaction(engine) as connection:
-        auditor, sealer = admit_auditor(connection, settings.audit, why), export_sealer(settings)
-        year = choose_log(connection, log)
-        counts = figures(connection, midnight(begin), midnight(end + timedelta(days=1)), now)
-        signed = last_checkpoint(connection, year)
-        cosigned = last_cosigned(connection, year, at_least=1)
-        stamped = last_timestamp(connection, year, only_tokens=True)
-    names = _LEDGER[lang]
+        auditor, sealer = (
+            authorize_auditor(connection, settings.audit, why),
+            create_export_sealer(settings),
+        )
+        year = resolve_log_year(connection, log)
+        counts = select_audit_statistics(
+            connection, get_local_midnight(begin), get_local_midnight(end + timedelta(days=1)), now
+        )
+        signed = find_last_checkpoint(connection, year)
+        cosigned = find_last_cosigned_checkpoint(connection, year, at_least=1)
+        stamped = find_last_timestamp(connection, year, only_tokens=True)
+    names = _LEDGER_LABELS[lang]
     values = (
         year,
         signed.size if signed else 0,
@@ -72,12 +81,16 @@ def make_report(
     )
     ledger = dict(zip(names, values, strict=True))
     if form == "html":
-        content = write_report(counts, begin=begin, end=end, ledger=ledger, lang=lang).encode()
+        content = render_html_report(
+            counts, begin=begin, end=end, ledger=ledger, lang=lang
+        ).encode()
     else:
-        write = write_pdf if form == "pdf" else write_xlsx
+        write = render_pdf_report if form == "pdf" else render_xlsx_report
         content = write(counts, begin=begin, end=end, ledger=ledger, made_at=now, lang=lang)
     # Recorded before it is handed out, so that the ledger has an entry for every report.
     digest = hashlib.sha256(content).digest()
     with transaction(engine) as connection:
-        record(connection, sealer, auditor, digest=digest, facts={"form": form}, now=now)
+        record_audit_export(
+            connection, sealer, auditor, digest=digest, facts={"form": form}, now=now
+        )
     return content

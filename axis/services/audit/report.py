@@ -7,12 +7,12 @@ from datetime import date
 from html import escape
 from typing import Final, NamedTuple
 
-from axis.delivery.causes import CAUSES
-from axis.delivery.states import State
-from axis.errors import Fault, Lang, Refusal
-from axis.services.search.trace.summary import STATES
-from axis.store.audit_statistics import Figures
-from axis.trust.values import Weakness
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.states import DeliveryState
+from axis.errors import FaultCategory, Lang, Refusal
+from axis.services.search.trace.summary import DELIVERY_STATE_LABELS
+from axis.store.audit_statistics import AuditStatistics
+from axis.trust.values import SignatureWeakness
 
 _STYLE: Final = """
 body{font:16px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem;color:#222}
@@ -21,11 +21,11 @@ border-bottom:1px solid #ddd}td:last-child{text-align:right;font-variant-numeric
 code{overflow-wrap:anywhere}h1{font-size:1.5rem}h2{font-size:1.15rem;margin-top:2rem}
 svg{width:100%;height:auto}@media print{body{margin:0;max-width:none}}
 """
-_BAR: Final = 18  #: width of a day in the plot
-_HEIGHT: Final = 160
+_BAR_WIDTH: Final = 18  #: width of a day in the plot
+_CHART_HEIGHT: Final = 160
 
 
-class Section(NamedTuple):
+class AuditReportSection(NamedTuple):
     """A section of the audit report, independent of the file format."""
 
     title: str
@@ -34,21 +34,21 @@ class Section(NamedTuple):
     days: Mapping[date, tuple[int, int]] = {}
 
 
-def heading(lang: Lang = "vi") -> str:
+def get_report_heading(lang: Lang = "vi") -> str:
     """Return the heading of the audit report."""
     if lang == "vi":
         return "Báo cáo kiểm toán trục liên thông văn bản"
     return "Audit report of the document interconnection axis"
 
 
-def period(begin: date, end: date, lang: Lang = "vi") -> str:
+def format_report_period(begin: date, end: date, lang: Lang = "vi") -> str:
     """Return the line of the audit report that states its period."""
     if lang == "vi":
         return f"Từ {begin:%d/%m/%Y} đến {end:%d/%m/%Y} (giờ Việt Nam)."
     return f"From {begin:%d/%m/%Y} to {end:%d/%m/%Y} (time of Vietnam)."
 
 
-def legend(days: Mapping[date, tuple[int, int]], lang: Lang = "vi") -> str:
+def format_chart_legend(days: Mapping[date, tuple[int, int]], lang: Lang = "vi") -> str:
     """Return the legend of the chart of packages per day."""
     peak = max(sum(pair) for pair in days.values())
     if lang == "vi":
@@ -56,14 +56,14 @@ def legend(days: Mapping[date, tuple[int, int]], lang: Lang = "vi") -> str:
     return f"Packages each day: accepted (blue), refused (red); at most {peak}"
 
 
-def none(lang: Lang) -> str:
+def get_empty_section_text(lang: Lang) -> str:
     """Return the placeholder text for an empty report section."""
     return "Không có." if lang == "vi" else "None."
 
 
-def sections(
-    statistics: Figures, ledger: Mapping[str, str | int | None], lang: Lang = "vi"
-) -> list[Section]:
+def build_report_sections(
+    statistics: AuditStatistics, ledger: Mapping[str, str | int | None], lang: Lang = "vi"
+) -> list[AuditReportSection]:
     """Return the sections of the report, in the reader's language."""
 
     def say(vi: str, en: str) -> str:
@@ -80,53 +80,64 @@ def sections(
         (say("Quá hạn", "Late"), statistics.due_missed),
     ]
     return [
-        Section(say("Sổ cái", "Ledger"), list(ledger.items())),
-        Section(say("Gói tin", "Packages"), packages, statistics.days),
-        Section(say("Lý do từ chối", "Why packages were refused"), _refusals(statistics, lang)),
-        Section(say("Thời hạn xử lý", "Deadlines"), due),
-        Section(
-            say("Lượt gửi theo trạng thái", "Deliveries by state"),
-            [(_state(name, lang), count) for name, count in statistics.deliveries.items()],
+        AuditReportSection(say("Sổ cái", "Ledger"), list(ledger.items())),
+        AuditReportSection(say("Gói tin", "Packages"), packages, statistics.days),
+        AuditReportSection(
+            say("Lý do từ chối", "Why packages were refused"), _build_refusal_rows(statistics, lang)
         ),
-        Section(
+        AuditReportSection(say("Thời hạn xử lý", "Deadlines"), due),
+        AuditReportSection(
+            say("Lượt gửi theo trạng thái", "Deliveries by state"),
+            [
+                (_get_state_label(name, lang), count)
+                for name, count in statistics.deliveries.items()
+            ],
+        ),
+        AuditReportSection(
             say("Lượt gửi bị giữ, theo lý do", "Deliveries that were stopped, by cause"),
             [
-                (CAUSES[name].of(lang) if name in CAUSES else name, count)
+                (DELIVERY_CAUSES[name].get_text(lang) if name in DELIVERY_CAUSES else name, count)
                 for name, count in statistics.held.items()
             ],
         ),
-        Section(
+        AuditReportSection(
             say("Chữ ký yếu được chấp nhận theo ngoại lệ", "Weak signatures accepted by exception"),
-            [(_WEAK.get(name, (name, name))[lang == "en"], n) for name, n in statistics.weak.items()],
+            [
+                (_WEAKNESS_LABELS.get(name, (name, name))[lang == "en"], n)
+                for name, n in statistics.weak.items()
+            ],
         ),
     ]
 
 
 #: The labels of the weaknesses of accepted signatures.
-_WEAK: Final[Mapping[str, tuple[str, str]]] = {
-    Weakness.SHA1: ("chữ ký dùng SHA-1", "signed with SHA-1"),
-    Weakness.UNSIGNED: ("không ký", "not signed"),
-    Weakness.AUTHORITY: ("chứng thư số thế hệ thứ nhất (G1)", "first-generation (G1) certificate"),
+_WEAKNESS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
+    SignatureWeakness.SHA1: ("chữ ký dùng SHA-1", "signed with SHA-1"),
+    SignatureWeakness.UNSIGNED: ("không ký", "not signed"),
+    SignatureWeakness.AUTHORITY: (
+        "chứng thư số thế hệ thứ nhất (G1)",
+        "first-generation (G1) certificate",
+    ),
 }
 
 
-def _refusals(statistics: Figures, lang: Lang) -> list[tuple[str, object]]:
+def _build_refusal_rows(statistics: AuditStatistics, lang: Lang) -> list[tuple[str, object]]:
     """Return the count of each refusal reason, labelled with its title and error code."""
     rows: list[tuple[str, object]] = []
     for code, count in statistics.refusals.items():
-        title = Refusal(code=code, fault=Fault.INPUT).title(lang)
+        title = Refusal(code=code, fault=FaultCategory.INPUT).title(lang)
         rows.append((code if title == code else f"{title} ({code})", count))
     return rows
 
 
-def _state(name: str, lang: Lang) -> str:
-    if name not in list(State):
+def _get_state_label(name: str, lang: Lang) -> str:
+    if name not in list(DeliveryState):
         return name
-    return STATES[State(name)][lang == "vi"]
+    return DELIVERY_STATE_LABELS[DeliveryState(name)][lang == "vi"]
 
 
-def write_report(
-    statistics: Figures,
+def render_html_report(
+    statistics: AuditStatistics,
     *,
     begin: date,
     end: date,
@@ -136,18 +147,21 @@ def write_report(
     """Render the audit report as HTML for the days from ``begin`` to ``end`` inclusive."""
     parts = [
         f"<!doctype html><html lang='{lang}'><head><meta charset='utf-8'>",
-        f"<title>{heading(lang)} {begin} – {end}</title><style>{_STYLE}</style></head><body>",
-        f"<h1>{heading(lang)}</h1>",
-        f"<p>{period(begin, end, lang)}</p>",
+        (
+            f"<title>{get_report_heading(lang)} {begin} – "
+            f"{end}</title><style>{_STYLE}</style></head><body>"
+        ),
+        f"<h1>{get_report_heading(lang)}</h1>",
+        f"<p>{format_report_period(begin, end, lang)}</p>",
     ]
-    for section in sections(statistics, ledger, lang):
-        table = _table(section.rows) or f"<p>{none(lang)}</p>"
-        parts += [f"<h2>{section.title}</h2>", table, _plot(section.days, lang)]
+    for section in build_report_sections(statistics, ledger, lang):
+        table = _render_table(section.rows) or f"<p>{get_empty_section_text(lang)}</p>"
+        parts += [f"<h2>{section.title}</h2>", table, _render_chart(section.days, lang)]
     parts.append("</body></html>")
     return "\n".join(part for part in parts if part)
 
 
-def _table(rows: Iterable[tuple[str, object]]) -> str:
+def _render_table(rows: Iterable[tuple[str, object]]) -> str:
     cells = [
         f"<tr><td>{escape(name)}</td><td><code>{escape(str(value))}</code></td></tr>"
         for name, value in rows
@@ -156,25 +170,26 @@ def _table(rows: Iterable[tuple[str, object]]) -> str:
     return f"<table>{''.join(cells)}</table>" if cells else ""
 
 
-def _plot(days: Mapping[date, tuple[int, int]], lang: Lang) -> str:
+def _render_chart(days: Mapping[date, tuple[int, int]], lang: Lang) -> str:
     """Draw accepted and refused packages of each day as stacked bars."""
     if not days:
         return ""
     peak = max(sum(pair) for pair in days.values()) or 1
     bars = []
     for index, (day, (accepted, refused)) in enumerate(days.items()):
-        x = index * _BAR
-        good, bad = accepted * _HEIGHT / peak, refused * _HEIGHT / peak
+        x = index * _BAR_WIDTH
+        good, bad = accepted * _CHART_HEIGHT / peak, refused * _CHART_HEIGHT / peak
         title = f"<title>{day:%d/%m/%Y}: {accepted} / {refused}</title>"
         bars.append(
-            f"<g>{title}<rect x='{x}' y='{_HEIGHT - good:.1f}' width='{_BAR - 3}'"
-            f" height='{good:.1f}' fill='#2a6f97'/><rect x='{x}' y='{_HEIGHT - good - bad:.1f}'"
-            f" width='{_BAR - 3}' height='{bad:.1f}' fill='#c1121f'/></g>"
+            f"<g>{title}<rect x='{x}' y='{_CHART_HEIGHT - good:.1f}' width='{_BAR_WIDTH - 3}'"
+            f" height='{good:.1f}' fill='#2a6f97'/><rect x='{x}' "
+            f"y='{_CHART_HEIGHT - good - bad:.1f}'"
+            f" width='{_BAR_WIDTH - 3}' height='{bad:.1f}' fill='#c1121f'/></g>"
         )
-    width = len(days) * _BAR
-    caption = legend(days, lang)
+    width = len(days) * _BAR_WIDTH
+    caption = format_chart_legend(days, lang)
     return (
-        f"<figure><svg viewBox='0 0 {max(width, 300)} {_HEIGHT}' role='img'"
+        f"<figure><svg viewBox='0 0 {max(width, 300)} {_CHART_HEIGHT}' role='img'"
         f" aria-label='{caption}'>{''.join(bars)}</svg><figcaption>{caption}</figcaption>"
         "</figure>"
     )

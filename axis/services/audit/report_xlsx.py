@@ -7,13 +7,17 @@ from collections.abc import Mapping
 from datetime import date, datetime
 
 from axis.errors import Lang
-from axis.formats.writing import add_columns_chart, new_workbook, write_sheet
-from axis.services.audit.report import heading, period, sections
-from axis.store.audit_statistics import Figures
+from axis.formats.writing import add_columns_chart, create_workbook, write_sheet
+from axis.services.audit.report import (
+    build_report_sections,
+    format_report_period,
+    get_report_heading,
+)
+from axis.store.audit_statistics import AuditStatistics
 
 
-def write_xlsx(
-    statistics: Figures,
+def render_xlsx_report(
+    statistics: AuditStatistics,
     *,
     begin: date,
     end: date,
@@ -25,19 +29,21 @@ def write_xlsx(
     vi = lang == "vi"
     rows = [
         (section.title, name, value)
-        for section in sections(statistics, ledger, lang)
+        for section in build_report_sections(statistics, ledger, lang)
         for name, value in section.rows
         if value is not None
     ]
     file = io.BytesIO()
-    with new_workbook(file) as book:
-        book.set_properties({"title": heading(lang), "created": made_at.replace(tzinfo=None)})
+    with create_workbook(file) as book:
+        book.set_properties(
+            {"title": get_report_heading(lang), "created": made_at.replace(tzinfo=None)}
+        )
         write_sheet(
             book,
             "Số liệu" if vi else "Figures",
             ["Phần", "Nội dung", "Giá trị"] if vi else ["Section", "Subject", "Value"],
             rows,
-            above=(heading(lang), period(begin, end, lang)),
+            above=(get_report_heading(lang), format_report_period(begin, end, lang)),
         )
         name = "Từng ngày" if vi else "Days"
         days = write_sheet(

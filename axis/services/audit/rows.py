@@ -9,13 +9,13 @@ from typing import Final
 
 import msgspec
 
-from axis.directory.values import VIETNAM
-from axis.ledger.entry import LoggedEntry, parse_leaf
-from axis.services.audit.branch import Branch
-from axis.store.packages import Context
+from axis.directory.values import VIETNAM_TIMEZONE
+from axis.ledger.entry import StoredLedgerEntry, parse_leaf
+from axis.services.audit.branch import DirectoryBranch
+from axis.store.packages import LedgerEntryContext
 
 #: The columns of every export, with their headings.
-COLUMNS: Final[Mapping[str, str]] = {
+EXPORT_COLUMNS: Final[Mapping[str, str]] = {
     "log": "Sổ cái (năm)",
     "index": "Số thứ tự",
     "time": "Thời điểm (UTC)",
@@ -38,16 +38,16 @@ COLUMNS: Final[Mapping[str, str]] = {
     "proof": "Tham chiếu chứng minh",
 }
 
-Row = dict[str, str | int | None]
+ExportRow = dict[str, str | int | None]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Choice:
+class ExportFilter:
     """The filter of an audit export, in which unset fields match every row."""
 
     #: matches the sender, the addressee or the receiving office
     offices: frozenset[str] = frozenset()
-    branch: Branch | None = None  #: matches like ``offices``; either match is enough
+    branch: DirectoryBranch | None = None  #: matches like ``offices``; either match is enough
     begin: date | None = None  #: first day, in Vietnam's time
     end: date | None = None  #: last day, in Vietnam's time
     document: str | None = None  #: DocumentId or number/notation
@@ -55,12 +55,12 @@ class Choice:
     event: str | None = None  #: last word of the event's URI
     state: str | None = None
 
-    def wants(self, row: Row) -> bool:
+    def matches(self, row: ExportRow) -> bool:
         """Return whether a row matches the filter."""
         at = datetime.fromisoformat(str(row["time"]))
-        day = at.astimezone(VIETNAM).date()
+        day = at.astimezone(VIETNAM_TIMEZONE).date()
         return (
-            self._wants_offices(_offices(row), at)
+            self._matches_offices(_get_row_offices(row), at)
             and (self.begin is None or day >= self.begin)
             and (self.end is None or day <= self.end)
             and (self.document is None or self.document in (row["document_id"], row["sign"]))
@@ -69,15 +69,17 @@ class Choice:
             and (self.state is None or self.state == row["state"])
         )
 
-    def _wants_offices(self, offices: set[str], at: datetime) -> bool:
+    def _matches_offices(self, offices: set[str], at: datetime) -> bool:
         if not self.offices and self.branch is None:
             return True
         if not self.offices.isdisjoint(offices):
             return True
-        return self.branch is not None and any(self.branch.has(office, at) for office in offices)
+        return self.branch is not None and any(
+            self.branch.has_office(office, at) for office in offices
+        )
 
 
-def make_row(entry: LoggedEntry, context: Context) -> Row:
+def build_export_row(entry: StoredLedgerEntry, context: LedgerEntryContext) -> ExportRow:
     """Build the export row of a ledger entry that has been assigned a log index.
 
     Raises:
@@ -97,9 +99,9 @@ def make_row(entry: LoggedEntry, context: Context) -> Row:
         "recipient": opened.get("to") or context.address,
         "served": opened.get("served") or context.office_id,
         "state": context.state,
-        "status": _set(leaf.status),
-        "reason": _set(leaf.reason),
-        "weak": _set(leaf.weak),
+        "status": _unset_to_none(leaf.status),
+        "reason": _unset_to_none(leaf.reason),
+        "weak": _unset_to_none(leaf.weak),
         "package_id": str(entry.package_id),
         "delivery_id": str(entry.delivery_id) if entry.delivery_id else None,
         "body": opened.get("body"),
@@ -109,9 +111,9 @@ def make_row(entry: LoggedEntry, context: Context) -> Row:
     }
 
 
-def _offices(row: Row) -> set[str]:
+def _get_row_offices(row: ExportRow) -> set[str]:
     return {str(row[name]) for name in ("sender", "recipient", "served") if row[name] is not None}
 
 
-def _set(value: str | msgspec.UnsetType) -> str | None:
+def _unset_to_none(value: str | msgspec.UnsetType) -> str | None:
     return None if isinstance(value, msgspec.UnsetType) else value

@@ -25,14 +25,14 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from axis.errors import AxisError, Refusal
-from axis.services.installation.http import refusals_closed
+from axis.services.installation.http import close_on_http_error
 from axis.trust.material import read_crl
 
-SIZE_BYTES: Final = 64 * 1024 * 1024  #: the maximum size of a CRL
+MAX_CRL_BYTES: Final = 64 * 1024 * 1024  #: the maximum size of a CRL
 TIMEOUT_S: Final = 30.0
 _MAX_REDIRECTS: Final = 5
-_REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
-_TOTAL_TIMEOUTS: Final = 10  #: a whole response may take this many times the read timeout
+_REDIRECT_STATUSES: Final = frozenset({301, 302, 303, 307, 308})
+_TOTAL_TIMEOUT_FACTOR: Final = 10  #: a whole response may take this many times the read timeout
 
 
 class DownloadFailedError(Exception):
@@ -44,7 +44,7 @@ class HostUnreachableError(DownloadFailedError):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Fetched:
+class CrlDownloadResult:
     """The result of downloading one certificate revocation list."""
 
     url: str
@@ -53,7 +53,9 @@ class Fetched:
     refusal: Refusal | None = None
 
 
-def fetch_lists(urls: Iterable[str], folder: Path, *, now: datetime) -> Iterator[Fetched]:
+def download_crls(
+    urls: Iterable[str], folder: Path, *, now: datetime
+) -> Iterator[CrlDownloadResult]:
     """Download each CRL into a folder, keeping the current file if a download fails."""
     folder.mkdir(parents=True, exist_ok=True)
     configured = tuple(urls)
@@ -61,16 +63,16 @@ def fetch_lists(urls: Iterable[str], folder: Path, *, now: datetime) -> Iterator
     for url in configured:
         try:
             crl = download_crl(url, hosts, now=now)
-            is_saved = _save_crl(url, crl, folder / name_crl_file(url))
+            is_saved = _save_crl(url, crl, folder / get_crl_filename(url))
         except AxisError as error:
-            yield Fetched(url=url, outcome="failed", refusal=error.refusal)
+            yield CrlDownloadResult(url=url, outcome="failed", refusal=error.refusal)
             continue
         outcome: Literal["taken", "unchanged"] = "taken" if is_saved else "unchanged"
-        yield Fetched(url=url, outcome=outcome, next_update=crl.next_update_utc)
+        yield CrlDownloadResult(url=url, outcome=outcome, next_update=crl.next_update_utc)
 
 
-def name_crl_file(url: str) -> str:
-    """Return the file name under which :func:`fetch_lists` saves the CRL of a URL."""
+def get_crl_filename(url: str) -> str:
+    """Return the file name under which :func:`download_crls` saves the CRL of a URL."""
     return f"{hashlib.sha256(url.encode()).hexdigest()[:16]}.crl"
 
 
@@ -83,18 +85,18 @@ def download_crl(
         AxisError: ``certificate.list-not-fetched``: the download failed or is not a current CRL.
     """
     try:
-        data = download(url, hosts, max_bytes=SIZE_BYTES, timeout_s=TIMEOUT_S)
+        data = download_url(url, hosts, max_bytes=MAX_CRL_BYTES, timeout_s=TIMEOUT_S)
         crl = read_crl(data, source=url)
     except DownloadFailedError as error:
-        raise reject_crl(url, str(error)) from error
+        raise build_crl_error(url, str(error)) from error
     except AxisError as error:
-        raise reject_crl(url, "the response is not a complete CRL") from error
+        raise build_crl_error(url, "the response is not a complete CRL") from error
     if crl.next_update_utc is None or crl.next_update_utc < now:
-        raise reject_crl(url, "it is out of date")
+        raise build_crl_error(url, "it is out of date")
     return crl
 
 
-def check_replacement(
+def check_crl_replacement(
     url: str, new: x509.CertificateRevocationList, old: x509.CertificateRevocationList
 ) -> None:
     """Check that a downloaded CRL may replace the current CRL.
@@ -103,12 +105,12 @@ def check_replacement(
         AxisError: ``certificate.list-not-fetched``: it has another issuer, or is older.
     """
     if new.issuer != old.issuer:
-        raise reject_crl(url, "it is another authority's")
+        raise build_crl_error(url, "it is another authority's")
     if new.last_update_utc < old.last_update_utc:
-        raise reject_crl(url, "it is older than the one at hand")
+        raise build_crl_error(url, "it is older than the one at hand")
 
 
-def reject_crl(url: str, reason: str) -> AxisError:
+def build_crl_error(url: str, reason: str) -> AxisError:
     """Build the error for a CRL that could not be downloaded or stored."""
     return AxisError("certificate.list-not-fetched", url=url, reason=reason)
 
@@ -122,13 +124,13 @@ def _save_crl(url: str, crl: x509.CertificateRevocationList, target: Path) -> bo
         if old is not None:
             if old == crl:
                 return False
-            check_replacement(url, crl, old)
+            check_crl_replacement(url, crl, old)
         # Atomic: readers see either the old list or the new one.
         temporary = target.with_suffix(".part")
         temporary.write_bytes(crl.public_bytes(Encoding.DER))
         temporary.replace(target)
     except (OSError, ValueError) as error:
-        raise reject_crl(url, f"it cannot be saved: {error}") from error
+        raise build_crl_error(url, f"it cannot be saved: {error}") from error
     return True
 
 
@@ -141,7 +143,7 @@ def collect_hosts(urls: Iterable[str]) -> frozenset[str]:
     return frozenset(hosts - {""})
 
 
-def download(
+def download_url(
     url: str,
     hosts: Collection[str],
     *,
@@ -161,7 +163,7 @@ def download(
     Raises:
         DownloadFailedError: there is no successful response within the limits.
     """
-    opener = urllib.request.build_opener(NoRedirects)
+    opener = urllib.request.build_opener(NoRedirectHandler)
     headers, body = ({"Content-Type": post[0]}, post[1]) if post else ({}, None)
     if not url.startswith(("http://", "https://")):
         raise DownloadFailedError("only http and https are allowed")
@@ -169,8 +171,8 @@ def download(
         for _ in range(_MAX_REDIRECTS + 1):
             request = urllib.request.Request(url, body, headers)  # noqa: S310  the scheme was checked
             try:
-                with refusals_closed(), opener.open(request, timeout=timeout_s) as response:
-                    return _read_body(response, max_bytes, timeout_s * _TOTAL_TIMEOUTS)
+                with close_on_http_error(), opener.open(request, timeout=timeout_s) as response:
+                    return _read_body(response, max_bytes, timeout_s * _TOTAL_TIMEOUT_FACTOR)
             except urllib.error.HTTPError as error:
                 url = _follow_redirect(url, error, hosts)
     except (OSError, ValueError, http.client.HTTPException) as error:
@@ -181,7 +183,7 @@ def download(
 def _follow_redirect(url: str, response: urllib.error.HTTPError, hosts: Collection[str]) -> str:
     """Return the target of a redirect; raise DownloadFailedError for any other response."""
     location = response.headers.get("Location")
-    if response.code not in _REDIRECTS or not location:
+    if response.code not in _REDIRECT_STATUSES or not location:
         raise DownloadFailedError(f"HTTP {response.code} from {url}")
     target = urljoin(url, location)
     parts = urlsplit(target)
@@ -205,7 +207,7 @@ def _read_body(response: http.client.HTTPResponse, max_bytes: int, total_s: floa
     return bytes(data)
 
 
-class NoRedirects(urllib.request.HTTPRedirectHandler):
+class NoRedirectHandler(urllib.request.HTTPRedirectHandler):
     """A redirect handler that raises an error, so that the caller can check the target."""
 
     def redirect_request(

@@ -14,19 +14,19 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.directory.column_names import OFFICE_COLUMNS
-from axis.errors import AxisError, Fault
-from axis.formats.problems import Problems, TableRefusedError
-from axis.formats.reading import load_list, read_table
-from axis.formats.spelling import fold
+from axis.errors import AxisError, FaultCategory
+from axis.formats.problems import TableErrorCollector, TableRefusedError
+from axis.formats.reading import read_table, read_table_file
+from axis.formats.spelling import fold_diacritics
 from axis.services.certificates.registry import register_certificate
-from axis.services.offices.queries import current_directory
-from axis.trust.certificates import Certificate, read_each
+from axis.services.offices.queries import load_current_directory
+from axis.trust.certificates import Certificate, parse_leaf_certificates
 
 #: Extensions of certificate files. A folder may contain other files, such as keys.
-_CERTIFICATES: Final = frozenset(
+_CERTIFICATE_SUFFIXES: Final = frozenset(
     {".pem", ".crt", ".cer", ".der", ".p7b", ".p7c", ".spc", ".p12", ".pfx"}
 )
-_LISTS: Final = frozenset({".csv", ".tsv", ".txt", ".xlsx", ".xls", ".ods"})
+_LIST_SUFFIXES: Final = frozenset({".csv", ".tsv", ".txt", ".xlsx", ".xls", ".ods"})
 _COLUMNS: Final = {
     "file": "tệp; tên tệp; tệp chứng thư; tệp chứng thư số; chứng thư; chứng thư số; certificate",
     "office": f"{OFFICE_COLUMNS['code']}; code",
@@ -34,7 +34,7 @@ _COLUMNS: Final = {
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class FoundCertificate:
+class CertificateCandidate:
     """A certificate or read error from a file, with the office that it is meant for."""
 
     file: str
@@ -43,10 +43,10 @@ class FoundCertificate:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RegisteredFile:
+class CertificateImportResult:
     """The outcome of registering one certificate from a file."""
 
-    found: FoundCertificate
+    found: CertificateCandidate
     is_new: bool = False  #: it was not registered before
     is_bound: bool = False  #: it was newly bound to the office
     error: AxisError | None = None  #: why it was not registered
@@ -54,7 +54,7 @@ class RegisteredFile:
 
 def find_certificates(
     paths: Sequence[Path], *, office: str | None, password: bytes | None
-) -> list[FoundCertificate]:
+) -> list[CertificateCandidate]:
     """Return the certificates in files, folders and lists, except CA certificates.
 
     Args:
@@ -66,31 +66,31 @@ def find_certificates(
         TableRefusedError: a list cannot be read.
     """
     return [
-        FoundCertificate(
+        CertificateCandidate(
             file=str(path if isinstance(file, AxisError) else file),
             certificate=certificate,
             office=code,
         )
         for path in paths
-        for file, code in _files(path, office)
-        for certificate in _certificates(file, password)
+        for file, code in _iter_certificate_files(path, office)
+        for certificate in _read_certificates(file, password)
     ]
 
 
 def register_certificates(
     engine: sa.Engine,
-    certificates: Sequence[FoundCertificate],
+    certificates: Sequence[CertificateCandidate],
     *,
     valid_from: datetime | None,
     valid_to: datetime | None,
     now: datetime,
-) -> Iterator[RegisteredFile]:
+) -> Iterator[CertificateImportResult]:
     """Register certificates one by one, continuing after an invalid certificate.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    directory = current_directory(engine) if len(certificates) > 1 else None
+    directory = load_current_directory(engine) if len(certificates) > 1 else None
     for found in certificates:
         try:
             if isinstance(found.certificate, AxisError):
@@ -105,38 +105,44 @@ def register_certificates(
                 directory=directory,
             )
         except AxisError as error:
-            if error.fault is not Fault.INPUT:
+            if error.fault is not FaultCategory.INPUT:
                 raise
-            yield RegisteredFile(found=found, error=error)
+            yield CertificateImportResult(found=found, error=error)
         else:
-            yield RegisteredFile(found=found, is_new=is_new, is_bound=is_bound)
+            yield CertificateImportResult(found=found, is_new=is_new, is_bound=is_bound)
 
 
-def _files(path: Path, office: str | None) -> Iterator[tuple[Path | AxisError, str | None]]:
+def _iter_certificate_files(
+    path: Path, office: str | None
+) -> Iterator[tuple[Path | AxisError, str | None]]:
     """Yield the files with certificates, each with the code of its office."""
     if path.is_dir():
-        files = (file for file in path.rglob("*") if file.suffix.lower() in _CERTIFICATES)
+        files = (file for file in path.rglob("*") if file.suffix.lower() in _CERTIFICATE_SUFFIXES)
         yield from ((file, office) for file in sorted(files))
-    elif path.suffix.lower() not in _LISTS or b"BEGIN CERT" in (data := load_list(path)):
+    elif path.suffix.lower() not in _LIST_SUFFIXES or b"BEGIN CERT" in (
+        data := read_table_file(path)
+    ):
         yield path, office
     else:
-        problems = Problems()
+        problems = TableErrorCollector()
         table = read_table(
             data, problems, required=("file",), optional=("office",), filled=(), names=_COLUMNS
         )
         if problems:
-            raise TableRefusedError.of(problems.sorted(), source=path.name)
+            raise TableRefusedError.from_problems(problems.sorted(), source=path.name)
         files_by_name: dict[str, list[Path]] = {}
         for line in table.lines:
             code = line.cells.get("office") or office
             if line.cells["file"]:
-                yield _named(path.parent, line.cells["file"], files_by_name), code
+                yield _resolve_listed_file(path.parent, line.cells["file"], files_by_name), code
             else:
                 place = line.place("file")
                 yield AxisError("directory.missing-value", place=place, column="file"), code
 
 
-def _named(folder: Path, filename: str, files_by_name: dict[str, list[Path]]) -> Path | AxisError:
+def _resolve_listed_file(
+    folder: Path, filename: str, files_by_name: dict[str, list[Path]]
+) -> Path | AxisError:
     """Resolve a file name in a certificate list, by exact path or by a tolerant match.
 
     Args:
@@ -148,21 +154,21 @@ def _named(folder: Path, filename: str, files_by_name: dict[str, list[Path]]) ->
     if path.exists():
         return path
     for file in [] if files_by_name else folder.iterdir():
-        if file.suffix.lower() in _CERTIFICATES:
-            for name in {fold(file.name), fold(file.stem)}:
+        if file.suffix.lower() in _CERTIFICATE_SUFFIXES:
+            for name in {fold_diacritics(file.name), fold_diacritics(file.stem)}:
                 files_by_name.setdefault(name, []).append(file)
-    found = files_by_name.get(fold(path.name), [])
+    found = files_by_name.get(fold_diacritics(path.name), [])
     if len(found) == 1:
         return found[0]
     return AxisError("certificate.no-file", file=path.name, folder=str(folder))
 
 
-def _certificates(
+def _read_certificates(
     file: Path | AxisError, password: bytes | None
 ) -> Sequence[Certificate | AxisError]:
     if isinstance(file, AxisError):
         return [file]
     try:
-        return read_each(load_list(file), source=str(file), password=password)
+        return parse_leaf_certificates(read_table_file(file), source=str(file), password=password)
     except AxisError as error:
         return [error]

@@ -27,24 +27,30 @@ from axis.services.certificates.crl_download import (
     DownloadFailedError,
     HostUnreachableError,
     collect_hosts,
-    download,
+    download_url,
 )
 from axis.trust.authorities import AuthorityIndex
 from axis.trust.certificates import Certificate
-from axis.trust.errors import CertificateRevokedError, NoPathError
-from axis.trust.links import Link, link_of
-from axis.trust.material import Material
-from axis.trust.ocsp import GoodUntil, OcspAnswer, OcspAnswers, VerifiedResponse, read_answers
+from axis.trust.errors import CertificateRevokedError, NoCertificatePathError
+from axis.trust.links import PathCertificate, parse_path_certificate
+from axis.trust.material import TrustMaterial
+from axis.trust.ocsp import (
+    GoodOcspStatus,
+    OcspResponseIndex,
+    OcspStatus,
+    VerifiedOcspResponse,
+    parse_ocsp_response,
+)
 
-SIZE_BYTES: Final = 64 * 1024  #: the maximum size of a response
+MAX_RESPONSE_BYTES: Final = 64 * 1024  #: the maximum size of a response
 TIMEOUT_S: Final = 15.0
-SKEW: Final = timedelta(minutes=5)  #: how far a responder's clock may be ahead of ours
+MAX_CLOCK_SKEW: Final = timedelta(minutes=5)  #: how far a responder's clock may be ahead of ours
 _MEDIA_TYPE: Final = "application/ocsp-request"
 _MAX_FAILURES: Final = 3  #: a responder that is unreachable this often in a row is skipped
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answered:
+class OcspQueryResult:
     """The result of an OCSP query for one certificate."""
 
     sha256: bytes  #: SHA-256 of the certificate
@@ -70,12 +76,12 @@ class OcspClient:
 
     def refresh(
         self,
-        link: Link,
+        link: PathCertificate,
         current: bytes | None,
-        save: Callable[[VerifiedResponse], None],
+        save: Callable[[VerifiedOcspResponse], None],
         *,
         now: datetime,
-    ) -> Answered | None:
+    ) -> OcspQueryResult | None:
         """Fetch and save an OCSP response, unless ``current`` is less than half expired.
 
         Return None if there is no responder or the issuer is unknown; path validation reports that.
@@ -83,10 +89,10 @@ class OcspClient:
         issuer = self._authorities.find_issuer(link)
         if issuer is None or not self._urls:
             return None
-        result = partial(Answered, sha256=link.fingerprint, subject=link.name)
-        known: list[OcspAnswer] = []
+        result = partial(OcspQueryResult, sha256=link.fingerprint, subject=link.name)
+        known: list[OcspStatus] = []
         with suppress(AxisError):  # revoked or unreadable: query again
-            known = _read_about(link, current) if current else []
+            known = _read_certificate_statuses(link, current) if current else []
             good = self._check(known, link, issuer, now)
             if good is not None and now < _find_midpoint(good.since, good.until):
                 return result(outcome="fresh", until=good.until)
@@ -112,8 +118,8 @@ class OcspClient:
         return result(outcome="failed", url=url, refusal=failure.refusal)
 
     def _query(
-        self, url: str, link: Link, issuer: Link, now: datetime
-    ) -> tuple[VerifiedResponse, GoodUntil | None]:
+        self, url: str, link: PathCertificate, issuer: PathCertificate, now: datetime
+    ) -> tuple[VerifiedOcspResponse, GoodOcspStatus | None]:
         """Return a verified response, and its validity unless the certificate is revoked.
 
         Raises:
@@ -121,7 +127,7 @@ class OcspClient:
         """
         data = self._post(url, _build_request(link, issuer))
         try:
-            answers = _read_about(link, data)
+            answers = _read_certificate_statuses(link, data)
         except AxisError as error:
             raise DownloadFailedError("the response is not an OCSP response") from error
         try:
@@ -130,32 +136,36 @@ class OcspClient:
             good = None
         else:
             if good is None:
-                raise DownloadFailedError(_explain_unusable(data, answers))
+                raise DownloadFailedError(_explain_unusable_response(data, answers))
         since = max(answer.single.this_update_utc for answer in answers)
         until = max(answer.single.next_update_utc or since for answer in answers)
         refresh_at = _find_midpoint(good.since, good.until) if good else now
-        response = VerifiedResponse(
+        response = VerifiedOcspResponse(
             link=link, der=data, this_update=since, next_update=until, refresh_at=refresh_at
         )
         return response, good
 
     def _check(
-        self, answers: Sequence[OcspAnswer], link: Link, issuer: Link, now: datetime
-    ) -> GoodUntil | None:
+        self,
+        answers: Sequence[OcspStatus],
+        link: PathCertificate,
+        issuer: PathCertificate,
+        now: datetime,
+    ) -> GoodOcspStatus | None:
         """Validate OCSP responses at the current time, tolerating slight clock skew."""
         since = max((answer.single.this_update_utc for answer in answers), default=now)
-        at = since if now < since <= now + SKEW else now
+        at = since if now < since <= now + MAX_CLOCK_SKEW else now
         allow_sha1 = self._authorities.is_legacy(issuer)
-        return OcspAnswers(answers).check(link, issuer, at, allow_sha1=allow_sha1)
+        return OcspResponseIndex(answers).check(link, issuer, at, allow_sha1=allow_sha1)
 
     def _post(self, url: str, request: bytes) -> bytes:
         if self._failures[url] >= _MAX_FAILURES:
             raise HostUnreachableError(self._last_failure[url])
         try:
-            data = download(
+            data = download_url(
                 url,
                 self._hosts,
-                max_bytes=SIZE_BYTES,
+                max_bytes=MAX_RESPONSE_BYTES,
                 timeout_s=TIMEOUT_S,
                 post=(_MEDIA_TYPE, request),
             )
@@ -167,52 +177,54 @@ class OcspClient:
         return data
 
 
-def fetch_answers(
+def download_ocsp_responses(
     certificates: Iterable[Certificate],
     issuers: Iterable[x509.Certificate],
     urls: Iterable[str],
     folder: Path,
     *,
     clock: Callable[[], datetime],
-) -> Iterator[Answered]:
+) -> Iterator[OcspQueryResult]:
     """Keep a current OCSP response for each certificate in a folder, without a database.
 
     A certificate whose issuer is not among ``issuers`` is skipped; path validation reports it.
     ``clock`` is read for each certificate, because querying thousands takes a long time.
     """
     folder.mkdir(parents=True, exist_ok=True)
-    client = OcspClient(urls, AuthorityIndex(Material(intermediates=tuple(issuers))))
+    client = OcspClient(urls, AuthorityIndex(TrustMaterial(intermediates=tuple(issuers))))
 
-    def save(response: VerifiedResponse) -> None:
-        target = folder / name_response_file(response.link.fingerprint)
-        temporary = target.with_suffix(".part")  # readers see either the old response or the new one
+    def save(response: VerifiedOcspResponse) -> None:
+        target = folder / get_response_filename(response.link.fingerprint)
+        temporary = target.with_suffix(
+            ".part"
+        )  # readers see either the old response or the new one
         temporary.write_bytes(response.der)
         temporary.replace(target)
 
     for certificate in certificates:
         try:
-            link = link_of(certificate.x509)
-        except NoPathError:
+            link = parse_path_certificate(certificate.x509)
+        except NoCertificatePathError:
             continue
-        file = folder / name_response_file(link.fingerprint)
+        file = folder / get_response_filename(link.fingerprint)
         current = file.read_bytes() if file.exists() else None
         if result := client.refresh(link, current, save, now=clock()):
             yield result
 
 
-def name_response_file(certificate_sha256: bytes) -> str:
+def get_response_filename(certificate_sha256: bytes) -> str:
     """Return the file name under which the OCSP response of a certificate is saved."""
     return f"{certificate_sha256.hex()}.ors"
 
 
-def _read_about(link: Link, data: bytes) -> list[OcspAnswer]:
+def _read_certificate_statuses(link: PathCertificate, data: bytes) -> list[OcspStatus]:
     """Return the statuses in a response that have the serial number of a certificate."""
     serial = link.certificate.serial_number
-    answers = read_answers(data, source="–")
+    answers = parse_ocsp_response(data, source="–")
     return [answer for answer in answers if answer.single.serial_number == serial]
 
 
-def _explain_unusable(data: bytes, answers: Sequence[OcspAnswer]) -> str:
+def _explain_unusable_response(data: bytes, answers: Sequence[OcspStatus]) -> str:
     status = ocsp.load_der_ocsp_response(data).response_status
     if status is not ocsp.OCSPResponseStatus.SUCCESSFUL:
         return f"refused: {status.name.lower()}"
@@ -227,7 +239,7 @@ def _find_midpoint(since: datetime, until: datetime) -> datetime:
     return since + (until - since) / 2
 
 
-def _build_request(link: Link, issuer: Link) -> bytes:
+def _build_request(link: PathCertificate, issuer: PathCertificate) -> bytes:
     """Build an RFC 5019 OCSP request for one certificate, with SHA-1 ids and no nonce."""
     builder = ocsp.OCSPRequestBuilder().add_certificate(
         link.certificate,

@@ -14,15 +14,15 @@ from typing import Literal
 import sqlalchemy as sa
 
 from axis.directory.snapshot import Directory
-from axis.errors import AxisError, Fault
+from axis.errors import AxisError, FaultCategory
 from axis.services.certificates.trust_source import TrustSource
 from axis.store import trust
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.trust.certificates import Certificate, read_der
+from axis.trust.certificates import Certificate, parse_der_certificate
 from axis.trust.file_problems import find_file_problems
-from axis.trust.links import link_of
-from axis.trust.path import check_usage, judge_of
+from axis.trust.links import parse_path_certificate
+from axis.trust.path import check_key_usage, get_path_validator
 from axis.trust.registry import RegisteredCertificate
 
 
@@ -45,13 +45,13 @@ def register_certificate(
         AxisError: ``certificate.key-usage``: it is a CA certificate, or not for signing documents.
         OfficeUnknownError: no office has this code now; nothing was registered.
     """
-    check_usage(link_of(certificate.x509))
+    check_key_usage(parse_path_certificate(certificate.x509))
     with transaction(engine) as connection:
-        is_new = trust.register_certificate(connection, certificate, at=now)
-        is_bound = office is not None and trust.bind_certificate(
+        is_new = trust.insert_certificate(connection, certificate, at=now)
+        is_bound = office is not None and trust.insert_certificate_binding(
             connection,
             certificate.sha256,
-            (directory or load_directory(connection)).office_with(office, now).office_id,
+            (directory or load_directory(connection)).require_office(office, now).office_id,
             valid_from=valid_from or now,
             valid_to=valid_to,
         )
@@ -77,8 +77,8 @@ def list_certificates(
     with transaction(engine) as connection:
         if directory is None:
             directory = load_directory(connection)
-        office_id = directory.office_with(office, now).office_id if office else None
-        return trust.list_certificates(
+        office_id = directory.require_office(office, now).office_id if office else None
+        return trust.select_registered_certificates(
             connection, office_id=office_id, expiring_before=expiring_before
         ), directory
 
@@ -86,7 +86,7 @@ def list_certificates(
 def find_certificate(engine: sa.Engine, digest: str) -> tuple[RegisteredCertificate, Directory]:
     """Return the certificate with a digest prefix, together with the office directory."""
     with transaction(engine) as connection:
-        return trust.find_certificate(connection, digest), load_directory(connection)
+        return trust.find_certificate_by_prefix(connection, digest), load_directory(connection)
 
 
 def revoke_certificate(
@@ -98,12 +98,12 @@ def revoke_certificate(
     accepted.
     """
     with transaction(engine) as connection:
-        sha256 = trust.find_certificate(connection, digest).sha256
-        return sha256, trust.revoke_certificate(connection, sha256, at=now, reason=reason)
+        sha256 = trust.find_certificate_by_prefix(connection, digest).sha256
+        return sha256, trust.mark_certificate_revoked(connection, sha256, at=now, reason=reason)
 
 
 @dataclass(frozen=True, slots=True)
-class PathStatus:
+class CertificatePathStatus:
     """The result of validating a certificate's path."""
 
     error: AxisError | None = None  #: with ``Fault.OUTAGE``, the status cannot be determined now
@@ -114,10 +114,10 @@ class PathStatus:
         """The validation result as ``valid``, ``invalid`` or ``unknown``."""
         if self.error is None:
             return "valid"
-        return "invalid" if self.error.fault is Fault.INPUT else "unknown"
+        return "invalid" if self.error.fault is FaultCategory.INPUT else "unknown"
 
 
-class PathChecker:
+class CertificatePathChecker:
     """A validator for current certificate paths that also finds unusable trust files."""
 
     def __init__(self, source: TrustSource, *, now: datetime) -> None:
@@ -128,20 +128,24 @@ class PathChecker:
         """
         self._source = source
         self._now = now
-        self._judge = judge_of(source.current(skip_unreadable=True))
+        self._validator = get_path_validator(source.get_material(skip_unreadable=True))
 
-    def check_path(self, der: bytes) -> PathStatus:
+    def check_path(self, der: bytes) -> CertificatePathStatus:
         """Validate a certificate's path as for a package arriving now, and return its status."""
         try:
-            path = self._judge.find_cached(hashlib.sha256(der).digest(), self._now)
-            return PathStatus(weak=(path or self._judge.judge(read_der(der), self._now)).weak)
+            path = self._validator.find_cached(hashlib.sha256(der).digest(), self._now)
+            return CertificatePathStatus(
+                weak=(path or self._validator.judge(parse_der_certificate(der), self._now)).weak
+            )
         except AxisError as error:
             is_unknown = error.code == "certificate.revocation-unknown"
-            return PathStatus(error=error, weak=is_unknown and self._has_legacy_issuer(der))
+            return CertificatePathStatus(
+                error=error, weak=is_unknown and self._has_legacy_issuer(der)
+            )
 
     def _has_legacy_issuer(self, der: bytes) -> bool:
-        authorities = self._judge.authorities
-        issuer = authorities.find_issuer(link_of(read_der(der).x509))
+        authorities = self._validator.authorities
+        issuer = authorities.find_issuer(parse_path_certificate(parse_der_certificate(der).x509))
         return issuer is not None and authorities.is_legacy(issuer)
 
     def list_file_problems(self) -> list[AxisError]:
@@ -153,5 +157,5 @@ def select_certificates(engine: sa.Engine, digest: str | None) -> list[Registere
     """Return the certificate with a digest prefix, or all certificates if none is given."""
     with transaction(engine) as connection:
         if digest:
-            return [trust.find_certificate(connection, digest)]
-        return trust.list_certificates(connection)
+            return [trust.find_certificate_by_prefix(connection, digest)]
+        return trust.select_registered_certificates(connection)

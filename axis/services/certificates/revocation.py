@@ -14,36 +14,42 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from axis.errors import AxisError
 from axis.services.certificates.crl_download import (
-    Fetched,
-    check_replacement,
+    CrlDownloadResult,
+    build_crl_error,
+    check_crl_replacement,
     collect_hosts,
     download_crl,
-    name_crl_file,
-    reject_crl,
+    get_crl_filename,
 )
-from axis.services.certificates.ocsp_download import Answered, OcspClient, name_response_file
+from axis.services.certificates.ocsp_download import (
+    OcspClient,
+    OcspQueryResult,
+    get_response_filename,
+)
 from axis.services.certificates.trust_source import TrustSource
 from axis.settings import Settings
 from axis.store import revocation
-from axis.store.engine import reading, transaction
-from axis.store.trust import list_certificates
+from axis.store.engine import open_read_connection, transaction
+from axis.store.trust import select_registered_certificates
 from axis.trust.authorities import AuthorityIndex
-from axis.trust.errors import NoPathError
-from axis.trust.links import Link, link_of
+from axis.trust.errors import NoCertificatePathError
+from axis.trust.links import PathCertificate, parse_path_certificate
 from axis.trust.material import read_crl
-from axis.trust.ocsp import VerifiedResponse
-from axis.trust.path import PathJudge
+from axis.trust.ocsp import VerifiedOcspResponse
+from axis.trust.path import PathValidator
 from axis.trust.policies import PathRules
 from axis.trust.registry import CertificateState
-from axis.trust.revocation import is_supported
+from axis.trust.revocation import is_supported_crl
 
 #: An authority needs no OCSP response while CRLs give its status for at least this time.
 _CRL_MARGIN: Final = timedelta(hours=1)
 #: Expired responses about certificates that are not registered are kept for this time.
-_KEEP_EXPIRED: Final = timedelta(days=7)
+_EXPIRED_RETENTION: Final = timedelta(days=7)
 
 
-def fetch_crls(source: TrustSource, settings: Settings, *, now: datetime) -> Iterator[Fetched]:
+def fetch_crls(
+    source: TrustSource, settings: Settings, *, now: datetime
+) -> Iterator[CrlDownloadResult]:
     """Download and store each configured CRL, keeping the stored CRL if a download fails.
 
     A failure does not affect the other downloads.
@@ -56,23 +62,23 @@ def fetch_crls(source: TrustSource, settings: Settings, *, now: datetime) -> Ite
     authorities = AuthorityIndex(source.folder.load().material)
     for url in settings.trust.crl_urls:
         old = None
-        with reading(source.engine) as connection:
+        with open_read_connection(source.engine) as connection:
             stored = revocation.find_crl(connection, url)
         with suppress(AxisError):  # a missing or damaged list is replaced
             old = read_crl(stored or b"", source=url)
         try:
-            crl = download_crl(url, _list_hosts(settings), now=now)
+            crl = download_crl(url, _list_allowed_hosts(settings), now=now)
             _check_crl(url, crl, old, authorities, now)
         except AxisError as error:
-            yield Fetched(url=url, outcome="failed", refusal=error.refusal)
+            yield CrlDownloadResult(url=url, outcome="failed", refusal=error.refusal)
             continue
         outcome: Literal["taken", "unchanged"] = "unchanged" if crl == old else "taken"
         if outcome == "taken":
             der = crl.public_bytes(Encoding.DER)
             with transaction(source.engine) as connection:
                 revocation.save_crl(connection, url, der, next_update=crl.next_update_utc or now)
-            _remove_superseded(source.folder.crl_folder / name_crl_file(url))
-        yield Fetched(url=url, outcome=outcome, next_update=crl.next_update_utc)
+            _remove_legacy_file(source.folder.crl_folder / get_crl_filename(url))
+        yield CrlDownloadResult(url=url, outcome=outcome, next_update=crl.next_update_utc)
 
 
 def fetch_ocsp_responses(
@@ -83,7 +89,7 @@ def fetch_ocsp_responses(
     carried: Sequence[x509.Certificate] = (),
     skip: Callable[[bytes], bool] = lambda _: False,
     clock: Callable[[], datetime],
-) -> list[Answered]:
+) -> list[OcspQueryResult]:
     """Fetch and store OCSP responses for certificates and their intermediate authorities.
 
     Only the responders in ``[trust] ocsp_urls`` are queried, and only if the stored response has
@@ -104,21 +110,29 @@ def fetch_ocsp_responses(
     """
     if not settings.trust.ocsp_urls:
         return []
-    material = source.current(skip_unreadable=True)
-    by_crls = PathJudge(replace(material, carried=tuple(carried), answers=(), stored_answers={}))
-    client = OcspClient(settings.trust.ocsp_urls, by_crls.authorities, _list_hosts(settings))
+    material = source.get_material(skip_unreadable=True)
+    by_crls = PathValidator(
+        replace(material, carried=tuple(carried), answers=(), stored_answers={})
+    )
+    client = OcspClient(
+        settings.trust.ocsp_urls, by_crls.authorities, _list_allowed_hosts(settings)
+    )
 
-    def save(response: VerifiedResponse) -> None:
+    def save(response: VerifiedOcspResponse) -> None:
         with transaction(source.engine) as connection:
-            revocation.save_response(connection, response)
-        _remove_superseded(source.folder.crl_folder / name_response_file(response.link.fingerprint))
+            revocation.save_ocsp_response(connection, response)
+        _remove_legacy_file(
+            source.folder.crl_folder / get_response_filename(response.link.fingerprint)
+        )
 
     results = []
     for link in _add_intermediates(certificates, by_crls.authorities):
-        if skip(link.fingerprint) or (link.is_authority and _has_crl(by_crls, link, clock())):
+        if skip(link.fingerprint) or (
+            link.is_authority and _is_covered_by_crl(by_crls, link, clock())
+        ):
             continue
-        with reading(source.engine) as connection:
-            current = revocation.find_response(connection, link.fingerprint)
+        with open_read_connection(source.engine) as connection:
+            current = revocation.find_ocsp_response(connection, link.fingerprint)
         if result := client.refresh(link, current, save, now=clock()):
             results.append(result)
     return results
@@ -136,8 +150,8 @@ def list_certificates_in_use(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(source.engine) as connection:
-        registered = list_certificates(connection)
-        fresh = revocation.list_fresh(connection, at=now) if only_due else set()
+        registered = select_registered_certificates(connection)
+        fresh = revocation.list_fresh_ocsp_digests(connection, at=now) if only_due else set()
     active = [
         each
         for each in registered
@@ -148,15 +162,17 @@ def list_certificates_in_use(
     issuers: list[x509.Certificate] = []
     # One certificate for each issuer's name is enough, and saves parsing all the others.
     for der in {each.issuer: each.der for each in active}.values():
-        with suppress(NoPathError):
-            name = link_of(x509.load_der_x509_certificate(der)).issuer
+        with suppress(NoCertificatePathError):
+            name = parse_path_certificate(x509.load_der_x509_certificate(der)).issuer
             issuers += [link.certificate for link in authorities.list_intermediates(name)]
     due = (each.der for each in active if each.sha256 not in fresh)
     valid = [issuer for issuer in issuers if now <= issuer.not_valid_after_utc]
     return [*valid, *map(x509.load_der_x509_certificate, due)]
 
 
-def delete_expired(source: TrustSource, settings: Settings, *, now: datetime) -> None:
+def purge_expired_revocation_data(
+    source: TrustSource, settings: Settings, *, now: datetime
+) -> None:
     """Delete the expired revocation data that will not be renewed.
 
     Raises:
@@ -165,7 +181,7 @@ def delete_expired(source: TrustSource, settings: Settings, *, now: datetime) ->
     with transaction(source.engine) as connection:
         revocation.delete_expired_crls(connection, settings.trust.crl_urls, now=now)
     with transaction(source.engine) as connection:
-        revocation.delete_expired_responses(connection, before=now - _KEEP_EXPIRED)
+        revocation.delete_expired_ocsp_responses(connection, before=now - _EXPIRED_RETENTION)
 
 
 def _check_crl(
@@ -180,28 +196,28 @@ def _check_crl(
     Only an authentic, current CRL is protected from replacement, so that a forged CRL cannot keep
     the real one out.
     """
-    if not is_supported(new):
-        raise reject_crl(url, "it has a malformed or unsupported extension or entry")
+    if not is_supported_crl(new):
+        raise build_crl_error(url, "it has a malformed or unsupported extension or entry")
     if old is None or (old.next_update_utc or now) <= now or not authorities.knows_signer(old):
         return
-    check_replacement(url, new, old)
+    check_crl_replacement(url, new, old)
     if not authorities.knows_signer(new):
-        raise reject_crl(url, "no installed authority signed it")
+        raise build_crl_error(url, "no installed authority signed it")
 
 
 def _add_intermediates(
     certificates: Iterable[x509.Certificate], authorities: AuthorityIndex
-) -> list[Link]:
+) -> list[PathCertificate]:
     """Return the certificates and their intermediates without duplicates, CAs first."""
-    links: dict[bytes, Link] = {}
+    links: dict[bytes, PathCertificate] = {}
     for certificate in certificates:
-        with suppress(NoPathError):
-            chain = authorities.list_chain(link_of(certificate))
+        with suppress(NoCertificatePathError):
+            chain = authorities.list_chain(parse_path_certificate(certificate))
             links.update((link.fingerprint, link) for link in chain)
     return sorted(links.values(), key=lambda link: not link.is_authority)
 
 
-def _has_crl(by_crls: PathJudge, link: Link, now: datetime) -> bool:
+def _is_covered_by_crl(by_crls: PathValidator, link: PathCertificate, now: datetime) -> bool:
     try:
         by_crls.find(link, now + _CRL_MARGIN, PathRules(for_documents=False))
     except AxisError:
@@ -209,11 +225,11 @@ def _has_crl(by_crls: PathJudge, link: Link, now: datetime) -> bool:
     return True
 
 
-def _list_hosts(settings: Settings) -> frozenset[str]:
+def _list_allowed_hosts(settings: Settings) -> frozenset[str]:
     return collect_hosts((*settings.trust.crl_urls, *settings.trust.ocsp_urls))
 
 
-def _remove_superseded(path: Path) -> None:
+def _remove_legacy_file(path: Path) -> None:
     """Delete the file in which an earlier release stored a download, if it exists."""
     with suppress(OSError):
         path.unlink()

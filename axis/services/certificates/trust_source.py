@@ -16,12 +16,12 @@ from cryptography import x509
 from axis.errors import AxisError
 from axis.settings import Settings
 from axis.store import revocation
-from axis.store.engine import open_reader, reading
+from axis.store.engine import open_read_connection, open_read_only_engine
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
-from axis.trust.material import Material, TrustFolder, read_crl
+from axis.trust.material import TrustFolder, TrustMaterial, read_crl
 
-_SCAN_EVERY_S: Final = 30.0  #: how often all OCSP response files are scanned, if there are many
-_RELOAD_EVERY_S: Final = 86_400.0  #: how often deleted responses are dropped from memory
+_SCAN_INTERVAL_S: Final = 30.0  #: how often all OCSP response files are scanned, if there are many
+_RELOAD_INTERVAL_S: Final = 86_400.0  #: how often deleted responses are dropped from memory
 _MAX_RECENT: Final = 500  #: changed responses that are kept outside the large index
 
 
@@ -36,12 +36,12 @@ class TrustSource:
         self._versions = revocation.RevocationVersions()
         self._crls: dict[str, tuple[int, x509.CertificateRevocationList]] = {}
         self._answers: ChainMap[int, Mapping[bytes, bytes]] = ChainMap({}, {})
-        self._files: Material | None = None
-        self._material = Material()
+        self._files: TrustMaterial | None = None
+        self._material = TrustMaterial()
 
-    def current(
+    def get_material(
         self, connection: sa.Connection | None = None, *, skip_unreadable: bool = False
-    ) -> Material:
+    ) -> TrustMaterial:
         """Return the current trust material, which is the same object until it changes.
 
         Args:
@@ -54,22 +54,22 @@ class TrustSource:
             DatabaseUnavailableError: the database cannot be reached.
         """
         if connection is None:
-            with reading(self.engine) as opened:
-                return self.current(opened, skip_unreadable=skip_unreadable)
+            with open_read_connection(self.engine) as opened:
+                return self.get_material(opened, skip_unreadable=skip_unreadable)
         with self._lock:
             now = time.monotonic()
-            is_quick = now - self._scanned_at < _SCAN_EVERY_S
+            is_quick = now - self._scanned_at < _SCAN_INTERVAL_S
             loaded = self.folder.load(quick=is_quick)
             if not is_quick:
                 self._scanned_at = now
             files = loaded.material if skip_unreadable else loaded.require_readable()
             # The versions are read first, so a row that is stored meanwhile is loaded next time.
-            versions, material = revocation.read_versions(connection), self._material
+            versions, material = revocation.select_revocation_versions(connection), self._material
             if files is not self._files or versions.crls != self._versions.crls:
                 stored = self._load_crls(connection)
                 material = replace(files, crls=(*files.crls, *stored))
             is_restored = versions.responses < self._versions.responses  # from a backup
-            if is_restored or now - self._reloaded_at > _RELOAD_EVERY_S:
+            if is_restored or now - self._reloaded_at > _RELOAD_INTERVAL_S:
                 self._answers = _add_responses(connection, ChainMap({}, {}), after=0)
                 self._reloaded_at = now
             elif versions.responses != self._versions.responses:
@@ -104,7 +104,7 @@ def open_trust_source(engine: sa.Engine, settings: Settings) -> TrustSource:
     return TrustSource(engine, open_trust_folder(settings))
 
 
-def load_available_material(settings: Settings) -> Material:
+def load_available_trust_material(settings: Settings) -> TrustMaterial:
     """Return the trust files, with the downloaded revocation data if the database can be read.
 
     Raises:
@@ -113,9 +113,9 @@ def load_available_material(settings: Settings) -> Material:
     folder = open_trust_folder(settings)
     if settings.trust.crl_urls or settings.trust.ocsp_urls:
         with suppress(DatabaseUnavailableError, SchemaOutdatedError):
-            engine = open_reader(settings.database_url, answer_s=settings.doctor.answer_s)
+            engine = open_read_only_engine(settings.database_url, answer_s=settings.doctor.answer_s)
             try:
-                return TrustSource(engine, folder).current()
+                return TrustSource(engine, folder).get_material()
             finally:
                 engine.dispose()
     return folder.current()
@@ -129,7 +129,7 @@ def _add_responses(
     Only the small map of recent changes is copied, so the cost does not grow with the index.
     """
     updated = known.copy()
-    for serial, sha256, der in revocation.list_responses(connection, after=after):
+    for serial, sha256, der in revocation.list_ocsp_responses(connection, after=after):
         updated[serial] = {**updated.get(serial, {}), sha256: der}
     recent, older = updated.maps
     return ChainMap({}, {**older, **recent}) if len(recent) > _MAX_RECENT else updated

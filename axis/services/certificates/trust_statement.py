@@ -8,21 +8,21 @@ from datetime import datetime
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from axis.directory.codes import other_form
+from axis.directory.codes import get_equivalent_code
 from axis.directory.snapshot import Directory
-from axis.errors import AxisError, Fault
+from axis.errors import AxisError, FaultCategory
 from axis.services.certificates.trust_source import TrustSource
-from axis.services.ledger.signing import signer_named
+from axis.services.ledger.signing import load_named_signer
 from axis.settings import Settings
-from axis.store.engine import reading
+from axis.store.engine import open_read_connection
 from axis.store.trust import find_certificate_der
-from axis.trust.links import link_of
-from axis.trust.path import PathJudge, judge_of
+from axis.trust.links import parse_path_certificate
+from axis.trust.path import PathValidator, get_path_validator
 from axis.trust.policies import PathRules
 from axis.trust.statement import SignedStatement, TrustStatement, sign_statement
 
 
-def build_statement(
+def build_trust_statement(
     source: TrustSource,
     settings: Settings,
     directory: Directory,
@@ -41,44 +41,50 @@ def build_statement(
         AxisError: ``certificate.trust-unavailable``: a trust file or the key cannot be read.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    validator = _load_judge(source)
+    validator = _load_path_validator(source)
     der = None
     if certificate_sha256 is not None:
-        with reading(source.engine) as connection:
+        with open_read_connection(source.engine) as connection:
             der = find_certificate_der(connection, certificate_sha256)
     statement = TrustStatement(
         office=office,
-        codes=_list_codes(directory, office, now),
-        anchors=[link.certificate.public_bytes(Encoding.DER) for link in validator.authorities.anchors],
+        codes=_list_office_codes(directory, office, now),
+        anchors=[
+            link.certificate.public_bytes(Encoding.DER) for link in validator.authorities.anchors
+        ],
         intermediates=[
             certificate.public_bytes(Encoding.DER)
             for certificate in validator.material.intermediates
-            if _has_path(validator, certificate, now)
+            if _has_valid_path(validator, certificate, now)
         ],
         crls=sorted(validator.revocation.crls),
-        responses=collect_responses(validator, x509.load_der_x509_certificate(der)) if der else {},
+        responses=collect_ocsp_responses(validator, x509.load_der_x509_certificate(der))
+        if der
+        else {},
     )
     try:
-        signer = signer_named(settings, settings.notary.origin)
+        signer = load_named_signer(settings, settings.notary.origin)
         return sign_statement(statement, signer, nonce=nonce)
     except AxisError as error:
         raise AxisError("certificate.trust-unavailable") from error
 
 
-def find_crl(source: TrustSource, sha256: bytes) -> bytes | None:
+def find_current_crl(source: TrustSource, sha256: bytes) -> bytes | None:
     """Return the current CRL with this SHA-256 in DER, or None.
 
-    It raises the same errors as :func:`build_statement`.
+    It raises the same errors as :func:`build_trust_statement`.
     """
-    crl = _load_judge(source).revocation.crls.get(sha256.hex())
+    crl = _load_path_validator(source).revocation.crls.get(sha256.hex())
     return None if crl is None else crl.public_bytes(Encoding.DER)
 
 
-def collect_responses(validator: PathJudge, certificate: x509.Certificate) -> dict[str, bytes]:
+def collect_ocsp_responses(
+    validator: PathValidator, certificate: x509.Certificate
+) -> dict[str, bytes]:
     """Return the newest OCSP response for each certificate of a chain, by its SHA-256."""
     responses = {}
     with suppress(AxisError):  # a certificate that cannot be parsed has no responses
-        chain = validator.authorities.list_chain(link_of(certificate))
+        chain = validator.authorities.list_chain(parse_path_certificate(certificate))
         for link in chain:
             issuer = validator.authorities.find_issuer(link)
             newest = validator.revocation.answers.find_newest(link, issuer) if issuer else None
@@ -87,38 +93,40 @@ def collect_responses(validator: PathJudge, certificate: x509.Certificate) -> di
     return responses
 
 
-def _load_judge(source: TrustSource) -> PathJudge:
+def _load_path_validator(source: TrustSource) -> PathValidator:
     try:
-        return judge_of(source.current())
+        return get_path_validator(source.get_material())
     except AxisError as error:
-        if error.fault is not Fault.INPUT:
+        if error.fault is not FaultCategory.INPUT:
             raise
         # An incomplete list would make agents remove authorities.
         raise AxisError("certificate.trust-unavailable") from error
 
 
-def _has_path(validator: PathJudge, certificate: x509.Certificate, now: datetime) -> bool:
+def _has_valid_path(validator: PathValidator, certificate: x509.Certificate, now: datetime) -> bool:
     """Return whether an intermediate CA has a valid path now, or had one at its expiry."""
     rules = PathRules(for_documents=False, check_revocation=False)
     try:
-        validator.find(link_of(certificate), min(now, certificate.not_valid_after_utc), rules)
+        validator.find(
+            parse_path_certificate(certificate), min(now, certificate.not_valid_after_utc), rules
+        )
     except AxisError:
         return False
     return True
 
 
-def _list_codes(directory: Directory, code: str, now: datetime) -> list[str]:
+def _list_office_codes(directory: Directory, code: str, now: datetime) -> list[str]:
     """Return the codes of an office, except those that now belong to another office."""
 
     def find_holder(code: str) -> str | None:
         office = directory.find(code, now)
         if office is not None:
             return office.office_id
-        holders = directory.holders(code)
+        holders = directory.get_code_holders(code)
         return holders[-1].office_id if holders else None
 
     office_id = find_holder(code)
-    record = directory.record(office_id) if office_id else None
+    record = directory.get_record(office_id) if office_id else None
     written = {fact.code for fact in record.codes} if record else set()
-    candidates = written | set(map(other_form, written))
+    candidates = written | set(map(get_equivalent_code, written))
     return sorted(each for each in candidates if find_holder(each) == office_id)

@@ -16,34 +16,39 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.ids import delivery_id_of
-from axis.delivery.quarantine import QUARANTINED, selects_quarantine
-from axis.delivery.routing import route_now
-from axis.delivery.states import OVER, Event, State, refusal_of
-from axis.delivery.transitions import in_turn, move
+from axis.delivery.ids import derive_delivery_id
+from axis.delivery.quarantine import QUARANTINED_CAUSE, is_quarantine_selected
+from axis.delivery.routing import route_delivery
+from axis.delivery.states import ENDED_STATES, DeliveryEvent, DeliveryState, build_transition_error
+from axis.delivery.transitions import apply_event, assign_ordered_times
 from axis.delivery.values import Delivery
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError, Refusal
-from axis.ledger.entry import Entry, SealedEntry, Sealer
-from axis.ledger.events import Event as Evidence
+from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
+from axis.ledger.events import LedgerEvent
 from axis.services.attachments.inspection.quarantine import quarantine_deliveries
-from axis.store.deliveries import add_deliveries, deliveries_of, lock_deliveries, save_deliveries
-from axis.store.delivery_search import record_act
+from axis.store.deliveries import (
+    insert_deliveries,
+    list_package_deliveries,
+    lock_deliveries,
+    save_deliveries,
+)
+from axis.store.delivery_search import insert_operator_action
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.ledger import append
-from axis.store.outcomes import begin_anew
-from axis.store.packages import document_types
-from axis.store.requests import hand_on_requests
+from axis.store.ledger import append_ledger_entries
+from axis.store.outcomes import reset_notifications
+from axis.store.packages import find_document_types
+from axis.store.requests import transfer_change_requests
 
 #: States of a delivery in which an operator can still send the document to its office.
-_MISSED: Final = OVER - {State.RECALLED}
+_RESENDABLE_STATES: Final = ENDED_STATES - {DeliveryState.RECALLED}
 
 #: The number of deliveries that one transaction changes.
-CHUNK: Final = 200
+BATCH_SIZE: Final = 200
 
 
-class Act(StrEnum):
+class OperatorAction(StrEnum):
     """An action that an operator can apply to deliveries."""
 
     RETRY = "retry"  #: notify the system again
@@ -54,17 +59,17 @@ class Act(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Order:
+class ActionRequest:
     """An operator's request to apply an action to deliveries, with the reason."""
 
-    act: Act
+    act: OperatorAction
     who: str
     why: str
     to: str | None = None  #: for REDIRECT: the code of the other office
 
 
 @dataclass(slots=True)
-class Done:
+class ActionResult:
     """The deliveries that an operator action changed, left unchanged or could not change."""
 
     moved: list[UUID] = field(default_factory=list)
@@ -73,24 +78,24 @@ class Done:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Step:
+class _DeliveryChange:
     delivery: Delivery
-    entries: tuple[SealedEntry, ...]
+    entries: tuple[SealedLedgerEntry, ...]
     added: Delivery | None = None
     #: the ended delivery that a redirect back to its office reopens
     reopened: Delivery | None = None
 
 
-def perform(
+def apply_operator_action(
     engine: sa.Engine,
-    sealer: Sealer,
-    order: Order,
+    sealer: EntrySealer,
+    order: ActionRequest,
     ids: Sequence[UUID],
     *,
     chosen: dict[str, Any],
     act_id: UUID,
     now: datetime,
-) -> Done:
+) -> ActionResult:
     """Apply an operator action to deliveries and return the result.
 
     Deliveries that do not allow the action are reported and left unchanged. ``chosen`` is the
@@ -99,10 +104,10 @@ def perform(
     Raises:
         DatabaseUnavailableError: finished batches are kept; repeat the action for the rest.
     """
-    result = Done()
+    result = ActionResult()
     with transaction(engine) as connection:
         directory = load_directory(connection)
-        record_act(
+        insert_operator_action(
             connection,
             act_id=act_id,
             at=now,
@@ -112,14 +117,16 @@ def perform(
             chosen=chosen | ({"to": order.to} if order.to else {}),
             deliveries=len(ids),
         )
-    for start in range(0, len(ids), CHUNK):
+    for start in range(0, len(ids), BATCH_SIZE):
         with transaction(engine) as connection:
-            locked = lock_deliveries(connection, ids[start : start + CHUNK])
-            steps: list[_Step] = []
-            for delivery, at in in_turn(locked.values(), now, first=start):
+            locked = lock_deliveries(connection, ids[start : start + BATCH_SIZE])
+            steps: list[_DeliveryChange] = []
+            for delivery, at in assign_ordered_times(locked.values(), now, first=start):
                 try:
                     _check_quarantine(delivery, order, chosen)
-                    step = _step(connection, delivery, order, directory, sealer, at, steps)
+                    step = _plan_delivery_change(
+                        connection, delivery, order, directory, sealer, at, steps
+                    )
                 except AxisError as error:
                     result.refused.append((delivery.id, error.refusal))
                     continue
@@ -127,27 +134,31 @@ def perform(
                 (result.moved if step.entries else result.unchanged).append(delivery.id)
             reopened = [step.reopened for step in steps if step.reopened is not None]
             save_deliveries(connection, [*(step.delivery for step in steps), *reopened])
-            add_deliveries(connection, [step.added for step in steps if step.added is not None])
-            append(connection, [entry for step in steps for entry in step.entries])
-            hand_on_requests(connection, _moved_offices(locked, steps))
-            begin_anew(connection, [delivery.id for delivery in reopened])
+            insert_deliveries(connection, [step.added for step in steps if step.added is not None])
+            append_ledger_entries(connection, [entry for step in steps for entry in step.entries])
+            transfer_change_requests(connection, _list_office_changes(locked, steps))
+            reset_notifications(connection, [delivery.id for delivery in reopened])
             redirected = [step.added or step.reopened for step in steps]
             quarantine_deliveries(connection, [d.id for d in redirected if d], sealer, now=now)
-            if order.act in {Act.RELEASE, Act.RETRY}:
-                begin_anew(connection, [step.delivery.id for step in steps if step.entries])
+            if order.act in {OperatorAction.RELEASE, OperatorAction.RETRY}:
+                reset_notifications(
+                    connection, [step.delivery.id for step in steps if step.entries]
+                )
     return result
 
 
-def _check_quarantine(delivery: Delivery, request: Order, chosen: Mapping[str, Any]) -> None:
+def _check_quarantine(
+    delivery: Delivery, request: ActionRequest, chosen: Mapping[str, Any]
+) -> None:
     """Raise an error if an action would end a quarantine without an explicit release."""
-    is_deliberate = request.act is Act.RELEASE and selects_quarantine(chosen)
-    resumes = request.act in {Act.RELEASE, Act.RETRY}
-    if delivery.held_reason == QUARANTINED and resumes and not is_deliberate:
+    is_deliberate = request.act is OperatorAction.RELEASE and is_quarantine_selected(chosen)
+    resumes = request.act in {OperatorAction.RELEASE, OperatorAction.RETRY}
+    if delivery.held_reason == QUARANTINED_CAUSE and resumes and not is_deliberate:
         raise AxisError("dispatch.quarantined", address=delivery.address)
 
 
-def _moved_offices(
-    before: Mapping[UUID, Delivery], steps: Sequence[_Step]
+def _list_office_changes(
+    before: Mapping[UUID, Delivery], steps: Sequence[_DeliveryChange]
 ) -> list[tuple[UUID, str, str]]:
     """Return the package, old office and new office of each reassigned delivery."""
     targets = [(step.delivery.id, step.added or step.reopened or step.delivery) for step in steps]
@@ -158,65 +169,76 @@ def _moved_offices(
     ]
 
 
-def _step(
+def _plan_delivery_change(
     connection: sa.Connection,
     delivery: Delivery,
-    request: Order,
+    request: ActionRequest,
     directory: Directory,
-    sealer: Sealer,
+    sealer: EntrySealer,
     now: datetime,
-    earlier: Sequence[_Step],
-) -> _Step:
-    if request.act is Act.REDIRECT:
-        siblings = _siblings(connection, delivery.package_id, earlier)
-        return _redirect(connection, delivery, request, directory, sealer, now, siblings)
+    earlier: Sequence[_DeliveryChange],
+) -> _DeliveryChange:
+    if request.act is OperatorAction.REDIRECT:
+        siblings = _list_sibling_deliveries(connection, delivery.package_id, earlier)
+        return _redirect_delivery(connection, delivery, request, directory, sealer, now, siblings)
     event, reason = {
-        Act.RETRY: (Event.RELEASE, None),
-        Act.RELEASE: (Event.RELEASE, None),
-        Act.PARK: (Event.PARK, "by-operator"),
-        Act.GIVE_UP: (Event.GIVE_UP, "given-up"),
+        OperatorAction.RETRY: (DeliveryEvent.RELEASE, None),
+        OperatorAction.RELEASE: (DeliveryEvent.RELEASE, None),
+        OperatorAction.PARK: (DeliveryEvent.PARK, "by-operator"),
+        OperatorAction.GIVE_UP: (DeliveryEvent.GIVE_UP, "given-up"),
     }[request.act]
     served = None
-    if event is Event.PARK and delivery.state is State.HELD:
-        raise refusal_of(delivery.state, event)  # only a quarantine parks a held delivery
-    if event is Event.RELEASE and delivery.state in {State.HELD, State.PARKED}:
-        kind = document_types(connection, [delivery.package_id]).get(delivery.package_id)
-        route = route_now(delivery, directory, now, document_type=kind)
-        if route.held_reason is not None and delivery.held_reason == QUARANTINED:
+    if event is DeliveryEvent.PARK and delivery.state is DeliveryState.HELD:
+        raise build_transition_error(
+            delivery.state, event
+        )  # only a quarantine parks a held delivery
+    if event is DeliveryEvent.RELEASE and delivery.state in {
+        DeliveryState.HELD,
+        DeliveryState.PARKED,
+    }:
+        kind = find_document_types(connection, [delivery.package_id]).get(delivery.package_id)
+        route = route_delivery(delivery, directory, now, document_type=kind)
+        if route.held_reason is not None and delivery.held_reason == QUARANTINED_CAUSE:
             return _release_and_hold(delivery, route.held_reason, request, sealer, now)
         if route.held_reason is not None:
             raise AxisError("dispatch.no-way", address=delivery.address)
         delivery, served = route.delivery, route.served
-    transition = move(
+    transition = apply_event(
         delivery,
         event,
         sealer=sealer,
         now=now,
         reason=reason,
-        system=delivery.system_id if event is Event.RELEASE else None,
+        system=delivery.system_id if event is DeliveryEvent.RELEASE else None,
         served=served,
         who=request.who,
         why=request.why,
     )
-    return _Step(delivery=transition.delivery, entries=(transition.entry,) if transition.entry else ())
+    return _DeliveryChange(
+        delivery=transition.delivery, entries=(transition.entry,) if transition.entry else ()
+    )
 
 
 def _release_and_hold(
-    delivery: Delivery, reason: str, request: Order, sealer: Sealer, now: datetime
-) -> _Step:
+    delivery: Delivery, reason: str, request: ActionRequest, sealer: EntrySealer, now: datetime
+) -> _DeliveryChange:
     """End the quarantine of a delivery that no system can receive yet."""
     unassigned = replace(delivery, system_id=None)
-    released = move(unassigned, Event.RELEASE, sealer=sealer, now=now, who=request.who, why=request.why)
-    held = move(released.delivery, Event.HOLD, sealer=sealer, now=now, reason=reason)
+    released = apply_event(
+        unassigned, DeliveryEvent.RELEASE, sealer=sealer, now=now, who=request.who, why=request.why
+    )
+    held = apply_event(released.delivery, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=reason)
     entries = tuple(step.entry for step in (released, held) if step.entry is not None)
-    return _Step(delivery=held.delivery, entries=entries)
+    return _DeliveryChange(delivery=held.delivery, entries=entries)
 
 
-def _siblings(
-    connection: sa.Connection, package_id: UUID, earlier: Sequence[_Step]
+def _list_sibling_deliveries(
+    connection: sa.Connection, package_id: UUID, earlier: Sequence[_DeliveryChange]
 ) -> list[Delivery]:
     """Return all deliveries of a package, including this transaction's unsaved changes."""
-    found = {delivery.id: delivery for delivery in deliveries_of(connection, [package_id])}
+    found = {
+        delivery.id: delivery for delivery in list_package_deliveries(connection, [package_id])
+    }
     for step in earlier:
         for delivery in (step.delivery, step.added, step.reopened):
             if delivery is not None and delivery.package_id == package_id:
@@ -224,24 +246,24 @@ def _siblings(
     return list(found.values())
 
 
-def _redirect(
+def _redirect_delivery(
     connection: sa.Connection,
     delivery: Delivery,
-    request: Order,
+    request: ActionRequest,
     directory: Directory,
-    sealer: Sealer,
+    sealer: EntrySealer,
     now: datetime,
     siblings: Sequence[Delivery],
-) -> _Step:
+) -> _DeliveryChange:
     address = request.to or ""
     existing = next((sibling for sibling in siblings if sibling.address == address), None)
     replacement = existing or replace(
         delivery,
-        id=delivery_id_of(delivery.package_id, address),
+        id=derive_delivery_id(delivery.package_id, address),
         position=max(sibling.position for sibling in siblings) + 1,
         address=address,
         redirect_of=delivery.id,
-        state=State.ROUTED,
+        state=DeliveryState.ROUTED,
         held_reason=None,
         routed_at=now,
         offered_at=None,
@@ -249,8 +271,8 @@ def _redirect(
         status_code=None,
         tries=0,
     )
-    kind = document_types(connection, [delivery.package_id]).get(delivery.package_id)
-    route = route_now(replacement, directory, now, document_type=kind)
+    kind = find_document_types(connection, [delivery.package_id]).get(delivery.package_id)
+    route = route_delivery(replacement, directory, now, document_type=kind)
     if route.held_reason is not None:
         raise AxisError("dispatch.no-way", address=address)
     routed = route.delivery
@@ -258,16 +280,16 @@ def _redirect(
     if existing == delivery or any(
         routed.office_id == sibling.office_id or sibling == existing
         for sibling in others
-        if sibling.state not in _MISSED
+        if sibling.state not in _RESENDABLE_STATES
     ):
         raise AxisError("dispatch.already-addressed", address=address)
     # Another axis routes by the signed addresses. What it holds, its own operator can redirect.
     can_route_to_peer = existing is not None or delivery.system_id in {None, routed.system_id}
     if directory.is_peer(routed.system_id) and not can_route_to_peer:
         raise AxisError("dispatch.other-axis", address=address, system_id=routed.system_id or "")
-    transition = move(
+    transition = apply_event(
         delivery,
-        Event.REDIRECT,
+        DeliveryEvent.REDIRECT,
         sealer=sealer,
         now=now,
         reason="redirected",
@@ -277,9 +299,9 @@ def _redirect(
     )
     assert transition.entry is not None  # noqa: S101  nothing is redirected twice
     if existing is not None:
-        resent = move(
+        resent = apply_event(
             routed,
-            Event.SEND_AGAIN,
+            DeliveryEvent.SEND_AGAIN,
             sealer=sealer,
             now=now,
             system=routed.system_id,
@@ -287,10 +309,12 @@ def _redirect(
         )
         assert resent.entry is not None  # noqa: S101  it had ended
         entries = (transition.entry, resent.entry)
-        return _Step(delivery=transition.delivery, entries=entries, reopened=resent.delivery)
+        return _DeliveryChange(
+            delivery=transition.delivery, entries=entries, reopened=resent.delivery
+        )
     entry = sealer.seal(
-        Entry(
-            event=Evidence.CONTENT_CONSIGNMENT,
+        LedgerEntry(
+            event=LedgerEvent.CONTENT_CONSIGNMENT,
             at=now,
             package_id=delivery.package_id,
             delivery_id=routed.id,
@@ -300,7 +324,7 @@ def _redirect(
             system=routed.system_id,
         )
     )
-    return _Step(
+    return _DeliveryChange(
         delivery=transition.delivery,
         entries=(transition.entry, entry),
         added=replace(routed, last_entry=entry.entry_id),

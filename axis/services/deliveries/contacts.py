@@ -7,29 +7,34 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.directory.records import in_force
+from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory
-from axis.directory.values import ContactFact, micros
-from axis.services.deliveries.stuck import Filter, in_need
-from axis.services.reports.locations import Place, place_of
-from axis.settings import ClockSettings
-from axis.store.delivery_search import Count, count_by_office
+from axis.directory.values import ContactFact, to_micros
+from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds
+from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
+from axis.settings import SchedulerSettings
+from axis.store.delivery_search import DeliveryCount, count_by_office
 from axis.store.engine import transaction
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class WaitingOffice:
+class OfficeBacklog:
     """An office with unconfirmed deliveries."""
 
-    place: Place
-    count: Count
+    place: OfficeSnapshot
+    count: DeliveryCount
     contact: ContactFact | None
     contact_of: str = ""  #: the name of the contact's office, which may be a parent office
 
 
-def waiting_offices(
-    engine: sa.Engine, chosen: Filter, clock: ClockSettings, *, directory: Directory, now: datetime
-) -> list[WaitingOffice]:
+def list_office_backlogs(
+    engine: sa.Engine,
+    chosen: DeliveryFilter,
+    clock: SchedulerSettings,
+    *,
+    directory: Directory,
+    now: datetime,
+) -> list[OfficeBacklog]:
     """Return the offices of the deliveries that match a filter, by province and code.
 
     An office without its own contact uses the contact of its nearest parent office. An empty filter
@@ -38,26 +43,30 @@ def waiting_offices(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    if not chosen.facts():
-        chosen = Filter(in_need=in_need(clock, now))
+    if not chosen.to_facts():
+        chosen = DeliveryFilter(in_need=compute_late_thresholds(clock, now))
     with transaction(engine) as connection:
         counts = count_by_office(connection, chosen)
-    offices = [_office(directory, count, now) for count in counts]
+    offices = [_build_office_backlog(directory, count, now) for count in counts]
     return sorted(offices, key=lambda office: (office.place.province, office.place.code))
 
 
-def _office(directory: Directory, count: Count, now: datetime) -> WaitingOffice:
-    place = place_of(directory, count.key or "", at=now)
-    contact = contact_for(directory, place, now)
-    name = place_of(directory, contact.office_id, at=now).name if contact else ""
-    return WaitingOffice(place=place, count=count, contact=contact, contact_of=name)
+def _build_office_backlog(
+    directory: Directory, count: DeliveryCount, now: datetime
+) -> OfficeBacklog:
+    place = get_office_snapshot(directory, count.key or "", at=now)
+    contact = find_office_contact(directory, place, now)
+    name = get_office_snapshot(directory, contact.office_id, at=now).name if contact else ""
+    return OfficeBacklog(place=place, count=count, contact=contact, contact_of=name)
 
 
-def contact_for(directory: Directory, place: Place, at: datetime) -> ContactFact | None:
+def find_office_contact(
+    directory: Directory, place: OfficeSnapshot, at: datetime
+) -> ContactFact | None:
     """Return the contact details of an office, or else of its nearest parent office."""
     for office_id in (place.office_id, *place.above):
-        record = directory.record(office_id)
-        contact = in_force(record.contacts, micros(at)) if record else None
+        record = directory.get_record(office_id)
+        contact = find_valid_fact(record.contacts, to_micros(at)) if record else None
         if contact is not None and (contact.phone or contact.email):
             return contact
     return None

@@ -14,55 +14,60 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import Event as Step
-from axis.delivery.states import advance
+from axis.delivery.states import DeliveryEvent, get_next_state
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.services.deliveries.mailbox import find_delivery, read_delivery, take_step
-from axis.store.bodies import Bodies
-from axis.store.detached_attachments import PackagePart, parts_of_packages
-from axis.store.engine import reading, transaction
-from axis.store.retention import is_purged
+from axis.ledger.entry import EntrySealer
+from axis.services.deliveries.mailbox import (
+    apply_delivery_step,
+    lock_system_delivery,
+    read_delivery,
+)
+from axis.store.bodies import BodyStore
+from axis.store.detached_attachments import PackageAttachmentRecord, select_detached_attachments
+from axis.store.engine import open_read_connection, transaction
+from axis.store.retention import is_body_purged
 
 
-def parts(engine: sa.Engine, *, delivery_id: UUID, system_id: str) -> list[PackagePart]:
+def list_delivery_attachments(
+    engine: sa.Engine, *, delivery_id: UUID, system_id: str
+) -> list[PackageAttachmentRecord]:
     """Return the detached attachments of a delivery, in the order of the manifest.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
     """
-    with reading(engine) as connection:
+    with open_read_connection(engine) as connection:
         package_id = read_delivery(connection, delivery_id, system_id).delivery.package_id
-        return parts_of_packages(connection, [package_id]).get(package_id, [])
+        return select_detached_attachments(connection, [package_id]).get(package_id, [])
 
 
-def parts_of(
+def list_attachments_by_package(
     engine: sa.Engine, package_ids: Collection[UUID]
-) -> Mapping[UUID, Sequence[PackagePart]]:
+) -> Mapping[UUID, Sequence[PackageAttachmentRecord]]:
     """Return the detached attachments of each package that has any, by package id."""
-    with reading(engine) as connection:
-        return parts_of_packages(connection, package_ids)
+    with open_read_connection(engine) as connection:
+        return select_detached_attachments(connection, package_ids)
 
 
-def fetch_part(
+def fetch_delivery_attachment(
     engine: sa.Engine,
-    bodies: Bodies,
-    sealer: Sealer,
+    bodies: BodyStore,
+    sealer: EntrySealer,
     *,
     delivery_id: UUID,
     system_id: str,
     content_id: str,
     now: datetime,
-) -> tuple[PackagePart, Iterator[bytes]]:
+) -> tuple[PackageAttachmentRecord, Iterator[bytes]]:
     """Return a detached attachment of a delivery and an iterator over its bytes.
 
-    This counts as fetching the delivery, like :func:`.mailbox.fetch` of its envelope, because the
-    document can no longer be recalled unseen. A system confirms the delivery once it has stored the
-    envelope and all attachments. The digest is checked at the end of the iteration.
+    This counts as fetching the delivery, like :func:`.mailbox.fetch_delivery` of its envelope,
+    because the document can no longer be recalled unseen. A system confirms the delivery once it
+    has stored the envelope and all attachments. The digest is checked at the end of the iteration.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
-        DeliveryOverError: it was recalled, refused or redirected, or has ended in another way.
+        DeliveryEndedError: it was recalled, refused or redirected, or has ended in another way.
         TransitionRefusedError: it is held or parked.
         AxisError: ``part.unknown``: the delivery has no such separately uploaded attachment.
         AxisError: ``delivery.purged``: it was confirmed long ago, and its bytes were removed.
@@ -71,21 +76,27 @@ def fetch_part(
     """
     # 1. Check that the attachment exists, before the ledger records the fetch.
     with transaction(engine) as connection:
-        delivery, _ = find_delivery(connection, delivery_id, system_id)
-        listed = parts_of_packages(connection, [delivery.package_id])
-        purged = is_purged(connection, delivery.package_id)
-    advance(delivery.state, Step.FETCH)
+        delivery, _ = lock_system_delivery(connection, delivery_id, system_id)
+        listed = select_detached_attachments(connection, [delivery.package_id])
+        purged = is_body_purged(connection, delivery.package_id)
+    get_next_state(delivery.state, DeliveryEvent.FETCH)
     attachment = next(
-        (attachment for attachment in listed.get(delivery.package_id, ()) if attachment.content_id == content_id),
+        (
+            attachment
+            for attachment in listed.get(delivery.package_id, ())
+            if attachment.content_id == content_id
+        ),
         None,
     )
     if attachment is None:
         raise AxisError("part.unknown", delivery_id=str(delivery_id), content_id=content_id)
     if purged:
         raise AxisError("delivery.purged", delivery_id=str(delivery_id))
-    bodies.size_of(attachment.digest)  # raises now if the bytes are missing
+    bodies.get_size(attachment.digest)  # raises now if the bytes are missing
     # 2. Record the fetch. If the response is lost after this, the system fetches again.
     with transaction(engine) as connection:
-        delivery, digest = find_delivery(connection, delivery_id, system_id)
-        take_step(connection, delivery, Step.FETCH, sealer, now=now, digest=digest)
+        delivery, digest = lock_system_delivery(connection, delivery_id, system_id)
+        apply_delivery_step(
+            connection, delivery, DeliveryEvent.FETCH, sealer, now=now, digest=digest
+        )
     return attachment, bodies.stream(attachment.digest)

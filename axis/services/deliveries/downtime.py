@@ -9,22 +9,24 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Final
 
-from axis.store.deliveries import Round
+from axis.store.deliveries import SchedulerRun
 
 #: Time between two rounds that counts as a gap; normally they are a few seconds apart.
-GAP: Final = timedelta(days=2)
+GAP_THRESHOLD: Final = timedelta(days=2)
 #: How long nothing expires after a gap, so that clocks can be corrected and offices can fetch.
-PAUSE: Final = timedelta(days=1)
+EXPIRY_PAUSE: Final = timedelta(days=1)
 #: How long a machine may take to correct its clock. Until then, its time is not used.
-UNSURE: Final = timedelta(minutes=5)
+CLOCK_SETTLE_TIME: Final = timedelta(minutes=5)
 
 
-def next_round(last: Round | None, now: datetime) -> Round:
+def compute_next_round(last: SchedulerRun | None, now: datetime) -> SchedulerRun:
     """Return the next scheduler round, with the time when expiry resumes after a gap."""
     if last is None or now < last.at:
-        return Round(now)  # a clock that was ahead and then corrected is not a gap
-    if now - last.at > GAP:
-        return Round(now, now + PAUSE, is_unsure=True)
+        return SchedulerRun(now)  # a clock that was ahead and then corrected is not a gap
+    if now - last.at > GAP_THRESHOLD:
+        return SchedulerRun(now, now + EXPIRY_PAUSE, is_unsure=True)
     if last.resumes_at is None or now >= last.resumes_at:
-        return Round(now)
-    return Round(now, last.resumes_at, is_unsure=now < last.resumes_at - PAUSE + UNSURE)
+        return SchedulerRun(now)
+    return SchedulerRun(
+        now, last.resumes_at, is_unsure=now < last.resumes_at - EXPIRY_PAUSE + CLOCK_SETTLE_TIME
+    )

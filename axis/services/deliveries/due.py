@@ -10,70 +10,69 @@ from datetime import datetime, timedelta
 import sqlalchemy as sa
 
 from axis.delivery.admission.admit import NO_SYSTEM
-from axis.delivery.lanes import Lane
-from axis.delivery.routing import Way, route_now
-from axis.delivery.states import Event, State
-from axis.delivery.status_rules import REGISTERED
-from axis.delivery.transitions import Moved, in_turn, move
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.routing import RoutingResult, route_delivery
+from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.status_rules import REGISTERED_STATUSES
+from axis.delivery.transitions import DeliveryTransition, apply_event, assign_ordered_times
 from axis.delivery.values import Delivery
-from axis.delivery.workdays import Workdays
+from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
-from axis.directory.values import QUEUED, SystemState
-from axis.directory.values import State as OfficeState
+from axis.directory.values import QUEUED_RECEIVE_METHODS, OfficeState, SystemState
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.services.deliveries.downtime import next_round
-from axis.services.deliveries.notification import SET_ASIDE
-from axis.services.deliveries.reminders import Reminders
-from axis.settings import ClockSettings
-from axis.store.alarms import end_alarms, raise_alarm
+from axis.ledger.entry import EntrySealer
+from axis.services.deliveries.downtime import compute_next_round
+from axis.services.deliveries.notification import AUTO_RELEASE_REASONS
+from axis.services.deliveries.reminders import ReminderSender
+from axis.settings import SchedulerSettings
+from axis.store.alarms import mark_alarms_ended, save_alarm
 from axis.store.deliveries import (
-    Address,
-    Round,
-    held_deliveries,
-    last_round,
-    open_addresses,
-    open_deliveries_to,
-    overdue,
-    parked_deliveries,
+    DeliveryDestination,
+    SchedulerRun,
+    find_last_scheduler_run,
+    list_open_destinations,
+    lock_held_deliveries,
+    lock_open_deliveries,
+    lock_overdue_deliveries,
+    lock_parked_deliveries,
     save_deliveries,
-    save_round,
+    save_scheduler_run,
 )
 from axis.store.directory import load_directory, refresh_directory
 from axis.store.engine import transaction
-from axis.store.ledger import append
-from axis.store.outcomes import begin_anew
-from axis.store.packages import document_types
-from axis.store.requests import hand_on_requests
-from axis.store.types import load_types, types_version
+from axis.store.ledger import append_ledger_entries
+from axis.store.outcomes import reset_notifications
+from axis.store.packages import find_document_types
+from axis.store.requests import transfer_change_requests
+from axis.store.types import load_type_registry, select_types_version
 
 log = logging.getLogger(__name__)
 
 #: The number of deliveries that one transaction changes.
-CHUNK = 500
+BATCH_SIZE = 500
 #: How much the clocks of two machines may differ; a delivery expires only when both agree.
-SKEW = timedelta(minutes=1)
+MAX_CLOCK_SKEW = timedelta(minutes=1)
 #: How often to check for expired and late deliveries, whose limits are in hours and days.
-AGED_EVERY = timedelta(minutes=1)
-_SCHEDULER = "scheduler"  #: subject of the scheduler's own alarms
+EXPIRY_CHECK_INTERVAL = timedelta(minutes=1)
+_ALARM_SUBJECT = "scheduler"  #: subject of the scheduler's own alarms
 
 
 @dataclass(slots=True, kw_only=True)
-class Due:
+class DeliveryScheduler:
     """The scheduler tasks that release, reassign and expire deliveries in the database."""
 
     engine: sa.Engine
-    settings: ClockSettings
-    sealer: Sealer
+    settings: SchedulerSettings
+    sealer: EntrySealer
     clock: Callable[[], datetime]
-    days: Workdays = field(default_factory=Workdays)
+    days: WorkdayCalendar = field(default_factory=WorkdayCalendar)
     _directory: Directory | None = None
     _period: tuple[int, int] | None = None  #: directory version and period of the last reassignment
     _types: tuple[int, TypeRegistry] | None = None  #: version and message types
     _aged_at: datetime | None = None  #: the last check for expired and late deliveries
 
-    def round(self) -> None:
+    def run_round(self) -> None:
         """Release held deliveries and, once a minute, expire deliveries and send reminders.
 
         Raises:
@@ -82,26 +81,29 @@ class Due:
         current_round = self._begin_round()
         if current_round.is_unsure:
             return
-        self.release()
-        if self._aged_at is not None and abs(current_round.at - self._aged_at) < AGED_EVERY:
+        self.release_deliveries()
+        if (
+            self._aged_at is not None
+            and abs(current_round.at - self._aged_at) < EXPIRY_CHECK_INTERVAL
+        ):
             return
         if current_round.resumes_at is None:
-            self.expire()
-        self.remind()
+            self.expire_deliveries()
+        self.send_reminders()
         self._aged_at = current_round.at
 
-    def remind(self) -> int:
+    def send_reminders(self) -> int:
         """Remind offices of late or upcoming deadlines, and return the number of reminders."""
-        reminders = Reminders(
+        reminders = ReminderSender(
             engine=self.engine,
             settings=self.settings,
             sealer=self.sealer,
             clock=self.clock,
             days=self.days,
         )
-        return reminders.round(self._load(), self._load_types())
+        return reminders.run_round(self._load_directory(), self._load_types())
 
-    def release(self) -> int:
+    def release_deliveries(self) -> int:
         """Release held deliveries that now have a system, and reassign pending deliveries.
 
         Return the number of deliveries that changed.
@@ -110,19 +112,19 @@ class Due:
 
     def _release_held(self) -> int:
         count, last = 0, None
-        directory = self._load()
+        directory = self._load_directory()
         while True:
             with transaction(self.engine) as connection:
-                held = held_deliveries(connection, after=last, limit=CHUNK)
+                held = lock_held_deliveries(connection, after=last, limit=BATCH_SIZE)
                 if not held:
                     return count
                 last = held[-1]
                 now = self.clock()
-                types = document_types(connection, {delivery.package_id for delivery in held})
-                timed_deliveries = in_turn(held, now, first=count)
+                types = find_document_types(connection, {delivery.package_id for delivery in held})
+                timed_deliveries = assign_ordered_times(held, now, first=count)
                 routes = [
                     (
-                        route_now(
+                        route_delivery(
                             delivery, directory, at, document_type=types.get(delivery.package_id)
                         ),
                         at,
@@ -130,9 +132,9 @@ class Due:
                     for delivery, at in timed_deliveries
                 ]
                 moved = [
-                    move(
+                    apply_event(
                         route.delivery,
-                        Event.RELEASE,
+                        DeliveryEvent.RELEASE,
                         sealer=self.sealer,
                         now=at,
                         system=route.delivery.system_id,
@@ -143,11 +145,13 @@ class Due:
                 ]
                 # Operators rely on the reason, so update it. An office may have closed since.
                 still_held = [
-                    Moved(delivery=replace(delivery, held_reason=route.held_reason), entry=None)
+                    DeliveryTransition(
+                        delivery=replace(delivery, held_reason=route.held_reason), entry=None
+                    )
                     for (delivery, _), (route, _) in zip(timed_deliveries, routes, strict=True)
                     if route.held_reason not in (None, delivery.held_reason)
                 ]
-                self._save(connection, [*moved, *still_held], before=held)
+                self._save_transitions(connection, [*moved, *still_held], before=held)
                 count += len(moved)
 
     def _reassign(self) -> int:
@@ -156,76 +160,88 @@ class Due:
         An office that merged, was divided or changed its eOffice system then finds its pending
         deliveries in its new mailbox.
         """
-        directory, now = self._load(), self.clock()
-        period = directory.version, directory.period(now)
+        directory, now = self._load_directory(), self.clock()
+        period = directory.version, directory.get_period_index(now)
         if period == self._period:
             return 0
         with transaction(self.engine) as connection:
-            addresses = open_addresses(connection)
+            addresses = list_open_destinations(connection)
         count = sum(
-            self._reassign_all(to, directory) for to in addresses if _moves(to, directory, now)
+            self._reassign_all(to, directory)
+            for to in addresses
+            if _may_need_rerouting(to, directory, now)
         )
-        count += self._release_set_aside(directory)
+        count += self._release_parked(directory)
         self._period = period
         return count
 
-    def _reassign_all(self, to: Address, directory: Directory) -> int:
+    def _reassign_all(self, to: DeliveryDestination, directory: Directory) -> int:
         count, last = 0, None
         while True:
             with transaction(self.engine) as connection:
-                deliveries = open_deliveries_to(connection, to, after=last, limit=CHUNK)
+                deliveries = lock_open_deliveries(connection, to, after=last, limit=BATCH_SIZE)
                 if not deliveries:
                     return count
                 last, now = deliveries[-1], self.clock()
-                types = document_types(connection, {delivery.package_id for delivery in deliveries})
+                types = find_document_types(
+                    connection, {delivery.package_id for delivery in deliveries}
+                )
                 steps = [
                     step
-                    for delivery, at in in_turn(deliveries, now, first=count)
-                    for step in _go_along(
+                    for delivery, at in assign_ordered_times(deliveries, now, first=count)
+                    for step in _reroute_delivery(
                         delivery,
-                        _way_now(delivery, directory, at, types.get(delivery.package_id)),
+                        _find_current_route(
+                            delivery, directory, at, types.get(delivery.package_id)
+                        ),
                         directory,
                         self.sealer,
                         at,
                     )
                 ]
-                self._save(connection, steps, before=deliveries)
+                self._save_transitions(connection, steps, before=deliveries)
                 moved = {step.delivery.id for step in steps}
-                begin_anew(connection, moved)
+                reset_notifications(connection, moved)
                 count += len(moved)
 
-    def _release_set_aside(self, directory: Directory) -> int:
+    def _release_parked(self, directory: Directory) -> int:
         """Release deliveries that were parked for a queue that their office no longer uses."""
         count, last = 0, None
         while True:
             with transaction(self.engine) as connection:
-                parked = parked_deliveries(connection, SET_ASIDE, after=last, limit=CHUNK)
+                parked = lock_parked_deliveries(
+                    connection, AUTO_RELEASE_REASONS, after=last, limit=BATCH_SIZE
+                )
                 if not parked:
                     return count
                 last, now = parked[-1], self.clock()
-                types = document_types(connection, {delivery.package_id for delivery in parked})
+                types = find_document_types(
+                    connection, {delivery.package_id for delivery in parked}
+                )
                 steps = []
-                for delivery, at in in_turn(parked, now, first=count):
-                    route = _way_now(delivery, directory, at, types.get(delivery.package_id))
+                for delivery, at in assign_ordered_times(parked, now, first=count):
+                    route = _find_current_route(
+                        delivery, directory, at, types.get(delivery.package_id)
+                    )
                     if not _is_notified_through(delivery.system_id, route, directory):
-                        steps += _release(route, self.sealer, at)
-                self._save(connection, steps, before=parked)
+                        steps += _release_parked_delivery(route, self.sealer, at)
+                self._save_transitions(connection, steps, before=parked)
                 moved = {step.delivery.id for step in steps}
-                begin_anew(connection, moved)
+                reset_notifications(connection, moved)
                 count += len(moved)
 
-    def _save(
+    def _save_transitions(
         self,
         connection: sa.Connection,
-        moved: Sequence[Moved],
+        moved: Sequence[DeliveryTransition],
         *,
         before: Sequence[Delivery] = (),
     ) -> None:
         """Save transitions, and transfer the requests of deliveries that changed office."""
         now = {step.delivery.id: step.delivery for step in moved}
-        append(connection, [step.entry for step in moved if step.entry is not None])
+        append_ledger_entries(connection, [step.entry for step in moved if step.entry is not None])
         save_deliveries(connection, list(now.values()))
-        hand_on_requests(
+        transfer_change_requests(
             connection,
             [
                 (delivery.package_id, delivery.office_id, now[delivery.id].office_id)
@@ -234,15 +250,15 @@ class Due:
             ],
         )
 
-    def _begin_round(self) -> Round:
+    def _begin_round(self) -> SchedulerRun:
         """Record a scheduler round, and raise an alarm if too long has passed since the last."""
         now = self.clock()
         with transaction(self.engine) as connection:
-            last = last_round(connection)
-            current_round = next_round(last, now)
-            save_round(connection, current_round)
+            last = find_last_scheduler_run(connection)
+            current_round = compute_next_round(last, now)
+            save_scheduler_run(connection, current_round)
             if current_round.resumes_at is None:
-                end_alarms(connection, "clock.gap", [_SCHEDULER], at=now)
+                mark_alarms_ended(connection, "clock.gap", [_ALARM_SUBJECT], at=now)
             elif last is not None and last.resumes_at is None:
                 error = AxisError(
                     "clock.gap",
@@ -250,11 +266,11 @@ class Due:
                     now=now.isoformat(timespec="seconds"),
                     until=current_round.resumes_at.isoformat(timespec="seconds"),
                 )
-                raise_alarm(connection, error.refusal, _SCHEDULER, at=now)
+                save_alarm(connection, error.refusal, _ALARM_SUBJECT, at=now)
                 log.error("alarm", extra={"code": error.code, "facts": dict(error.facts)})
         return current_round
 
-    def expire(self) -> int:
+    def expire_deliveries(self) -> int:
         """Expire deliveries not confirmed within their time to live, and return the count.
 
         If a system has fetched a delivery, the reason ``unconfirmed`` informs the sender that the
@@ -263,18 +279,22 @@ class Due:
         """
         now, count = self.clock(), 0
         lifetimes = (
-            (Lane.EXPRESS, timedelta(days=self.settings.expire_express_days)),
-            (Lane.NORMAL, timedelta(days=self.settings.expire_normal_days)),
+            (PriorityLane.EXPRESS, timedelta(days=self.settings.expire_express_days)),
+            (PriorityLane.NORMAL, timedelta(days=self.settings.expire_normal_days)),
         )
         for lane, lifetime in lifetimes:
             while True:
                 with transaction(self.engine) as connection:
-                    before = now - lifetime - min(lifetime, SKEW)
-                    expired = overdue(connection, lane, before=before, limit=CHUNK)
-                    moved = [_end(delivery, self.sealer, now) for delivery in expired]
-                    self._save(connection, moved)
+                    before = now - lifetime - min(lifetime, MAX_CLOCK_SKEW)
+                    expired = lock_overdue_deliveries(
+                        connection, lane, before=before, limit=BATCH_SIZE
+                    )
+                    moved = [
+                        _end_overdue_delivery(delivery, self.sealer, now) for delivery in expired
+                    ]
+                    self._save_transitions(connection, moved)
                 count += len(expired)
-                if len(expired) < CHUNK:
+                if len(expired) < BATCH_SIZE:
                     break
         if count:
             log.warning("deliveries expired", extra={"count": count})
@@ -282,12 +302,12 @@ class Due:
 
     def _load_types(self) -> TypeRegistry:
         with transaction(self.engine) as connection:
-            version = types_version(connection)
+            version = select_types_version(connection)
             if self._types is None or self._types[0] != version:
-                self._types = version, load_types(connection)
+                self._types = version, load_type_registry(connection)
         return self._types[1]
 
-    def _load(self) -> Directory:
+    def _load_directory(self) -> Directory:
         with transaction(self.engine) as connection:
             if self._directory is None:
                 self._directory = load_directory(connection)
@@ -296,18 +316,22 @@ class Due:
         return self._directory
 
 
-def _end(delivery: Delivery, sealer: Sealer, now: datetime) -> Moved:
+def _end_overdue_delivery(
+    delivery: Delivery, sealer: EntrySealer, now: datetime
+) -> DeliveryTransition:
     if delivery.fetched_at is None:
-        return move(delivery, Event.EXPIRE, sealer=sealer, now=now, reason="expired")
-    if delivery.status_code in REGISTERED:
-        return move(delivery, Event.CONFIRM, sealer=sealer, now=now, reason="registered")
-    return move(delivery, Event.EXPIRE, sealer=sealer, now=now, reason="unconfirmed")
+        return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason="expired")
+    if delivery.status_code in REGISTERED_STATUSES:
+        return apply_event(
+            delivery, DeliveryEvent.CONFIRM, sealer=sealer, now=now, reason="registered"
+        )
+    return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason="unconfirmed")
 
 
-def _moves(to: Address, directory: Directory, now: datetime) -> bool:
+def _may_need_rerouting(to: DeliveryDestination, directory: Directory, now: datetime) -> bool:
     """Return whether the pending deliveries to an address may need a new route."""
-    office = directory.office(to.office_id, now)
-    system = directory.system_of(to.office_id, now)
+    office = directory.get_office(to.office_id, now)
+    system = directory.get_office_system(to.office_id, now)
     return (
         office is None
         or office.state != OfficeState.ACTIVE
@@ -316,64 +340,83 @@ def _moves(to: Address, directory: Directory, now: datetime) -> bool:
     )
 
 
-def _way_now(
+def _find_current_route(
     delivery: Delivery, directory: Directory, now: datetime, document_type: str | None
-) -> Way:
+) -> RoutingResult:
     """Return the current route of a delivery, which stays with its office while active."""
-    office = directory.office(delivery.office_id, now)
+    office = directory.get_office(delivery.office_id, now)
     if office is None or office.state != OfficeState.ACTIVE:
-        return route_now(delivery, directory, now, document_type=document_type)
-    system = directory.system_of(delivery.office_id, now)
+        return route_delivery(delivery, directory, now, document_type=document_type)
+    system = directory.get_office_system(delivery.office_id, now)
     if system is None:
-        return Way(delivery, held_reason=NO_SYSTEM)
-    return Way(replace(delivery, system_id=system.system_id))
+        return RoutingResult(delivery, held_reason=NO_SYSTEM)
+    return RoutingResult(replace(delivery, system_id=system.system_id))
 
 
-def _is_notified_through(system_id: str | None, route: Way, directory: Directory) -> bool:
+def _is_notified_through(system_id: str | None, route: RoutingResult, directory: Directory) -> bool:
     """Return whether a delivery is still routed to this system through its queue."""
-    system = directory.system(system_id or "")
+    system = directory.get_system(system_id or "")
     is_same = route.held_reason is None and route.delivery.system_id == system_id
-    return is_same and system is not None and system.receives_by in QUEUED
+    return is_same and system is not None and system.receives_by in QUEUED_RECEIVE_METHODS
 
 
-def _release(route: Way, sealer: Sealer, now: datetime) -> list[Moved]:
+def _release_parked_delivery(
+    route: RoutingResult, sealer: EntrySealer, now: datetime
+) -> list[DeliveryTransition]:
     """Return the transitions that release a parked delivery, or hold it if unroutable."""
     system = None if route.held_reason else route.delivery.system_id
     rerouted = replace(route.delivery, system_id=system)
-    released = move(rerouted, Event.RELEASE, sealer=sealer, now=now, system=system, served=route.served)
+    released = apply_event(
+        rerouted, DeliveryEvent.RELEASE, sealer=sealer, now=now, system=system, served=route.served
+    )
     if route.held_reason is None:
         return [released]
-    held = move(released.delivery, Event.HOLD, sealer=sealer, now=now, reason=route.held_reason)
+    held = apply_event(
+        released.delivery, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=route.held_reason
+    )
     return [released, held]
 
 
-def _go_along(
-    delivery: Delivery, route: Way, directory: Directory, sealer: Sealer, now: datetime
-) -> list[Moved]:
+def _reroute_delivery(
+    delivery: Delivery,
+    route: RoutingResult,
+    directory: Directory,
+    sealer: EntrySealer,
+    now: datetime,
+) -> list[DeliveryTransition]:
     """Return the transitions that move a delivery to its new route, if the route changed.
 
     A fetched delivery stays with its system as long as that system is connected and may confirm.
     """
     rerouted = route.delivery
-    before = directory.system(delivery.system_id or "")
+    before = directory.get_system(delivery.system_id or "")
     may_confirm = before is not None and before.connected and before.state is not SystemState.CLOSED
     if delivery.fetched_at is not None and may_confirm:
         return []
     if route.held_reason is not None:
-        if delivery.state is State.FETCHED:
+        if delivery.state is DeliveryState.FETCHED:
             return []  # it was fetched, and no other system can receive it yet
         held = replace(rerouted, system_id=None)
-        return [move(held, Event.HOLD, sealer=sealer, now=now, reason=route.held_reason)]
+        return [
+            apply_event(held, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=route.held_reason)
+        ]
     if (rerouted.office_id, rerouted.system_id) == (delivery.office_id, delivery.system_id):
         return []
     first = []
-    if delivery.state is State.FETCHED:
-        first = [move(delivery, Event.PARK, sealer=sealer, now=now, reason=NO_SYSTEM)]
+    if delivery.state is DeliveryState.FETCHED:
+        first = [
+            apply_event(delivery, DeliveryEvent.PARK, sealer=sealer, now=now, reason=NO_SYSTEM)
+        ]
         parked = first[0].delivery
         rerouted = replace(parked, office_id=rerouted.office_id, system_id=rerouted.system_id)
     elif rerouted.system_id != delivery.system_id:
         rerouted = replace(rerouted, routed_at=now)
-    released = move(
-        rerouted, Event.RELEASE, sealer=sealer, now=now, system=rerouted.system_id, served=route.served
+    released = apply_event(
+        rerouted,
+        DeliveryEvent.RELEASE,
+        sealer=sealer,
+        now=now,
+        system=rerouted.system_id,
+        served=route.served,
     )
     return [*first, released]

@@ -15,34 +15,41 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.errors import DeliveryUnknownError
-from axis.delivery.lanes import Lane
-from axis.delivery.states import Event as Step
-from axis.delivery.transitions import move
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryEvent
+from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.services.deliveries.mailbox_batch import BodyRequest, StepRequest, find_bodies, take_steps
+from axis.ledger.entry import EntrySealer
+from axis.services.deliveries.mailbox_batch import (
+    DeliveryBodyRequest,
+    DeliveryStepRequest,
+    apply_step_requests,
+    find_delivery_bodies,
+)
 from axis.store import notifications
-from axis.store.bodies import Bodies
+from axis.store.bodies import BodyStore
 from axis.store.deliveries import (
-    deliveries_with_bodies,
-    delivery_for,
-    mailbox,
-    mailbox_after,
+    find_deliveries_with_bodies,
+    lock_delivery_with_digest,
     save_deliveries,
+    select_mailbox,
+    select_mailbox_page,
 )
 from axis.store.directory import load_directory
-from axis.store.engine import reading, transaction
-from axis.store.ledger import append
+from axis.store.engine import open_read_connection, transaction
+from axis.store.ledger import append_ledger_entries
 
 
-def waiting(engine: sa.Engine, system_id: str, *, limit: int = 100) -> list[ListedDelivery]:
+def list_pending_deliveries(
+    engine: sa.Engine, system_id: str, *, limit: int = 100
+) -> list[ListedDelivery]:
     """Return the pending deliveries of a system, express first and then oldest first."""
     with transaction(engine) as connection:
-        return mailbox(connection, system_id, limit=limit)
+        return select_mailbox(connection, system_id, limit=limit)
 
 
-def waiting_for_office(
+def list_pending_for_office(
     engine: sa.Engine, system_id: str, code: str, *, limit: int = 100, now: datetime
 ) -> list[ListedDelivery]:
     """Return a system's pending deliveries for one office, express deliveries first.
@@ -51,14 +58,14 @@ def waiting_for_office(
         OfficeUnknownError: no office has this code now.
     """
     with transaction(engine) as connection:
-        office = load_directory(connection).office_with(code, now)
-        return mailbox(connection, system_id, office_id=office.office_id, limit=limit)
+        office = load_directory(connection).require_office(code, now)
+        return select_mailbox(connection, system_id, office_id=office.office_id, limit=limit)
 
 
-def waiting_after(
+def list_pending_page(
     engine: sa.Engine,
     system_id: str,
-    after: Mapping[Lane, tuple[datetime, UUID]],
+    after: Mapping[PriorityLane, tuple[datetime, UUID]],
     *,
     office_id: str | None = None,
     limit: int,
@@ -67,36 +74,38 @@ def waiting_after(
 
     ``after`` has ``routed_at`` and id of the last delivery of each lane on the earlier pages.
     """
-    with reading(engine) as connection:
-        return mailbox_after(connection, system_id, after, office_id=office_id, limit=limit)
+    with open_read_connection(engine) as connection:
+        return select_mailbox_page(connection, system_id, after, office_id=office_id, limit=limit)
 
 
-def count_waiting(engine: sa.Engine, system_id: str) -> Mapping[str, int]:
+def count_pending_deliveries(engine: sa.Engine, system_id: str) -> Mapping[str, int]:
     """Return the number of pending deliveries of a system, by message type."""
-    with reading(engine) as connection:
-        return notifications.count_waiting(connection, system_id)
+    with open_read_connection(engine) as connection:
+        return notifications.count_open_by_type(connection, system_id)
 
 
-def deliveries_between(engine: sa.Engine, system_id: str, first: UUID, last: UUID) -> list[UUID]:
+def find_delivery_ids_in_range(
+    engine: sa.Engine, system_id: str, first: UUID, last: UUID
+) -> list[UUID]:
     """Return up to two of a system's delivery ids in a range, to detect ambiguous ids."""
-    with reading(engine) as connection:
-        return notifications.deliveries_between(connection, system_id, first, last)
+    with open_read_connection(engine) as connection:
+        return notifications.select_delivery_ids_in_range(connection, system_id, first, last)
 
 
-def show_delivery(engine: sa.Engine, *, delivery_id: UUID, system_id: str) -> DeliveryWithBody:
+def get_delivery(engine: sa.Engine, *, delivery_id: UUID, system_id: str) -> DeliveryWithBody:
     """Return a delivery of a system in any state, with the digest of its package.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
     """
-    with reading(engine) as connection:
+    with open_read_connection(engine) as connection:
         return read_delivery(connection, delivery_id, system_id)
 
 
-def fetch(
+def fetch_delivery(
     engine: sa.Engine,
-    bodies: Bodies,
-    sealer: Sealer,
+    bodies: BodyStore,
+    sealer: EntrySealer,
     *,
     delivery_id: UUID,
     system_id: str,
@@ -106,38 +115,44 @@ def fetch(
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
-        DeliveryOverError: it was recalled, refused or redirected, or has ended in another way.
+        DeliveryEndedError: it was recalled, refused or redirected, or has ended in another way.
         TransitionRefusedError: it is held or parked.
         AxisError: ``delivery.purged``: it was confirmed long ago, and its bytes were removed.
         BodyMissingError, BodyCorruptError: the store is damaged; nothing is returned.
     """
     # 1. Read the bytes and check their digest, before the ledger records the fetch.
-    [found] = find_bodies(engine, [BodyRequest(delivery_id=delivery_id, system_id=system_id)])
+    [found] = find_delivery_bodies(
+        engine, [DeliveryBodyRequest(delivery_id=delivery_id, system_id=system_id)]
+    )
     if isinstance(found, AxisError):
         raise found
     body = bodies.read(found.digest)
     # 2. Record the fetch. If the response is lost after this, the system fetches again.
-    request = StepRequest(delivery_id=delivery_id, system_id=system_id, step=Step.FETCH)
-    return _take_step(engine, sealer, request, now), body
+    request = DeliveryStepRequest(
+        delivery_id=delivery_id, system_id=system_id, step=DeliveryEvent.FETCH
+    )
+    return _apply_step_request(engine, sealer, request, now), body
 
 
-def confirm(
-    engine: sa.Engine, sealer: Sealer, *, delivery_id: UUID, system_id: str, now: datetime
+def confirm_delivery(
+    engine: sa.Engine, sealer: EntrySealer, *, delivery_id: UUID, system_id: str, now: datetime
 ) -> Delivery:
     """Record that a system has stored a fetched package, which completes the delivery.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
-        DeliveryOverError: it has ended otherwise.
+        DeliveryEndedError: it has ended otherwise.
         TransitionRefusedError: it was not fetched.
     """
-    request = StepRequest(delivery_id=delivery_id, system_id=system_id, step=Step.CONFIRM)
-    return _take_step(engine, sealer, request, now)
+    request = DeliveryStepRequest(
+        delivery_id=delivery_id, system_id=system_id, step=DeliveryEvent.CONFIRM
+    )
+    return _apply_step_request(engine, sealer, request, now)
 
 
-def refuse(
+def refuse_delivery(
     engine: sa.Engine,
-    sealer: Sealer,
+    sealer: EntrySealer,
     *,
     delivery_id: UUID,
     system_id: str,
@@ -150,26 +165,30 @@ def refuse(
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
-        DeliveryOverError: it has ended otherwise.
+        DeliveryEndedError: it has ended otherwise.
         TransitionRefusedError: it was confirmed.
         AxisError: ``delivery.copy``: the system has confirmed the same package for another office.
     """
-    request = StepRequest(delivery_id=delivery_id, system_id=system_id, step=Step.REFUSE, why=why)
-    return _take_step(engine, sealer, request, now)
+    request = DeliveryStepRequest(
+        delivery_id=delivery_id, system_id=system_id, step=DeliveryEvent.REFUSE, why=why
+    )
+    return _apply_step_request(engine, sealer, request, now)
 
 
-def _take_step(engine: sa.Engine, sealer: Sealer, request: StepRequest, now: datetime) -> Delivery:
-    [result] = take_steps(engine, sealer, [request], now=now)
+def _apply_step_request(
+    engine: sa.Engine, sealer: EntrySealer, request: DeliveryStepRequest, now: datetime
+) -> Delivery:
+    [result] = apply_step_requests(engine, sealer, [request], now=now)
     if isinstance(result, AxisError):
         raise result
     return result
 
 
-def take_step(
+def apply_delivery_step(
     connection: sa.Connection,
     delivery: Delivery,
-    step: Step,
-    sealer: Sealer,
+    step: DeliveryEvent,
+    sealer: EntrySealer,
     *,
     now: datetime,
     digest: bytes | None = None,
@@ -177,7 +196,7 @@ def take_step(
     why: str | None = None,
 ) -> Delivery:
     """Apply a state transition to a delivery and record it in the ledger, idempotently."""
-    transition = move(
+    transition = apply_event(
         delivery,
         step,
         sealer=sealer,
@@ -188,7 +207,7 @@ def take_step(
         why=why,
     )
     if transition.entry is not None:
-        append(connection, [transition.entry])
+        append_ledger_entries(connection, [transition.entry])
     if transition.delivery != delivery:
         save_deliveries(connection, [transition.delivery])
     return transition.delivery
@@ -200,13 +219,13 @@ def read_delivery(connection: sa.Connection, delivery_id: UUID, system_id: str) 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
     """
-    found = deliveries_with_bodies(connection, [delivery_id]).get(delivery_id)
+    found = find_deliveries_with_bodies(connection, [delivery_id]).get(delivery_id)
     if found is None or found.delivery.system_id != system_id:
         raise DeliveryUnknownError(delivery_id=str(delivery_id), system_id=system_id)
     return found
 
 
-def find_delivery(
+def lock_system_delivery(
     connection: sa.Connection, delivery_id: UUID, system_id: str
 ) -> tuple[Delivery, bytes]:
     """Lock a system's delivery and return it with the digest of its package.
@@ -214,7 +233,7 @@ def find_delivery(
     Raises:
         DeliveryUnknownError: this system has no such delivery.
     """
-    found = delivery_for(connection, delivery_id, system_id)
+    found = lock_delivery_with_digest(connection, delivery_id, system_id)
     if found is None:
         raise DeliveryUnknownError(delivery_id=str(delivery_id), system_id=system_id)
     return found

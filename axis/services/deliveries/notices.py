@@ -11,50 +11,58 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.values import Delivery, ListedDelivery
-from axis.directory.values import ReceivesBy
+from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.store import notifications
-from axis.store.detached_attachments import PackagePart, parts_of_packages
+from axis.store.detached_attachments import PackageAttachmentRecord, select_detached_attachments
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 
-__all__ = ["DatabaseUnavailableError", "find_part", "still_waiting", "systems_by", "way_of_system"]
+__all__ = [
+    "DatabaseUnavailableError",
+    "filter_pending_deliveries",
+    "get_delivery_attachment",
+    "get_delivery_method",
+    "list_systems_by_method",
+]
 
 
-def systems_by(engine: sa.Engine, receives_by: ReceivesBy) -> frozenset[str]:
+def list_systems_by_method(engine: sa.Engine, receives_by: ReceiveMethod) -> frozenset[str]:
     """Return the ids of the systems that use a delivery method and are not closed."""
     with transaction(engine) as connection:
-        return notifications.systems_receiving_by(connection, receives_by)
+        return notifications.select_systems_by_method(connection, receives_by)
 
 
-def way_of_system(engine: sa.Engine, system_id: str) -> ReceivesBy | None:
+def get_delivery_method(engine: sa.Engine, system_id: str) -> ReceiveMethod | None:
     """Return the delivery method of a system, or None if the system does not exist."""
     with transaction(engine) as connection:
-        return notifications.way_of_system(connection, system_id)
+        return notifications.find_delivery_method(connection, system_id)
 
 
-def still_waiting(
+def filter_pending_deliveries(
     engine: sa.Engine, system_id: str, delivery_ids: Collection[UUID]
-) -> Mapping[UUID, tuple[ListedDelivery, Sequence[PackagePart]]]:
+) -> Mapping[UUID, tuple[ListedDelivery, Sequence[PackageAttachmentRecord]]]:
     """Return the given deliveries that are still pending, with detached attachments."""
     with transaction(engine) as connection:
-        pending = notifications.still_waiting(connection, system_id, delivery_ids)
+        pending = notifications.filter_open_deliveries(connection, system_id, delivery_ids)
         packages = {listed.delivery.package_id for listed in pending.values()}
-        attachments = parts_of_packages(connection, packages)
+        attachments = select_detached_attachments(connection, packages)
     return {
         delivery_id: (listed, attachments.get(listed.delivery.package_id, ()))
         for delivery_id, listed in pending.items()
     }
 
 
-def find_part(engine: sa.Engine, delivery: Delivery, content_id: str) -> PackagePart:
+def get_delivery_attachment(
+    engine: sa.Engine, delivery: Delivery, content_id: str
+) -> PackageAttachmentRecord:
     """Return a detached attachment of a delivery by its content id.
 
     Raises:
         AxisError: ``part.unknown``: the delivery has no such attachment.
     """
     with transaction(engine) as connection:
-        attachments = parts_of_packages(connection, [delivery.package_id])
+        attachments = select_detached_attachments(connection, [delivery.package_id])
     for attachment in attachments.get(delivery.package_id, ()):
         if attachment.content_id == content_id:
             return attachment

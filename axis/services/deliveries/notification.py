@@ -20,61 +20,68 @@ from aiormq.channel import Channel
 
 from axis.broker.errors import BusUnavailableError, PublishUnconfirmedError
 from axis.broker.notices import encode_notice
-from axis.broker.publisher import Publisher
-from axis.broker.topology import DELIVERY_EXCHANGE, system_queue
-from axis.delivery.backoff import WELL, Circuit, Health, Pace, circuit, failed
-from axis.delivery.lanes import Lane
-from axis.delivery.states import Event, State
-from axis.delivery.transitions import in_turn, move
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import DELIVERY_EXCHANGE, get_system_queue
+from axis.delivery.backoff import (
+    HEALTHY,
+    CircuitState,
+    NotificationHealth,
+    RetryPolicy,
+    get_circuit_state,
+    register_failure,
+)
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.transitions import apply_event, assign_ordered_times
 from axis.delivery.values import Delivery
-from axis.ledger.entry import Sealer
-from axis.services.packages.commit import notice_of
-from axis.settings import ClockSettings, CourierSettings
+from axis.ledger.entry import EntrySealer
+from axis.services.packages.commit import build_delivery_notice
+from axis.settings import SchedulerSettings, WebhookSenderSettings
 from axis.store.deliveries import lock_deliveries, save_deliveries
 from axis.store.engine import transaction
-from axis.store.ledger import append
+from axis.store.ledger import append_ledger_entries
 from axis.store.notifications import (
     PendingNotification,
-    never_notified,
-    pending_notifications,
-    unconfirmed,
+    list_pending_notifications,
+    list_unconfirmed_deliveries,
+    list_unnotified_deliveries,
 )
 from axis.store.systems import (
-    healths,
-    parked_for,
-    recover,
-    save_health,
-    systems_with_parked,
-    waiting_systems,
+    delete_queue_health,
+    list_queue_health,
+    list_systems_with_parked,
+    lock_parked_for_system,
+    save_queue_health,
+    select_systems_to_notify,
 )
 
 log = logging.getLogger(__name__)
 
-NOT_TAKEN = "not-taken"
+REASON_NOT_TAKEN = "not-taken"
 #: The reason of deliveries that were parked because their system did not confirm them. They are
 #: released like other parked deliveries, because a system's silence must not end a delivery.
-NOT_CONFIRMED = "not-confirmed"
-SET_ASIDE = (NOT_TAKEN, NOT_CONFIRMED)
+REASON_NOT_CONFIRMED = "not-confirmed"
+AUTO_RELEASE_REASONS = (REASON_NOT_TAKEN, REASON_NOT_CONFIRMED)
 
 
-def chance() -> float:
+def generate_jitter() -> float:
     """Return a random number in [0, 1), as jitter for retries."""
     return secrets.randbelow(1 << 20) / (1 << 20)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Notifier:
+class DeliveryNotifier:
     """A publisher of delivery notices from the database to the systems' queues."""
 
     engine: sa.Engine
-    publisher: Publisher
+    publisher: NoticePublisher
     channel: Channel  #: for querying the length of a queue
-    sealer: Sealer
-    settings: ClockSettings
+    sealer: EntrySealer
+    settings: SchedulerSettings
     clock: Callable[[], datetime]
-    chance: Callable[[], float] = chance
+    chance: Callable[[], float] = generate_jitter
 
-    async def round(self, systems: Collection[str]) -> int:
+    async def run_round(self, systems: Collection[str]) -> int:
         """Publish due notices to the systems that are not backing off, and return the count.
 
         Raises:
@@ -82,55 +89,67 @@ class Notifier:
             BusUnavailableError: RabbitMQ accepted none of a system's notices, and its queue is not
                 full.
         """
-        due, health = await asyncio.to_thread(self._due, systems)
+        due, health = await asyncio.to_thread(self._list_due_systems, systems)
         count = 0
         for system_id in due:
-            count += await self._notify(system_id, health.get(system_id, WELL))
+            count += await self._notify(system_id, health.get(system_id, HEALTHY))
         return count
 
-    def _due(self, systems: Collection[str]) -> tuple[list[str], dict[str, Health]]:
+    def _list_due_systems(
+        self, systems: Collection[str]
+    ) -> tuple[list[str], dict[str, NotificationHealth]]:
         with transaction(self.engine) as connection:
-            due = systems_to_notify(connection, systems, settings=self.settings, now=self.clock())
-            return due, dict(healths(connection))
+            due = list_systems_to_notify(
+                connection, systems, settings=self.settings, now=self.clock()
+            )
+            return due, dict(list_queue_health(connection))
 
-    async def _notify(self, system_id: str, health: Health) -> int:
+    async def _notify(self, system_id: str, health: NotificationHealth) -> int:
         """Publish a system's missing notices, and return how many its queue accepted."""
-        state = circuit(health, now=self.clock())
-        if state is Circuit.OPEN:
+        state = get_circuit_state(health, now=self.clock())
+        if state is CircuitState.OPEN:
             return 0
-        limit = 1 if state is Circuit.HALF_OPEN else self.settings.batch
+        limit = 1 if state is CircuitState.HALF_OPEN else self.settings.batch
         # 1. Deliveries without a notice yet; if there are none, parked ones.
-        due = await asyncio.to_thread(self._never_notified, system_id, limit)
+        due = await asyncio.to_thread(self._list_unnotified, system_id, limit)
         # 2. Deliveries that were notified and not confirmed, if their notices left the queue.
-        if not due and state is Circuit.CLOSED:
-            due = await self._unconfirmed(system_id, limit)
+        if not due and state is CircuitState.CLOSED:
+            due = await self._list_unconfirmed(system_id, limit)
         if not due:
             return 0
         results = await publish_notices(self.publisher, system_id, due)
         failures = [error for error in results if error is not None]
-        if len(failures) == len(results) and not any(_is_the_queues(error) for error in failures):
+        if len(failures) == len(results) and not any(
+            _is_queue_rejection(error) for error in failures
+        ):
             raise BusUnavailableError(reason=str(failures[0].facts.get("reason")))
         # 3. Record the results. After a crash before this, the notices are published again.
-        await asyncio.to_thread(self._record, system_id, health, due, results)
+        await asyncio.to_thread(self._record_results, system_id, health, due, results)
         return len(results) - len(failures)
 
-    def _never_notified(self, system_id: str, limit: int) -> list[PendingNotification]:
+    def _list_unnotified(self, system_id: str, limit: int) -> list[PendingNotification]:
         """Return a system's deliveries that lack a notice, or else release its parked ones."""
         now = self.clock()
         before = now - timedelta(seconds=self.settings.untold_after_s)
         with transaction(self.engine) as connection:
-            due = never_notified(connection, system_id, before=before, limit=limit)
+            due = list_unnotified_deliveries(connection, system_id, before=before, limit=limit)
             if due:
                 return due
-            parked = parked_for(connection, system_id, SET_ASIDE, limit=limit)
-            released = _step(connection, parked, Event.RELEASE, self.sealer, now, reason=None)
+            parked = lock_parked_for_system(
+                connection, system_id, AUTO_RELEASE_REASONS, limit=limit
+            )
+            released = _apply_event_to_all(
+                connection, parked, DeliveryEvent.RELEASE, self.sealer, now, reason=None
+            )
             ids = [delivery.id for delivery in released]
-            return pending_notifications(connection, deliveries=ids) if ids else []
+            return list_pending_notifications(connection, deliveries=ids) if ids else []
 
-    async def _unconfirmed(self, system_id: str, limit: int) -> list[PendingNotification]:
+    async def _list_unconfirmed(self, system_id: str, limit: int) -> list[PendingNotification]:
         """Return notified but unconfirmed deliveries, unless notices are still queued."""
-        for lane in Lane:
-            declared = await self.channel.queue_declare(system_queue(system_id, lane), passive=True)
+        for lane in PriorityLane:
+            declared = await self.channel.queue_declare(
+                get_system_queue(system_id, lane), passive=True
+            )
             if declared.message_count:
                 return []  # the system is slow or offline; its notices are still in the queue
         return await asyncio.to_thread(self._read_unconfirmed, system_id, limit)
@@ -138,12 +157,12 @@ class Notifier:
     def _read_unconfirmed(self, system_id: str, limit: int) -> list[PendingNotification]:
         before = self.clock() - timedelta(seconds=self.settings.unanswered_after_s)
         with transaction(self.engine) as connection:
-            return unconfirmed(connection, system_id, before=before, limit=limit)
+            return list_unconfirmed_deliveries(connection, system_id, before=before, limit=limit)
 
-    def _record(
+    def _record_results(
         self,
         system_id: str,
-        health: Health,
+        health: NotificationHealth,
         due: Sequence[PendingNotification],
         results: Sequence[PublishUnconfirmedError | None],
     ) -> None:
@@ -154,12 +173,20 @@ class Notifier:
             exhausted: list[Delivery] = []
             for notification, error in zip(due, results, strict=True):
                 delivery = locked[notification.delivery.id]
-                if delivery.state not in {State.ROUTED, State.OFFERED, State.FETCHED}:
+                if delivery.state not in {
+                    DeliveryState.ROUTED,
+                    DeliveryState.OFFERED,
+                    DeliveryState.FETCHED,
+                }:
                     continue  # confirmed, recalled or otherwise ended meanwhile
                 is_repeat = notification.delivery.offered_at is not None
                 if error is None:
                     tries = delivery.tries + 1 if is_repeat else 0
-                    state = State.OFFERED if delivery.state is State.ROUTED else delivery.state
+                    state = (
+                        DeliveryState.OFFERED
+                        if delivery.state is DeliveryState.ROUTED
+                        else delivery.state
+                    )
                     delivery = replace(delivery, offered_at=now, tries=tries, state=state)
                 else:
                     delivery = replace(delivery, tries=delivery.tries + 1)
@@ -167,78 +194,84 @@ class Notifier:
                 if error is not None and delivery.tries >= self.settings.tries:
                     exhausted.append(delivery)
             save_deliveries(connection, changed)
-            _step(connection, exhausted, Event.PARK, self.sealer, now, reason=NOT_TAKEN)
+            _apply_event_to_all(
+                connection, exhausted, DeliveryEvent.PARK, self.sealer, now, reason=REASON_NOT_TAKEN
+            )
             failures = [error for error in results if error is not None]
             if failures:
-                degraded = failed(health, pace_of(self.settings), now=now, chance=self.chance)
+                degraded = register_failure(
+                    health, build_retry_policy(self.settings), now=now, chance=self.chance
+                )
                 reason = str(failures[0].facts.get("reason"))
-                save_health(connection, system_id, degraded, reason)
+                save_queue_health(connection, system_id, degraded, reason)
                 log.warning(
                     "a queue accepts nothing", extra={"system": system_id, "reason": reason}
                 )
-            elif health != WELL:
-                recover(connection, system_id)
+            elif health != HEALTHY:
+                delete_queue_health(connection, system_id)
 
 
-def systems_to_notify(
+def list_systems_to_notify(
     connection: sa.Connection,
     systems: Collection[str],
     *,
-    settings: ClockSettings,
+    settings: SchedulerSettings,
     now: datetime,
 ) -> list[str]:
     """Return the given systems that need notices, sorted, including any in backoff."""
-    pending = waiting_systems(
+    pending = select_systems_to_notify(
         connection,
         systems,
         untold=now - timedelta(seconds=settings.untold_after_s),
         unanswered=now - timedelta(seconds=settings.unanswered_after_s),
     )
-    parked = [s for s in systems_with_parked(connection, SET_ASIDE) if s in systems]
+    parked = [s for s in list_systems_with_parked(connection, AUTO_RELEASE_REASONS) if s in systems]
     return sorted({*pending, *parked})
 
 
 async def publish_notices(
-    publisher: Publisher, system_id: str, notifications: Sequence[PendingNotification]
+    publisher: NoticePublisher, system_id: str, notifications: Sequence[PendingNotification]
 ) -> Sequence[PublishUnconfirmedError | None]:
     """Publish delivery notices to a system's queues, and return None or an error for each."""
     return await publisher.publish_all(
         (
             DELIVERY_EXCHANGE,
-            system_queue(system_id, notification.delivery.lane),
-            encode_notice(notice_of(notification)),
+            get_system_queue(system_id, notification.delivery.lane),
+            encode_notice(build_delivery_notice(notification)),
         )
         for notification in notifications
     )
 
 
-def pace_of(settings: ClockSettings | CourierSettings) -> Pace:
+def build_retry_policy(settings: SchedulerSettings | WebhookSenderSettings) -> RetryPolicy:
     """Build the retry policy for systems that accept no notifications."""
-    return Pace(
+    return RetryPolicy(
         first=timedelta(seconds=settings.retry_first_s),
         most=timedelta(seconds=settings.retry_most_s),
         threshold=settings.breaker_after,
     )
 
 
-def _step(
+def _apply_event_to_all(
     connection: sa.Connection,
     deliveries: Sequence[Delivery],
-    event: Event,
-    sealer: Sealer,
+    event: DeliveryEvent,
+    sealer: EntrySealer,
     now: datetime,
     *,
     reason: str | None,
 ) -> list[Delivery]:
     transitions = [
-        move(delivery, event, sealer=sealer, now=at, reason=reason)
-        for delivery, at in in_turn(deliveries, now)
+        apply_event(delivery, event, sealer=sealer, now=at, reason=reason)
+        for delivery, at in assign_ordered_times(deliveries, now)
     ]
-    append(connection, [step.entry for step in transitions if step.entry is not None])
+    append_ledger_entries(
+        connection, [step.entry for step in transitions if step.entry is not None]
+    )
     save_deliveries(connection, [step.delivery for step in transitions])
     return [step.delivery for step in transitions]
 
 
-def _is_the_queues(error: PublishUnconfirmedError) -> bool:
+def _is_queue_rejection(error: PublishUnconfirmedError) -> bool:
     """Return whether a notice failed because of a full queue rather than a broker outage."""
     return isinstance(error.__cause__, aiormq.exceptions.DeliveryError)

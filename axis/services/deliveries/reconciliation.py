@@ -17,17 +17,17 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.errors import Refusal
-from axis.formats.problems import Problems, TableRefusedError
+from axis.formats.problems import TableErrorCollector, TableRefusedError
 from axis.formats.reading import read_table
-from axis.formats.spelling import comparable
-from axis.store.deliveries import given_to
+from axis.formats.spelling import to_comparison_key
+from axis.store.deliveries import list_system_deliveries
 from axis.store.engine import transaction
 
-_COLUMNS: Final = ("delivery_id", "sha256", "document_id")
+_ID_COLUMNS: Final = ("delivery_id", "sha256", "document_id")
 #: Alternative column headings, including the headings of the axis's own exports.
-_NAMES: Final = {
+_COLUMN_ALIASES: Final = {
     "delivery_id": "mã lượt gửi; mã lượt nhận",
     "sha256": "mã băm; mã băm gói tin; body",
     "document_id": "mã định danh văn bản; mã văn bản; mã định danh",
@@ -42,7 +42,7 @@ class RegisterRefusedError(TableRefusedError):
     code = "reconcile.unreadable"
 
 
-class Difference(StrEnum):
+class DiscrepancyKind(StrEnum):
     """A kind of discrepancy between an office's register and the recorded deliveries."""
 
     MISSING = "missing"  #: the axis has a confirmation, but the register has no line
@@ -53,7 +53,7 @@ class Difference(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Registered:
+class RegisterLine:
     """One line of an office's document register."""
 
     line: int
@@ -70,30 +70,30 @@ class DeliveredDocument:
     document_id: str
     sign: str | None
     address: str
-    state: State
+    state: DeliveryState
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Comparison:
+class ReconciliationResult:
     """The result of comparing an office's register with the recorded deliveries."""
 
-    differences: list[Found]
+    differences: list[RegisterDiscrepancy]
     lines: int  #: the number of lines in the register
     deliveries: int  #: the number of deliveries to the system in the period
     remarks: tuple[Refusal, ...]  #: notes on how the register was parsed
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Found:
+class RegisterDiscrepancy:
     """One discrepancy between an office's register and the recorded deliveries."""
 
-    difference: Difference
+    difference: DiscrepancyKind
     name: str  #: the document's identifier in the register or at the axis
     line: int | None  #: line number in the register
     given: DeliveredDocument | None
 
 
-def reconcile(
+def reconcile_register(
     engine: sa.Engine,
     system_id: str,
     register: bytes,
@@ -101,7 +101,7 @@ def reconcile(
     source: str,
     since: datetime | None,
     until: datetime | None,
-) -> Comparison:
+) -> ReconciliationResult:
     """Compare a document register with the deliveries routed to a system in a period.
 
     Raises:
@@ -110,7 +110,7 @@ def reconcile(
     """
     lines, remarks = read_register(register, source=source)
     with transaction(engine) as connection:
-        rows = given_to(connection, system_id, since=since, until=until)
+        rows = list_system_deliveries(connection, system_id, since=since, until=until)
     delivered = [
         DeliveredDocument(
             delivery_id=str(row.id),
@@ -118,19 +118,19 @@ def reconcile(
             document_id=row.document_id or "",
             sign=row.sign,
             address=row.address,
-            state=State(row.state),
+            state=DeliveryState(row.state),
         )
         for row in rows
     ]
-    return Comparison(
-        differences=compare(lines, delivered),
+    return ReconciliationResult(
+        differences=find_discrepancies(lines, delivered),
         lines=len(lines),
         deliveries=len(delivered),
         remarks=remarks,
     )
 
 
-def read_register(data: bytes, *, source: str) -> tuple[list[Registered], tuple[Refusal, ...]]:
+def read_register(data: bytes, *, source: str) -> tuple[list[RegisterLine], tuple[Refusal, ...]]:
     """Parse a document register, and return its lines and the parser's remarks.
 
     Lines without a value in any known column are omitted.
@@ -138,53 +138,60 @@ def read_register(data: bytes, *, source: str) -> tuple[list[Registered], tuple[
     Raises:
         RegisterRefusedError: it has no known column, or a line cannot be read.
     """
-    problems = Problems()
-    table = read_table(data, problems, one_of=_COLUMNS, optional=("sign", "subject"), names=_NAMES)
+    problems = TableErrorCollector()
+    table = read_table(
+        data, problems, one_of=_ID_COLUMNS, optional=("sign", "subject"), names=_COLUMN_ALIASES
+    )
     if not table.columns:
-        by_sign = Problems()
-        other = read_table(data, by_sign, one_of=("sign",), optional=("subject",), names=_NAMES)
+        by_sign = TableErrorCollector()
+        other = read_table(
+            data, by_sign, one_of=("sign",), optional=("subject",), names=_COLUMN_ALIASES
+        )
         if other.columns:
             table, problems = other, by_sign
     if problems:
-        raise RegisterRefusedError.of(problems.sorted(), source=source)
+        raise RegisterRefusedError.from_problems(problems.sorted(), source=source)
     register = []
     for line in table.lines:
-        column = next(name for name in (*_COLUMNS, "sign") if line.cells.get(name))
-        register.append(Registered(line=line.number, column=column, value=line.cells[column]))
+        column = next(name for name in (*_ID_COLUMNS, "sign") if line.cells.get(name))
+        register.append(RegisterLine(line=line.number, column=column, value=line.cells[column]))
     return register, table.remarks
 
 
-def compare(register: Sequence[Registered], given: Sequence[DeliveredDocument]) -> list[Found]:
+def find_discrepancies(
+    register: Sequence[RegisterLine], given: Sequence[DeliveredDocument]
+) -> list[RegisterDiscrepancy]:
     """Return the discrepancies between register lines and deliveries, in line order.
 
     Confirmed deliveries that are missing from the register come last.
     """
     known: dict[tuple[str, str], list[DeliveredDocument]] = {}
     for delivery in given:
-        for column in (*_COLUMNS, "sign"):
-            value = comparable(getattr(delivery, column) or "")
+        for column in (*_ID_COLUMNS, "sign"):
+            value = to_comparison_key(getattr(delivery, column) or "")
             known.setdefault((column, value), []).append(delivery)
-    differences: list[Found] = []
+    differences: list[RegisterDiscrepancy] = []
     match_counts: Counter[str] = Counter()
     for entry in register:
-        matches = known.get((entry.column, comparable(entry.value)))
+        matches = known.get((entry.column, to_comparison_key(entry.value)))
         if not matches:
-            differences.append(_found(Difference.UNKNOWN, entry, None))
+            differences.append(_build_discrepancy(DiscrepancyKind.UNKNOWN, entry, None))
             continue
         # Several deliveries may have the same name; assign each line to one without a line yet.
         delivery = min(
-            matches, key=lambda match: (match_counts[match.delivery_id], match.state is not CONFIRMED)
+            matches,
+            key=lambda match: (match_counts[match.delivery_id], match.state is not CONFIRMED),
         )
         match_counts[delivery.delivery_id] += 1
         if match_counts[delivery.delivery_id] > 1:
-            differences.append(_found(Difference.TWICE, entry, delivery))
-        elif delivery.state in _ON_THEIR_WAY:
-            differences.append(_found(Difference.UNCONFIRMED, entry, delivery))
+            differences.append(_build_discrepancy(DiscrepancyKind.TWICE, entry, delivery))
+        elif delivery.state in _IN_TRANSIT_STATES:
+            differences.append(_build_discrepancy(DiscrepancyKind.UNCONFIRMED, entry, delivery))
         elif delivery.state is not CONFIRMED:
-            differences.append(_found(Difference.NEVER_GIVEN, entry, delivery))
+            differences.append(_build_discrepancy(DiscrepancyKind.NEVER_GIVEN, entry, delivery))
     differences += [
-        Found(
-            difference=Difference.MISSING,
+        RegisterDiscrepancy(
+            difference=DiscrepancyKind.MISSING,
             name=delivery.sign or delivery.document_id or delivery.delivery_id,
             line=None,
             given=delivery,
@@ -195,9 +202,15 @@ def compare(register: Sequence[Registered], given: Sequence[DeliveredDocument]) 
     return differences
 
 
-CONFIRMED: Final = State.CONFIRMED
-_ON_THEIR_WAY: Final = frozenset({State.ROUTED, State.OFFERED, State.FETCHED})
+CONFIRMED: Final = DeliveryState.CONFIRMED
+_IN_TRANSIT_STATES: Final = frozenset(
+    {DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED}
+)
 
 
-def _found(difference: Difference, entry: Registered, given: DeliveredDocument | None) -> Found:
-    return Found(difference=difference, name=entry.value, line=entry.line, given=given)
+def _build_discrepancy(
+    difference: DiscrepancyKind, entry: RegisterLine, given: DeliveredDocument | None
+) -> RegisterDiscrepancy:
+    return RegisterDiscrepancy(
+        difference=difference, name=entry.value, line=entry.line, given=given
+    )

@@ -16,34 +16,34 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import Lane
-from axis.delivery.routing import route_now
-from axis.delivery.states import OVER
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.routing import route_delivery
+from axis.delivery.states import ENDED_STATES
 from axis.delivery.values import Delivery
-from axis.delivery.workdays import VIETNAM, Workdays, due_at
-from axis.directory.records import in_force
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar, compute_delivery_deadline
+from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory
-from axis.directory.values import micros
+from axis.directory.values import to_micros
 from axis.envelope.types.registry import TypeRegistry
-from axis.ledger.entry import Entry, Sealer
-from axis.ledger.events import Event
-from axis.settings import ClockSettings
-from axis.store.assignments import Assignment, due_between
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.settings import SchedulerSettings
+from axis.store.assignments import OfficeAssignment, list_due_assignments
 from axis.store.deliveries import lock_deliveries, save_deliveries
 from axis.store.engine import transaction
-from axis.store.ledger import append
-from axis.store.reminders import add_reminders, reminders_of, unreminded
+from axis.store.ledger import append_ledger_entries
+from axis.store.reminders import find_reminder_times, lock_deliveries_to_remind, save_reminders
 
 log = logging.getLogger(__name__)
 
-REMIND: Final = "remind"
-ESCALATE: Final = "escalate"
-DUE: Final = "due-soon"  #: a reply is due soon
-CHUNK: Final = 500
+KIND_REMIND: Final = "remind"
+KIND_ESCALATE: Final = "escalate"
+KIND_DUE_SOON: Final = "due-soon"  #: a reply is due soon
+BATCH_SIZE: Final = 500
 
 
-def _kind_due(
-    request: Assignment, known: Mapping[str, datetime], days: Workdays, before: int
+def _choose_due_reminder_kind(
+    request: OfficeAssignment, known: Mapping[str, datetime], days: WorkdayCalendar, before: int
 ) -> str | None:
     """Return the reminder kind for a due date, or None if that reminder was already sent.
 
@@ -53,24 +53,24 @@ def _kind_due(
     assert request.due_at is not None  # noqa: S101  callers pass requests with a due date
     reminded = {kind: at for kind, at in known.items() if kind.startswith("due")}
     if not reminded:
-        return DUE
-    kind = f"due {request.due_at.astimezone(VIETNAM):%Y-%m-%d}"
+        return KIND_DUE_SOON
+    kind = f"due {request.due_at.astimezone(VIETNAM_TIMEZONE):%Y-%m-%d}"
     latest = max(reminded.values())
-    is_known = kind in reminded or days.later(latest, before) >= request.due_at
+    is_known = kind in reminded or days.add_working_days(latest, before) >= request.due_at
     return None if is_known else kind
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Reminders:
+class ReminderSender:
     """The scheduler task that sends reminders and escalations."""
 
     engine: sa.Engine
-    settings: ClockSettings
-    sealer: Sealer
+    settings: SchedulerSettings
+    sealer: EntrySealer
     clock: Callable[[], datetime]
-    days: Workdays = field(default_factory=Workdays)
+    days: WorkdayCalendar = field(default_factory=WorkdayCalendar)
 
-    def round(self, directory: Directory, types: TypeRegistry) -> int:
+    def run_round(self, directory: Directory, types: TypeRegistry) -> int:
         """Send the reminders and escalations that are due, and return their number.
 
         Raises:
@@ -79,8 +79,8 @@ class Reminders:
         wait = timedelta(hours=self.settings.escalate_hours)
         late = sum(
             self._remind_late(kind, lane, extra_delay, directory)
-            for kind, extra_delay in ((REMIND, timedelta(0)), (ESCALATE, wait))
-            for lane in Lane
+            for kind, extra_delay in ((KIND_REMIND, timedelta(0)), (KIND_ESCALATE, wait))
+            for lane in PriorityLane
         )
         return late + self._remind_due_soon(directory, types)
 
@@ -91,17 +91,19 @@ class Reminders:
             for rules in types.reminding():
                 assert rules.deadline is not None  # noqa: S101  reminders need a deadline
                 before = rules.deadline.remind_days
-                until = self.days.later(now, before)
-                due = due_between(connection, rules, since=now, until=until, as_of=now)
+                until = self.days.add_working_days(now, before)
+                due = list_due_assignments(connection, rules, since=now, until=until, as_of=now)
                 unanswered = {
                     request.delivery_id: request
                     for request in due
-                    if request.answered_at is None and request.state not in OVER
+                    if request.answered_at is None and request.state not in ENDED_STATES
                 }
-                known = reminders_of(connection, unanswered)
+                known = find_reminder_times(connection, unanswered)
                 kinds: dict[str, set[UUID]] = {}
                 for delivery_id, request in unanswered.items():
-                    kind = _kind_due(request, known.get(delivery_id, {}), self.days, before)
+                    kind = _choose_due_reminder_kind(
+                        request, known.get(delivery_id, {}), self.days, before
+                    )
                     if kind is not None:
                         kinds.setdefault(kind, set()).add(delivery_id)
                 for kind, delivery_ids in sorted(kinds.items()):
@@ -109,25 +111,33 @@ class Reminders:
                     ordered = sorted(
                         late.values(), key=lambda delivery: (delivery.package_id, delivery.address)
                     )
-                    count += self._record(connection, ordered, kind, DUE, directory, now)
+                    count += self._record_reminders(
+                        connection, ordered, kind, KIND_DUE_SOON, directory, now
+                    )
         return count
 
-    def _remind_late(self, kind: str, lane: Lane, extra_delay: timedelta, directory: Directory) -> int:
+    def _remind_late(
+        self, kind: str, lane: PriorityLane, extra_delay: timedelta, directory: Directory
+    ) -> int:
         now = self.clock()
         express = timedelta(minutes=self.settings.late_express_minutes)
         # Deliveries routed after this cannot be late; for the others, working days decide.
-        earliest = express if lane is Lane.EXPRESS else timedelta(hours=12)
+        earliest = express if lane is PriorityLane.EXPRESS else timedelta(hours=12)
         with transaction(self.engine) as connection:
             late = [
                 delivery
-                for delivery in unreminded(
-                    connection, kind, lane, before=now - earliest - extra_delay, limit=CHUNK
+                for delivery in lock_deliveries_to_remind(
+                    connection, kind, lane, before=now - earliest - extra_delay, limit=BATCH_SIZE
                 )
-                if due_at(lane, delivery.routed_at, express=express, days=self.days) + extra_delay <= now
+                if compute_delivery_deadline(
+                    lane, delivery.routed_at, express=express, days=self.days
+                )
+                + extra_delay
+                <= now
             ]
-            return self._record(connection, late, kind, f"late-{kind}", directory, now)
+            return self._record_reminders(connection, late, kind, f"late-{kind}", directory, now)
 
-    def _record(
+    def _record_reminders(
         self,
         connection: sa.Connection,
         late: Sequence[Delivery],
@@ -138,10 +148,10 @@ class Reminders:
     ) -> int:
         reminders, saved, entries = [], [], []
         for delivery in late:
-            contact = self._contact(delivery, kind, directory, now)
+            contact = self._find_contact_email(delivery, kind, directory, now)
             entry = self.sealer.seal(
-                Entry(
-                    event=Event.DEADLINE_REMINDER,
+                LedgerEntry(
+                    event=LedgerEvent.DEADLINE_REMINDER,
                     at=now,
                     package_id=delivery.package_id,
                     delivery_id=delivery.id,
@@ -156,9 +166,9 @@ class Reminders:
             entries.append(entry)
             saved.append(replace(delivery, last_entry=entry.entry_id))
             reminders.append((delivery.id, contact))
-        append(connection, entries)
+        append_ledger_entries(connection, entries)
         save_deliveries(connection, saved)
-        add_reminders(connection, reminders, kind=kind, at=now)
+        save_reminders(connection, reminders, kind=kind, at=now)
         for delivery_id, contact in reminders:
             log.warning(
                 "a deadline is near or over",
@@ -166,15 +176,17 @@ class Reminders:
             )
         return len(reminders)
 
-    def _contact(self, delivery: Delivery, kind: str, directory: Directory, now: datetime) -> str:
+    def _find_contact_email(
+        self, delivery: Delivery, kind: str, directory: Directory, now: datetime
+    ) -> str:
         """Return the e-mail address to remind: the office's, or the operator's contact.
 
         Escalations always go to the operator's contact. If the office merged since, its successor
         is reminded.
         """
         record = None
-        if kind != ESCALATE:
-            route = route_now(delivery, directory, now)
-            record = directory.record(route.delivery.office_id)
-        contact = in_force(record.contacts, micros(now)) if record else None
+        if kind != KIND_ESCALATE:
+            route = route_delivery(delivery, directory, now)
+            record = directory.get_record(route.delivery.office_id)
+        contact = find_valid_fact(record.contacts, to_micros(now)) if record else None
         return (contact.email if contact else "") or self.settings.contact

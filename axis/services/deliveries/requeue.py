@@ -16,22 +16,22 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.broker.connection import connected, open_channel
-from axis.broker.publisher import Publisher
+from axis.broker.connection import open_channel, open_connection
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_system_queues, declare_topology
 from axis.delivery.values import Delivery
 from axis.services.deliveries.notification import publish_notices
 from axis.settings import AmqpSettings
 from axis.store.deliveries import mark_offered
 from axis.store.engine import transaction
-from axis.store.notifications import PendingNotification, open_after
+from axis.store.notifications import PendingNotification, list_open_deliveries_after
 
 #: Deliveries that are read, published and marked together.
-CHUNK: Final = 1000
+BATCH_SIZE: Final = 1000
 
 
 @dataclass(slots=True)
-class Requeued:
+class RequeueResult:
     """The numbers of republished and unconfirmed notices for one system."""
 
     system_id: str
@@ -39,14 +39,14 @@ class Requeued:
     untold: int = 0  #: notices that RabbitMQ did not confirm; the scheduler publishes them again
 
 
-async def requeue(
+async def requeue_deliveries(
     engine: sa.Engine,
     amqp: AmqpSettings,
     systems: Collection[str],
     *,
     clock: Callable[[], datetime],
     told: Callable[[int], None] = lambda _count: None,
-) -> list[Requeued]:
+) -> list[RequeueResult]:
     """Republish a notice for every open delivery of ``systems``, without purging queues.
 
     The progress callback ``told`` is called after each batch with its number of deliveries.
@@ -56,15 +56,17 @@ async def requeue(
         DatabaseUnavailableError: the database cannot be reached.
     """
     system_results = []
-    async with connected(amqp.url, name="axis requeue") as connection:
+    async with open_connection(amqp.url, name="axis requeue") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_topology(channel)
         await declare_system_queues(channel, sorted(systems))
-        publisher = Publisher(channel, window=amqp.publish_window, timeout_s=amqp.publish_timeout_s)
+        publisher = NoticePublisher(
+            channel, window=amqp.publish_window, timeout_s=amqp.publish_timeout_s
+        )
         for system_id in sorted(systems):
-            result = Requeued(system_id=system_id)
+            result = RequeueResult(system_id=system_id)
             last: Delivery | None = None
-            while chunk := await asyncio.to_thread(_read, engine, system_id, last):
+            while chunk := await asyncio.to_thread(_read_open_deliveries, engine, system_id, last):
                 last = chunk[-1].delivery
                 results = await publish_notices(publisher, system_id, chunk)
                 offered = [
@@ -72,7 +74,7 @@ async def requeue(
                     for notification, error in zip(chunk, results, strict=True)
                     if error is None
                 ]
-                await asyncio.to_thread(_mark, engine, offered, clock())
+                await asyncio.to_thread(_mark_as_offered, engine, offered, clock())
                 result.told += len(offered)
                 result.untold += len(chunk) - len(offered)
                 told(len(chunk))
@@ -80,11 +82,13 @@ async def requeue(
     return system_results
 
 
-def _read(engine: sa.Engine, system_id: str, last: Delivery | None) -> list[PendingNotification]:
+def _read_open_deliveries(
+    engine: sa.Engine, system_id: str, last: Delivery | None
+) -> list[PendingNotification]:
     with transaction(engine) as connection:
-        return open_after(connection, system_id, last, limit=CHUNK)
+        return list_open_deliveries_after(connection, system_id, last, limit=BATCH_SIZE)
 
 
-def _mark(engine: sa.Engine, offered: list[UUID], at: datetime) -> None:
+def _mark_as_offered(engine: sa.Engine, offered: list[UUID], at: datetime) -> None:
     with transaction(engine) as connection:
         mark_offered(connection, offered, at=at)

@@ -12,83 +12,85 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import Health
+from axis.delivery.backoff import NotificationHealth
 from axis.directory.errors import RecipientUnknownError
-from axis.directory.values import QUEUED
+from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.errors import AxisError, Lang
-from axis.services.search.trace.history import packages_called
-from axis.services.search.trace.unconfirmed import reasons
-from axis.services.search.trace.waiting import Why
-from axis.settings import ClockSettings
+from axis.services.search.trace.history import find_packages_by_id_or_name
+from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
+from axis.services.search.trace.waiting import DeliveryExplanation
+from axis.settings import SchedulerSettings
 from axis.store.delivery_search import (
-    Filter,
-    Found,
-    Late,
-    absent_ids,
-    choose,
-    is_address,
-    under_way,
+    DeliveryFilter,
+    DeliveryMatch,
+    LateThresholds,
+    count_unfinished_deliveries,
+    find_unknown_delivery_ids,
+    is_known_address,
+    select_deliveries,
 )
-from axis.store.directory import names_of
+from axis.store.directory import find_office_names
 from axis.store.engine import transaction
-from axis.store.notifications import count_open
-from axis.store.pending_packages import UnjudgedPackage, unjudged
-from axis.store.systems import healths, queued_systems, systems_named
+from axis.store.notifications import count_open_deliveries
+from axis.store.pending_packages import PendingPackage, list_pending_packages
+from axis.store.systems import find_systems, list_queue_health, list_queued_systems
 
 __all__ = [
-    "Filter",
-    "Found",
-    "Stuck",
-    "count_unconfirmed",
-    "demand_address",
-    "demand_deliveries",
+    "DeliveryFilter",
+    "DeliveryMatch",
+    "StuckDeliveryReport",
+    "compute_late_thresholds",
+    "count_unconfirmed_messages",
+    "filter_polling_systems",
     "find_deliveries",
-    "in_need",
-    "list_stuck",
-    "polling_systems",
+    "list_stuck_deliveries",
+    "require_deliveries",
+    "require_known_address",
 ]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Stuck:
+class StuckDeliveryReport:
     """The deliveries that need an operator, or else the number of deliveries in transit."""
 
-    deliveries: Sequence[Found]  #: the oldest first
-    why: Mapping[UUID, Why]  #: by delivery
-    health: Mapping[str, Health]  #: of the systems whose queues reject notices
+    deliveries: Sequence[DeliveryMatch]  #: the oldest first
+    why: Mapping[UUID, DeliveryExplanation]  #: by delivery
+    health: Mapping[str, NotificationHealth]  #: of the systems whose queues reject notices
     names: Mapping[str, str]  #: of the addressed offices, by code
-    packages: Sequence[UnjudgedPackage]  #: set aside by an internal error, before any delivery
+    packages: Sequence[PendingPackage]  #: set aside by an internal error, before any delivery
     under_way: int
     oldest: datetime | None  #: when the oldest delivery in transit was routed
 
 
-def list_stuck(
+def list_stuck_deliveries(
     engine: sa.Engine,
-    chosen: Filter,
-    clock: ClockSettings,
+    chosen: DeliveryFilter,
+    clock: SchedulerSettings,
     *,
     now: datetime,
     lang: Lang,
     limit: int,
-) -> Stuck:
+) -> StuckDeliveryReport:
     """Return up to ``limit`` unconfirmed deliveries that match a filter.
 
     An empty filter selects the deliveries that are held, parked or late, or whose system's queue
     rejects notices. Express deliveries are late after ``late_express_minutes``, others after
     ``escalate_hours``.
     """
-    is_default = not chosen.facts()
+    is_default = not chosen.to_facts()
     if is_default:
-        chosen = Filter(in_need=in_need(clock, now))
+        chosen = DeliveryFilter(in_need=compute_late_thresholds(clock, now))
     with transaction(engine) as connection:
-        found = choose(connection, chosen, limit=limit)
-        count, oldest = (0, None) if found else under_way(connection)
-        health = healths(connection)
-        names = names_of(connection, {match.delivery.address for match in found}, at=now)
-        packages = unjudged(connection) if is_default else []
-    return Stuck(
+        found = select_deliveries(connection, chosen, limit=limit)
+        count, oldest = (0, None) if found else count_unfinished_deliveries(connection)
+        health = list_queue_health(connection)
+        names = find_office_names(connection, {match.delivery.address for match in found}, at=now)
+        packages = list_pending_packages(connection) if is_default else []
+    return StuckDeliveryReport(
         deliveries=found,
-        why=reasons(engine, [match.delivery for match in found], now=now, lang=lang),
+        why=explain_unconfirmed_deliveries(
+            engine, [match.delivery for match in found], now=now, lang=lang
+        ),
         health=health,
         names=names,
         packages=[package for package in packages if package.cause is not None],
@@ -97,61 +99,65 @@ def list_stuck(
     )
 
 
-def in_need(clock: ClockSettings, now: datetime) -> Late:
+def compute_late_thresholds(clock: SchedulerSettings, now: datetime) -> LateThresholds:
     """Return for each lane the routing time before which an open delivery counts as late."""
-    return Late(
+    return LateThresholds(
         express=now - timedelta(minutes=clock.late_express_minutes),
         normal=now - timedelta(hours=clock.escalate_hours),
     )
 
 
-def find_deliveries(engine: sa.Engine, chosen: Filter, *, limit: int) -> list[Found]:
+def find_deliveries(
+    engine: sa.Engine, chosen: DeliveryFilter, *, limit: int
+) -> list[DeliveryMatch]:
     """Return the deliveries that match a filter, oldest first."""
     with transaction(engine) as connection:
-        return choose(connection, chosen, limit=limit)
+        return select_deliveries(connection, chosen, limit=limit)
 
 
-def demand_deliveries(engine: sa.Engine, ids: Collection[UUID]) -> None:
+def require_deliveries(engine: sa.Engine, ids: Collection[UUID]) -> None:
     """Raise an error unless all the given delivery ids exist.
 
     Raises:
         AxisError: ``delivery.no-id``: an id does not belong to any delivery.
     """
     with transaction(engine) as connection:
-        for absent in absent_ids(connection, ids):
+        for absent in find_unknown_delivery_ids(connection, ids):
             raise AxisError("delivery.no-id", given=str(absent))
 
 
-def demand_address(engine: sa.Engine, code: str) -> None:
+def require_known_address(engine: sa.Engine, code: str) -> None:
     """Raise an error unless an office code is or once was a valid address.
 
     Raises:
         RecipientUnknownError: no office has or ever had it.
     """
     with transaction(engine) as connection:
-        if not is_address(connection, code):
+        if not is_known_address(connection, code):
             raise RecipientUnknownError(code=code)
 
 
-def demand_document(engine: sa.Engine, name: str) -> None:
+def require_document(engine: sa.Engine, name: str) -> None:
     """Raise an error unless a document has this DocumentId, number/notation or id.
 
     Raises:
         AxisError: ``document.unknown``: no document has this name.
     """
     with transaction(engine) as connection:
-        if not packages_called(connection, name.strip()):
+        if not find_packages_by_id_or_name(connection, name.strip()):
             raise AxisError("document.unknown", name=name)
 
 
-def polling_systems(engine: sa.Engine, system_ids: Collection[str]) -> list[str]:
+def filter_polling_systems(engine: sa.Engine, system_ids: Collection[str]) -> list[str]:
     """Return the given systems that poll for deliveries and therefore get no notices."""
     with transaction(engine) as connection:
-        systems = systems_named(connection, system_ids)
-    return sorted(key for key, system in systems.items() if system.receives_by not in QUEUED)
+        systems = find_systems(connection, system_ids)
+    return sorted(
+        key for key, system in systems.items() if system.receives_by not in QUEUED_RECEIVE_METHODS
+    )
 
 
-def count_unconfirmed(
+def count_unconfirmed_messages(
     engine: sa.Engine, system_ids: Collection[str]
 ) -> tuple[Mapping[str, int], int]:
     """Count the deliveries and packages that a loss of RabbitMQ's data would affect.
@@ -163,12 +169,12 @@ def count_unconfirmed(
         AxisError: ``system.unknown``: there is no such system.
     """
     with transaction(engine) as connection:
-        known = systems_named(connection, system_ids)
+        known = find_systems(connection, system_ids)
         for system_id in system_ids:
             if system_id not in known:
                 raise AxisError("system.unknown", system_id=system_id)
-        queued = queued_systems(connection)
+        queued = list_queued_systems(connection)
         queued = queued & set(system_ids) if system_ids else queued
-        counts = count_open(connection, queued)
-        packages = unjudged(connection, systems=system_ids or None)
+        counts = count_open_deliveries(connection, queued)
+        packages = list_pending_packages(connection, systems=system_ids or None)
     return {system_id: counts.get(system_id, 0) for system_id in sorted(queued)}, len(packages)

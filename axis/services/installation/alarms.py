@@ -14,33 +14,36 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError, Refusal
 from axis.store import alarms
-from axis.store.alarms import AlarmRecord, Care, Message, Silence
+from axis.store.alarms import AlarmRecord, AlertMessage, AlertState, SilenceRule
 from axis.store.engine import transaction
 
 
 def raise_alarm(engine: sa.Engine, refusal: Refusal, subject: str, *, now: datetime) -> None:
     """Record an alarm for the operators, or count it again if it is already active."""
     with transaction(engine) as connection:
-        alarms.raise_alarm(connection, refusal, subject, at=now)
+        alarms.save_alarm(connection, refusal, subject, at=now)
 
 
 def list_alarms(
     engine: sa.Engine, *, now: datetime, over: bool = False
-) -> tuple[list[tuple[AlarmRecord, Care | None]], list[Silence]]:
+) -> tuple[list[tuple[AlarmRecord, AlertState | None]], list[SilenceRule]]:
     """Return the active alarms with their notification state, and the active silences.
 
     With ``over``, resolved alarms are included.
     """
     with transaction(engine) as connection:
-        alert_states, silences = alarms.cares(connection), alarms.silences(connection, at=now)
-        listed = alarms.alarms(connection, over=over)
-    return [(alarm, _care_of(alarm, alert_states)) for alarm in listed], silences
+        alert_states, silences = (
+            alarms.list_alert_states(connection),
+            alarms.list_active_silences(connection, at=now),
+        )
+        listed = alarms.select_alarms(connection, over=over)
+    return [(alarm, _find_alert_state(alarm, alert_states)) for alarm in listed], silences
 
 
-def list_messages(engine: sa.Engine) -> list[Message]:
+def list_alert_messages(engine: sa.Engine) -> list[AlertMessage]:
     """Return the most recent alert messages, newest first."""
     with transaction(engine) as connection:
-        return alarms.messages(connection)
+        return alarms.select_alert_messages(connection)
 
 
 def acknowledge_alarm(
@@ -52,13 +55,15 @@ def acknowledge_alarm(
         AxisError: ``alert.unknown``: no such alarm is active.
     """
     with transaction(engine) as connection:
-        alarm = _active_alarm(connection, code, subject)
-        alert_state = _care_of(alarm, alarms.cares(connection))
-        alert_state = alert_state or Care(code=code, subject=subject, first_at=alarm.first_at)
-        alarms.save_care(connection, replace(alert_state, acked_at=now, acked_by=who, why=why))
+        alarm = _require_active_alarm(connection, code, subject)
+        alert_state = _find_alert_state(alarm, alarms.list_alert_states(connection))
+        alert_state = alert_state or AlertState(code=code, subject=subject, first_at=alarm.first_at)
+        alarms.save_alert_state(
+            connection, replace(alert_state, acked_at=now, acked_by=who, why=why)
+        )
 
 
-def end_alarm(engine: sa.Engine, code: str, subject: str, *, now: datetime) -> None:
+def resolve_alarm(engine: sa.Engine, code: str, subject: str, *, now: datetime) -> None:
     """Mark an alarm as resolved.
 
     It is raised again if its cause persists.
@@ -67,8 +72,8 @@ def end_alarm(engine: sa.Engine, code: str, subject: str, *, now: datetime) -> N
         AxisError: ``alert.unknown``: no such alarm is active.
     """
     with transaction(engine) as connection:
-        _active_alarm(connection, code, subject)
-        alarms.end_alarms(connection, code, [subject], at=now)
+        _require_active_alarm(connection, code, subject)
+        alarms.mark_alarms_ended(connection, code, [subject], at=now)
 
 
 def silence_alarms(
@@ -85,34 +90,38 @@ def silence_alarms(
 
     ``code`` and ``subject`` are patterns with ``*``.
     """
-    silence = Silence(
+    silence = SilenceRule(
         id=uuid4(), code=code, subject=subject, until=until, made_at=now, made_by=who, why=why
     )
     with transaction(engine) as connection:
-        alarms.add_silence(connection, silence)
+        alarms.insert_silence_rule(connection, silence)
     return silence.id
 
 
 def end_silence(engine: sa.Engine, silence_id: UUID, *, now: datetime) -> bool:
     """End an alert silence, and return False if it was not active."""
     with transaction(engine) as connection:
-        return alarms.end_silence(connection, silence_id, at=now)
+        return alarms.end_silence_rule(connection, silence_id, at=now)
 
 
-def add_messages(engine: sa.Engine, messages: Iterable[Message]) -> None:
+def add_alert_messages(engine: sa.Engine, messages: Iterable[AlertMessage]) -> None:
     """Store alert messages for the scheduler to send when they are due."""
     with transaction(engine) as connection:
-        alarms.add_messages(connection, messages)
+        alarms.insert_alert_messages(connection, messages)
 
 
-def _active_alarm(connection: sa.Connection, code: str, subject: str) -> AlarmRecord:
-    for alarm in alarms.alarms(connection):
+def _require_active_alarm(connection: sa.Connection, code: str, subject: str) -> AlarmRecord:
+    for alarm in alarms.select_alarms(connection):
         if (alarm.code, alarm.subject) == (code, subject):
             return alarm
     raise AxisError("alert.unknown", name=f"{code} {subject}")
 
 
-def _care_of(alarm: AlarmRecord, cares: Mapping[tuple[str, str], Care]) -> Care | None:
+def _find_alert_state(
+    alarm: AlarmRecord, cares: Mapping[tuple[str, str], AlertState]
+) -> AlertState | None:
     """Return the notification state of the current occurrence of an alarm, or None."""
     alert_state = cares.get((alarm.code, alarm.subject))
-    return alert_state if alert_state is not None and alert_state.first_at == alarm.first_at else None
+    return (
+        alert_state if alert_state is not None and alert_state.first_at == alarm.first_at else None
+    )

@@ -10,10 +10,10 @@ from typing import Final, Generic, TypeVar
 T = TypeVar("T")
 
 #: A change, such as a revoked credential, takes effect after this time at the latest.
-FRESH_S: Final = 1.0
+CACHE_TTL_S: Final = 1.0
 
 
-class Cached(Generic[T]):
+class CachedValue(Generic[T]):
     """A cached database value that is reloaded when it changes.
 
     Args:
@@ -23,23 +23,23 @@ class Cached(Generic[T]):
 
     def __init__(self, reload: Callable[[T | None], T]) -> None:
         self._reload = reload
-        self._asked_at = float("-inf")
-        self._turn = threading.Lock()
+        self._checked_at = float("-inf")
+        self._lock = threading.Lock()
         self.last: T | None = None  #: the cached value; None before the first load
 
     @property
     def is_fresh(self) -> bool:
         """Whether the cached value is recent enough to be returned without a query."""
-        return time.monotonic() - self._asked_at < FRESH_S
+        return time.monotonic() - self._checked_at < CACHE_TTL_S
 
-    def current(self) -> T:
+    def get_value(self) -> T:
         """Return the cached value, reloading it if it is stale.
 
         Call this in a thread, because it may wait for the database.
         """
-        with self._turn:
+        with self._lock:
             now = time.monotonic()
-            if self.last is None or now - self._asked_at >= FRESH_S:
+            if self.last is None or now - self._checked_at >= CACHE_TTL_S:
                 self.last = self._reload(self.last)
-                self._asked_at = now
+                self._checked_at = now
             return self.last

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 
 @contextmanager
-def refusals_closed() -> Iterator[None]:
+def close_on_http_error() -> Iterator[None]:
     """Close the connection of an HTTP error response, which urllib raises as an exception."""
     try:
         yield

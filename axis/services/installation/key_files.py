@@ -17,9 +17,9 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from axis.errors import AxisError
-from axis.formats.bounded import SMALL_FILE_BYTES, check_size
+from axis.formats.bounded import SMALL_FILE_BYTES, check_file_size
 from axis.ledger.note import ED25519, NoteSigner
-from axis.trust.file_modes import others_may_open
+from axis.trust.file_modes import is_accessible_by_others
 
 
 def read_key_file(path: Path) -> bytes:
@@ -32,9 +32,9 @@ def read_key_file(path: Path) -> bytes:
     try:
         with path.open("rb") as file:
             mode = os.fstat(file.fileno()).st_mode
-            if others_may_open(mode):
+            if is_accessible_by_others(mode):
                 raise AxisError("ledger.key-open", path=str(path), got=f"{stat.S_IMODE(mode):03o}")
-            check_size(path, SMALL_FILE_BYTES)
+            check_file_size(path, SMALL_FILE_BYTES)
             return file.read()
     except OSError as error:
         raise AxisError("ledger.key-unreadable", path=str(path), reason=error.strerror) from error
@@ -60,7 +60,7 @@ def write_key_file(path: Path, content: bytes) -> None:
         os.fsync(file.fileno())
 
 
-def replace_private(path: Path, content: bytes) -> None:
+def replace_private_file(path: Path, content: bytes) -> None:
     """Replace a file atomically and durably, making it readable only by its owner."""
     new = path.with_name(f".{path.name}.new")
     new.unlink(missing_ok=True)
@@ -74,7 +74,7 @@ def replace_private(path: Path, content: bytes) -> None:
         new.unlink(missing_ok=True)
 
 
-def make_salt_key(path: Path) -> None:
+def create_salt_key(path: Path) -> None:
     """Create a new key for ids and salts (32 random bytes).
 
     Raises:
@@ -84,7 +84,7 @@ def make_salt_key(path: Path) -> None:
     write_key_file(path, secrets.token_bytes(32))
 
 
-def make_notary_key(path: Path) -> None:
+def create_notary_key(path: Path) -> None:
     """Create a new Ed25519 key file (PEM) for signing checkpoints.
 
     Raises:

@@ -5,20 +5,25 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.settings import Settings
-from axis.store.engine import check_durability, head_revision, open_engine, reading
-from axis.store.migrate import check, upgrade
+from axis.store.engine import (
+    get_head_revision,
+    open_engine,
+    open_read_connection,
+    require_durability,
+)
+from axis.store.migrate import check_schema_revision, upgrade_schema
 
 if TYPE_CHECKING:
     import sqlalchemy as sa
 
     from axis.settings import Settings
-    from axis.store.bodies.store import Bodies
+    from axis.store.bodies.store import BodyStore
 
 __all__ = [
     "check_database",
-    "open_bodies",
+    "open_body_store",
     "open_checked_database",
     "open_database",
     "open_sealer",
@@ -28,7 +33,7 @@ __all__ = [
 ]
 
 
-def open_bodies(settings: Settings) -> Bodies:
+def open_body_store(settings: Settings) -> BodyStore:
     """Open the configured store of package and attachment bodies.
 
     Raises:
@@ -36,7 +41,7 @@ def open_bodies(settings: Settings) -> Bodies:
     """
     from axis.store.bodies import opening  # most commands need no bodies
 
-    return opening.open_bodies(settings)
+    return opening.open_configured_body_store(settings)
 
 
 def open_database(url: str) -> sa.Engine:
@@ -71,9 +76,9 @@ def check_database(engine: sa.Engine) -> str:
         AxisError: ``store.unsafe``: a commit could be lost.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    check(engine)
-    check_durability(engine)
-    return head_revision()
+    check_schema_revision(engine)
+    require_durability(engine)
+    return get_head_revision()
 
 
 def ping_database(engine: sa.Engine) -> None:
@@ -82,7 +87,7 @@ def ping_database(engine: sa.Engine) -> None:
     Raises:
         DatabaseUnavailableError: the query fails.
     """
-    with reading(engine) as connection:
+    with open_read_connection(engine) as connection:
         connection.exec_driver_sql("select 1 from alembic_version")
 
 
@@ -92,10 +97,10 @@ def upgrade_database(engine: sa.Engine) -> str:
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    return upgrade(engine)
+    return upgrade_schema(engine)
 
 
-def open_sealer_if_readable(settings: Settings) -> Sealer | None:
+def open_sealer_if_readable(settings: Settings) -> EntrySealer | None:
     """Return the ledger sealer, or None if its key is missing or unreadable."""
     try:
         return open_sealer(settings)
@@ -103,7 +108,7 @@ def open_sealer_if_readable(settings: Settings) -> Sealer | None:
         return None
 
 
-def open_sealer(settings: Settings) -> Sealer:
+def open_sealer(settings: Settings) -> EntrySealer:
     """Load the salt key and return the sealer that creates ledger entries.
 
     Raises:
@@ -114,10 +119,10 @@ def open_sealer(settings: Settings) -> Sealer:
     """
     from axis.services.installation.key_files import read_key_file
 
-    return Sealer(read_key_file(settings.path(settings.notary.salt_key)))
+    return EntrySealer(read_key_file(settings.path(settings.notary.salt_key)))
 
 
-def console_url(settings: Settings) -> str:
+def get_console_url(settings: Settings) -> str:
     """Return the public URL of the web console."""
     gateway = settings.gateway
     if gateway.url:

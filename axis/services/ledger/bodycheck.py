@@ -10,25 +10,25 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.entry import parse_leaf
-from axis.ledger.events import Event
-from axis.ledger.row_check import Finding, PlainRow, Wrong
-from axis.store.bodies import Bodies
+from axis.ledger.events import LedgerEvent
+from axis.ledger.row_check import LedgerFinding, LedgerFindingKind, LedgerRowTuple
+from axis.store.bodies import BodyStore
 from axis.store.bodies.errors import BodyCorruptError, BodyMissingError
-from axis.store.retention import purged_among
+from axis.store.retention import filter_purged_digests
 
-_PREFIX: Final = "sha256:"
+_DIGEST_PREFIX: Final = "sha256:"
 
 
-def wrong_bodies(
-    connection: sa.Connection, bodies: Bodies, rows: Iterable[PlainRow]
-) -> list[Finding]:
+def find_damaged_bodies(
+    connection: sa.Connection, bodies: BodyStore, rows: Iterable[LedgerRowTuple]
+) -> list[LedgerFinding]:
     """Return a finding for each accepted package whose stored body is missing or corrupt.
 
     Each body is read and hashed, except purged ones. The rows themselves are checked elsewhere
-    (:func:`axis.ledger.row_check.examine_rows`).
+    (:func:`axis.ledger.row_check.check_ledger_rows`).
     """
-    accepted = dict(_accepted(rows))
-    purged = purged_among(connection, set(accepted.values()))
+    accepted = dict(_iter_accepted_digests(rows))
+    purged = filter_purged_digests(connection, set(accepted.values()))
     findings = []
     for index, digest in accepted.items():
         if digest in purged:
@@ -36,18 +36,18 @@ def wrong_bodies(
         try:
             bodies.check(digest)
         except BodyMissingError:
-            findings.append(Finding(index, Wrong.BODY_MISSING))
+            findings.append(LedgerFinding(index, LedgerFindingKind.BODY_MISSING))
         except BodyCorruptError:
-            findings.append(Finding(index, Wrong.BODY))
+            findings.append(LedgerFinding(index, LedgerFindingKind.BODY))
     return findings
 
 
-def _accepted(rows: Iterable[PlainRow]) -> Iterable[tuple[int, bytes]]:
+def _iter_accepted_digests(rows: Iterable[LedgerRowTuple]) -> Iterable[tuple[int, bytes]]:
     for index, _, _, _, leaf, _, _, opening in rows:
         try:
             event = parse_leaf(leaf).event
             body = msgspec.json.decode(opening, type=dict[str, str]).get("body", "")
         except (AxisError, msgspec.DecodeError):
             continue
-        if event == Event.SUBMISSION_ACCEPTANCE and body.startswith(_PREFIX):
-            yield index, bytes.fromhex(body.removeprefix(_PREFIX))
+        if event == LedgerEvent.SUBMISSION_ACCEPTANCE and body.startswith(_DIGEST_PREFIX):
+            yield index, bytes.fromhex(body.removeprefix(_DIGEST_PREFIX))

@@ -11,17 +11,17 @@ from axis.errors import AxisError
 from axis.settings import Settings
 from axis.store.checkpoints import (
     SignedCheckpoint,
-    cosignatures_of,
-    last_checkpoint,
-    last_cosigned,
-    last_timestamp,
-    note_of,
+    find_last_checkpoint,
+    find_last_cosigned_checkpoint,
+    find_last_timestamp,
+    list_cosignatures,
+    select_cosigned_note,
 )
 from axis.store.engine import transaction
-from axis.store.ledger import latest_log
+from axis.store.ledger import find_latest_log
 
 
-class StampedCheckpoint(NamedTuple):
+class TimestampedCheckpoint(NamedTuple):
     """A signed ledger checkpoint with its RFC 3161 timestamp."""
 
     log: int
@@ -30,7 +30,7 @@ class StampedCheckpoint(NamedTuple):
     token: bytes  #: the authority's response (RFC 3161)
 
 
-def newest_log(engine: sa.Engine) -> int:
+def get_latest_log(engine: sa.Engine) -> int:
     """Return the year of the newest log.
 
     Raises:
@@ -38,22 +38,22 @@ def newest_log(engine: sa.Engine) -> int:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        return choose_log(connection, None)
+        return resolve_log_year(connection, None)
 
 
-def choose_log(connection: sa.Connection, log: int | None) -> int:
+def resolve_log_year(connection: sa.Connection, log: int | None) -> int:
     """Return the year of the requested log, or of the newest log by default.
 
     Raises:
         AxisError: ``ledger.no-checkpoint``: no log was requested, and none exists yet.
     """
-    year = latest_log(connection) if log is None else log
+    year = find_latest_log(connection) if log is None else log
     if year is None:
         raise AxisError("ledger.no-checkpoint", log=datetime.now(UTC).year)
     return year
 
 
-def newest_checkpoint(engine: sa.Engine, log: int | None = None) -> SignedCheckpoint:
+def get_latest_checkpoint(engine: sa.Engine, log: int | None = None) -> SignedCheckpoint:
     """Return the newest checkpoint of a log, by default of the newest log.
 
     Raises:
@@ -61,22 +61,22 @@ def newest_checkpoint(engine: sa.Engine, log: int | None = None) -> SignedCheckp
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        return signed_checkpoint(connection, choose_log(connection, log))
+        return require_latest_checkpoint(connection, resolve_log_year(connection, log))
 
 
-def signed_checkpoint(connection: sa.Connection, log: int) -> SignedCheckpoint:
+def require_latest_checkpoint(connection: sa.Connection, log: int) -> SignedCheckpoint:
     """Return the newest checkpoint of a log, within a transaction.
 
     Raises:
         AxisError: ``ledger.no-checkpoint``: the log has no checkpoint yet.
     """
-    checkpoint = last_checkpoint(connection, log)
+    checkpoint = find_last_checkpoint(connection, log)
     if checkpoint is None:
         raise AxisError("ledger.no-checkpoint", log=log)
     return checkpoint
 
 
-def newest_note(engine: sa.Engine, settings: Settings) -> str:
+def get_latest_checkpoint_note(engine: sa.Engine, settings: Settings) -> str:
     """Return the newest checkpoint of the newest log as a note with all its cosignatures.
 
     If a quorum of witnesses is configured, this is the newest checkpoint that the quorum cosigned;
@@ -88,25 +88,29 @@ def newest_note(engine: sa.Engine, settings: Settings) -> str:
     """
     quorum = settings.notary.witness_quorum
     with transaction(engine) as connection:
-        log = choose_log(connection, None)
-        cosigned = last_cosigned(connection, log, at_least=quorum) if quorum else None
-        return note_of(connection, cosigned or signed_checkpoint(connection, log))
+        log = resolve_log_year(connection, None)
+        cosigned = (
+            find_last_cosigned_checkpoint(connection, log, at_least=quorum) if quorum else None
+        )
+        return select_cosigned_note(
+            connection, cosigned or require_latest_checkpoint(connection, log)
+        )
 
 
-def newest_signature(engine: sa.Engine) -> tuple[SignedCheckpoint | None, int]:
+def get_latest_signature_status(engine: sa.Engine) -> tuple[SignedCheckpoint | None, int]:
     """Return the newest checkpoint of the newest log, and how many witnesses cosigned it.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        log = latest_log(connection)
-        signed = last_checkpoint(connection, log) if log is not None else None
-        cosigned = cosignatures_of(connection, signed.log, signed.size) if signed else []
+        log = find_latest_log(connection)
+        signed = find_last_checkpoint(connection, log) if log is not None else None
+        cosigned = list_cosignatures(connection, signed.log, signed.size) if signed else []
     return signed, len(cosigned)
 
 
-def newest_timestamp(engine: sa.Engine, log: int | None = None) -> StampedCheckpoint:
+def get_latest_timestamp(engine: sa.Engine, log: int | None = None) -> TimestampedCheckpoint:
     """Return the newest timestamped checkpoint of a log, by default of the newest log.
 
     Raises:
@@ -115,9 +119,11 @@ def newest_timestamp(engine: sa.Engine, log: int | None = None) -> StampedCheckp
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        year = choose_log(connection, log)
-        timestamp = last_timestamp(connection, year, only_tokens=True)
-        checkpoint = last_checkpoint(connection, year, below=timestamp.size) if timestamp else None
+        year = resolve_log_year(connection, log)
+        timestamp = find_last_timestamp(connection, year, only_tokens=True)
+        checkpoint = (
+            find_last_checkpoint(connection, year, below=timestamp.size) if timestamp else None
+        )
     if timestamp is None or timestamp.token is None or checkpoint is None:
         raise AxisError("ledger.no-timestamp", log=year)
-    return StampedCheckpoint(year, timestamp.size, checkpoint.note, timestamp.token)
+    return TimestampedCheckpoint(year, timestamp.size, checkpoint.note, timestamp.token)

@@ -14,25 +14,25 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
-from axis.ledger.merkle import consistency_proof
-from axis.ledger.note import Note, VerifierKey, parse_note, parse_verifier_key
+from axis.ledger.merkle import build_consistency_proof
+from axis.ledger.note import SignedNote, VerifierKey, parse_note, parse_verifier_key
 from axis.ledger.tiles import TileNodes
 from axis.services.ledger.tilefolder import TileFolder
 from axis.services.ledger.witness.errors import WitnessUnusableError
-from axis.services.ledger.witness.validation import encode_request
+from axis.services.ledger.witness.validation import encode_checkpoint_request
 from axis.store.checkpoints import (
-    Cosignature,
+    CosignatureRecord,
     SignedCheckpoint,
-    add_cosignature,
-    cosigned_size,
-    last_checkpoint,
+    find_cosigned_size,
+    find_last_checkpoint,
+    insert_cosignature,
 )
 from axis.store.engine import transaction
 
 _LOG: Final = logging.getLogger(__name__)
 _TIMEOUT_S: Final = 10.0
-_MOST_BYTES: Final = 100_000
-_SIZE_TYPE: Final = "text/x.tlog.size"
+_MAX_RESPONSE_BYTES: Final = 100_000
+_SIZE_MEDIA_TYPE: Final = "text/x.tlog.size"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,7 +53,7 @@ def parse_witness(text: str) -> WitnessAddress:
     return WitnessAddress(url=url.rstrip("/"), key=parse_verifier_key(key))
 
 
-def ask_witnesses(
+def collect_cosignatures(
     engine: sa.Engine,
     witnesses: Sequence[WitnessAddress],
     *,
@@ -71,28 +71,30 @@ def ask_witnesses(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        last = last_checkpoint(connection, log)
+        last = find_last_checkpoint(connection, log)
     if last is None:
         return 0
     count = 0
     for witness in witnesses:
         with transaction(engine) as connection:
-            known = cosigned_size(connection, log, witness.key.name) or 0
+            known = find_cosigned_size(connection, log, witness.key.name) or 0
         if known == last.size:
             count += 1
             continue
         try:
-            line = _ask(witness, last, known, folder, log_key)
+            line = _request_cosignature(witness, last, known, folder, log_key)
         except WitnessUnusableError as error:
             _LOG.warning("no cosignature", extra={"witness": witness.key.name, "code": error.code})
             continue
         with transaction(engine) as connection:
-            add_cosignature(connection, Cosignature(log, last.size, witness.key.name, line, now()))
+            insert_cosignature(
+                connection, CosignatureRecord(log, last.size, witness.key.name, line, now())
+            )
         count += 1
     return count
 
 
-def _ask(
+def _request_cosignature(
     witness: WitnessAddress,
     last: SignedCheckpoint,
     known: int,
@@ -109,9 +111,11 @@ def _ask(
     for _ in range(2):
         # The witness may know a later checkpoint than we recorded, if we crashed before recording
         # it.
-        proof = consistency_proof(nodes, known, last.size)
-        status, kind, response = _post(witness, encode_request(known, proof, last.note))
-        if status != 409 or kind != _SIZE_TYPE or not response.strip().isdecimal():
+        proof = build_consistency_proof(nodes, known, last.size)
+        status, kind, response = _post_checkpoint(
+            witness, encode_checkpoint_request(known, proof, last.note)
+        )
+        if status != 409 or kind != _SIZE_MEDIA_TYPE or not response.strip().isdecimal():
             break
         witness_size = int(response)
         if witness_size > last.size:
@@ -131,23 +135,23 @@ def _ask(
             for line in lines
             if (line.name, line.key_id) == (witness.key.name, witness.key.key_id)
         )
-        cosigned_note = Note(text=note.text, signatures=(*note.signatures, line))
+        cosigned_note = SignedNote(text=note.text, signatures=(*note.signatures, line))
         verify_checkpoint(str(cosigned_note), log_key, [witness.key])
     except (AxisError, StopIteration) as error:
         raise WitnessUnusableError(name=witness.key.name, reason="no valid cosignature") from error
     return str(line)
 
 
-def _post(witness: WitnessAddress, body: bytes) -> tuple[int, str, str]:
+def _post_checkpoint(witness: WitnessAddress, body: bytes) -> tuple[int, str, str]:
     request = urllib.request.Request(  # noqa: S310  the address is configured
         f"{witness.url}/add-checkpoint", data=body, method="POST"
     )
     try:
         with urllib.request.urlopen(request, timeout=_TIMEOUT_S) as response:  # noqa: S310
-            return response.status, "", response.read(_MOST_BYTES).decode(errors="replace")
+            return response.status, "", response.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
     except urllib.error.HTTPError as error:
         kind = error.headers.get_content_type()
         with error:
-            return error.code, kind, error.read(_MOST_BYTES).decode(errors="replace")
+            return error.code, kind, error.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
     except OSError as error:
         raise WitnessUnusableError(name=witness.key.name, reason=str(error)) from error

@@ -9,16 +9,22 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.ledger.entry import LoggedEntry
+from axis.ledger.entry import StoredLedgerEntry
 from axis.store.engine import transaction
-from axis.store.ledger import entries_in_bulk, entry_at, entry_by_id, head_size, latest_log
+from axis.store.ledger import (
+    find_entry_by_id,
+    find_entry_by_index,
+    find_latest_log,
+    find_log_size,
+    select_entries_in_bulk,
+)
 
-_CHUNK: Final = 2_000
+_BATCH_SIZE: Final = 2_000
 
 
 def list_entries(
     engine: sa.Engine, *, log: int | None = None, start: int | None = None, limit: int = 50
-) -> Iterator[LoggedEntry]:
+) -> Iterator[StoredLedgerEntry]:
     """Yield the entries of a log in order and in constant memory.
 
     The default is the newest log. Without a ``start`` index, the last ``limit`` entries are
@@ -28,20 +34,20 @@ def list_entries(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        year = latest_log(connection) if log is None else log
-        size = (head_size(connection, year) or 0) if year is not None else 0
+        year = find_latest_log(connection) if log is None else log
+        size = (find_log_size(connection, year) or 0) if year is not None else 0
     if year is None:
         return
     first = max(size - limit, 0) if start is None else start
     stop = min(first + limit, size)
-    for low in range(first, stop, _CHUNK):
+    for low in range(first, stop, _BATCH_SIZE):
         # One short transaction per chunk: on SQLite a long one would block the relay.
         with transaction(engine) as connection:
-            entries = entries_in_bulk(connection, year, low, min(low + _CHUNK, stop))
+            entries = select_entries_in_bulk(connection, year, low, min(low + _BATCH_SIZE, stop))
         yield from entries
 
 
-def find_entry(engine: sa.Engine, name: int | UUID, *, log: int | None = None) -> LoggedEntry:
+def find_entry(engine: sa.Engine, name: int | UUID, *, log: int | None = None) -> StoredLedgerEntry:
     """Return a ledger entry by id, or by index in a log (default: the newest log).
 
     Raises:
@@ -49,17 +55,17 @@ def find_entry(engine: sa.Engine, name: int | UUID, *, log: int | None = None) -
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        entry = entry_named(connection, name, log=log)
+        entry = look_up_entry(connection, name, log=log)
     if entry is None:
         raise AxisError("ledger.unknown", name=str(name))
     return entry
 
 
-def entry_named(
+def look_up_entry(
     connection: sa.Connection, name: int | UUID, *, log: int | None = None
-) -> LoggedEntry | None:
+) -> StoredLedgerEntry | None:
     """Return a ledger entry by id or index within a transaction, or None."""
     if isinstance(name, UUID):
-        return entry_by_id(connection, name)
-    year = latest_log(connection) if log is None else log
-    return entry_at(connection, year, name) if year is not None else None
+        return find_entry_by_id(connection, name)
+    year = find_latest_log(connection) if log is None else log
+    return find_entry_by_index(connection, year, name) if year is not None else None

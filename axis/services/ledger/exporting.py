@@ -8,11 +8,11 @@ from itertools import islice
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
 from axis.ledger.note import VerifierKey
-from axis.ledger.tiles import Tile, tiles_of
+from axis.ledger.tiles import LedgerTile, iter_new_tiles
 from axis.services.ledger.tilefolder import TileFolder
 from axis.services.ledger.tilesource import TileSource
 
-_AT_ONCE = 64
+_BATCH_SIZE = 64
 
 
 def export_tiles(
@@ -40,8 +40,8 @@ def export_tiles(
         raise AxisError("ledger.no-checkpoint", log=log)
     checkpoint = verify_checkpoint(note, key).checkpoint
     done = 0
-    total = sum(1 for _ in tiles_of(checkpoint.size))
-    for batch in _parts(tiles_of(checkpoint.size)):
+    total = sum(1 for _ in iter_new_tiles(checkpoint.size))
+    for batch in _batch_tiles(iter_new_tiles(checkpoint.size)):
         missing = [tile for tile in batch if not (target.path / tile.path).exists()]
         target.write([(tile, source.read(tile)) for tile in missing])
         done += len(batch)
@@ -50,6 +50,6 @@ def export_tiles(
     return checkpoint
 
 
-def _parts(tiles: Iterator[Tile]) -> Iterator[list[Tile]]:
-    while batch := list(islice(tiles, _AT_ONCE)):
+def _batch_tiles(tiles: Iterator[LedgerTile]) -> Iterator[list[LedgerTile]]:
+    while batch := list(islice(tiles, _BATCH_SIZE)):
         yield batch

@@ -15,40 +15,40 @@ import sqlalchemy as sa
 
 from axis.delivery.values import Delivery
 from axis.errors import AxisError
-from axis.ledger.entry import LoggedEntry, parse_leaf
-from axis.ledger.events import Event
-from axis.ledger.merkle import inclusion_proof
-from axis.ledger.opening import open_entry
-from axis.ledger.proof import Proof
+from axis.ledger.entry import StoredLedgerEntry, parse_leaf
+from axis.ledger.events import LedgerEvent
+from axis.ledger.merkle import build_inclusion_proof
+from axis.ledger.opening import verify_entry_opening
+from axis.ledger.proof import InclusionProof
 from axis.ledger.receipt import make_receipt
 from axis.ledger.tiles import TileNodes
-from axis.services.installation.cache import FRESH_S
-from axis.services.ledger.signing import folder_of
-from axis.services.search.trace.history import DocumentHistory, gather_one
+from axis.services.installation.cache import CACHE_TTL_S
+from axis.services.ledger.signing import get_tile_folder
+from axis.services.search.trace.history import DocumentHistory, load_unambiguous_history
 from axis.settings import Settings
 from axis.store.checkpoints import (
     SignedCheckpoint,
-    last_checkpoint,
-    last_cosigned,
-    note_of,
-    timestamp_covering,
+    find_covering_timestamp,
+    find_last_checkpoint,
+    find_last_cosigned_checkpoint,
+    select_cosigned_note,
 )
-from axis.store.deliveries import deliveries_of
-from axis.store.engine import reading, transaction
-from axis.store.ledger import entries_of, entry_by_id
-from axis.store.packages import package_by_id, senders_of
+from axis.store.deliveries import list_package_deliveries
+from axis.store.engine import open_read_connection, transaction
+from axis.store.ledger import find_entry_by_id, list_package_entries
+from axis.store.packages import find_package, find_sending_systems
 
 #: The number of tiles, of 37 kB each, whose hashes a :class:`ReceiptSource` caches.
-TILES: Final = 256
-_ATTACHMENT_CHECK: Final = f'"event":"{Event.ATTACHMENT_CHECK}"'.encode()
+MAX_CACHED_TILES: Final = 256
+_ATTACHMENT_CHECK_MARKER: Final = f'"event":"{LedgerEvent.ATTACHMENT_CHECK}"'.encode()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Receipt:
+class LedgerReceipt:
     """A receipt for one ledger entry, with a proof once a checkpoint covers the entry."""
 
-    entry: LoggedEntry
-    proof: Proof | None
+    entry: StoredLedgerEntry
+    proof: InclusionProof | None
 
     @property
     def name(self) -> str:
@@ -57,9 +57,9 @@ class Receipt:
         return f"{self.entry.log}-{self.entry.leaf_index:08}-{event}.tlog-proof"
 
 
-def receipts_of(
+def iter_document_receipts(
     engine: sa.Engine, settings: Settings, document: str, office: str
-) -> Iterator[Receipt]:
+) -> Iterator[LedgerReceipt]:
     """Yield the receipts of a document for an office, in the order of the log.
 
     An office gets receipts for the packages that it sent, with all their deliveries, and for the
@@ -71,16 +71,16 @@ def receipts_of(
         AxisError: ``ledger.tile-missing``: this machine does not have the log's tiles.
         AxisError: ``ledger.opening-mismatch``: the stored entry was modified.
     """
-    history = gather_one(engine, document, party=office)
-    entries = [entry for entry in history.entries if _is_party(history, entry, office)]
-    yield from ReceiptSource(engine, settings).receipts(entries)
+    history = load_unambiguous_history(engine, document, party=office)
+    entries = [entry for entry in history.entries if _is_office_party(history, entry, office)]
+    yield from ReceiptSource(engine, settings).iter_receipts(entries)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReceiptPage:
     """One page of the receipts of a package, in log order."""
 
-    receipts: list[Receipt]
+    receipts: list[LedgerReceipt]
     count: int  #: the total number of the package's receipts
 
 
@@ -94,7 +94,7 @@ class ReceiptsRequest:
     limit: int = 200
 
 
-def receipts_sent(
+def list_sender_receipts(
     source: ReceiptSource, requests: Sequence[ReceiptsRequest]
 ) -> list[ReceiptPage | AxisError]:
     """Return a page of receipts, or an error, for each sender's request.
@@ -105,10 +105,10 @@ def receipts_sent(
         DatabaseUnavailableError: the database cannot be reached.
     """
     ids = list({request.package_id for request in requests})
-    with reading(source.engine) as connection:
-        senders = senders_of(connection, ids)
-        entries: dict[UUID, list[LoggedEntry]] = {package_id: [] for package_id in ids}
-        for entry in entries_of(connection, ids):
+    with open_read_connection(source.engine) as connection:
+        senders = find_sending_systems(connection, ids)
+        entries: dict[UUID, list[StoredLedgerEntry]] = {package_id: [] for package_id in ids}
+        for entry in list_package_entries(connection, ids):
             if not entry.is_confidential:
                 entries[entry.package_id].append(entry)
 
@@ -116,14 +116,14 @@ def receipts_sent(
         if senders.get(request.package_id) != request.system_id:
             return AxisError("package.unknown", package_id=str(request.package_id))
         try:
-            return source.page(entries[request.package_id], request.skip, request.limit)
+            return source.build_page(entries[request.package_id], request.skip, request.limit)
         except AxisError as error:
             return error
 
     return [page(request) for request in requests]
 
 
-def receipts_received(
+def list_recipient_receipts(
     source: ReceiptSource, delivery: Delivery, *, skip: int, limit: int
 ) -> ReceiptPage:
     """Return a page of the receipts of a delivery and its package, for the recipient.
@@ -136,23 +136,23 @@ def receipts_received(
         AxisError: ``ledger.tile-missing``: this machine does not have the log's tiles.
     """
     with transaction(source.engine) as connection:
-        replaced = _replaced(connection, delivery)
-        entries = entries_of(connection, [delivery.package_id])
+        replaced = _find_replaced_deliveries(connection, delivery)
+        entries = list_package_entries(connection, [delivery.package_id])
     shown = [
         entry
         for entry in entries
         if (entry.delivery_id in (None, delivery.id) and not entry.is_confidential)
         or (
             entry.delivery_id in replaced
-            and parse_leaf(entry.leaf).event == Event.CONSIGNMENT_REDIRECTED.value
+            and parse_leaf(entry.leaf).event == LedgerEvent.CONSIGNMENT_REDIRECTED.value
         )
     ]
-    return source.page(shown, skip, limit)
+    return source.build_page(shown, skip, limit)
 
 
-def receipt_of_entry(
+def get_entry_receipt(
     source: ReceiptSource, entry_id: UUID, *, system_id: str | None = None
-) -> Receipt:
+) -> LedgerReceipt:
     """Return the receipt for one ledger entry, if the system with ``system_id`` is a party to it.
 
     Raises:
@@ -162,10 +162,12 @@ def receipt_of_entry(
         AxisError: ``ledger.tile-missing``: this machine does not have the log's tiles.
     """
     with transaction(source.engine) as connection:
-        entry = entry_by_id(connection, entry_id)
-        if entry is None or not (system_id is None or _concerns(connection, entry, system_id)):
+        entry = find_entry_by_id(connection, entry_id)
+        if entry is None or not (
+            system_id is None or _is_system_party(connection, entry, system_id)
+        ):
             raise AxisError("ledger.unknown", name=str(entry_id))
-    for receipt in source.receipts([entry]):
+    for receipt in source.iter_receipts([entry]):
         if receipt.proof is not None:
             return receipt
     raise AxisError("ledger.unknown", name=str(entry_id))
@@ -181,15 +183,15 @@ class ReceiptSource:
         """Use the tile folder and the witness quorum from ``settings``."""
         self.engine = engine
         self._settings = settings
-        self._newest: dict[int, _Newest] = {}
-        self._turn = threading.Lock()
+        self._newest: dict[int, _CheckpointCache] = {}
+        self._lock = threading.Lock()
         self._nodes = lru_cache(maxsize=4)(
-            lambda log: TileNodes(folder_of(settings, log).read, 0, kept=TILES)
+            lambda log: TileNodes(get_tile_folder(settings, log).read, 0, kept=MAX_CACHED_TILES)
         )
 
-    def receipts(
-        self, entries: Iterable[LoggedEntry], *, stamped: bool = False
-    ) -> Iterator[Receipt]:
+    def iter_receipts(
+        self, entries: Iterable[StoredLedgerEntry], *, stamped: bool = False
+    ) -> Iterator[LedgerReceipt]:
         """Yield the receipts for ledger entries from the database.
 
         With ``stamped`` the earliest checkpoint with a time stamp is preferred.
@@ -202,76 +204,86 @@ class ReceiptSource:
         for entry in entries:
             signed = None
             if entry.log is not None and entry.leaf_index is not None:
-                signed = self._checkpoint(entry.log, entry.leaf_index, stamped=stamped)
+                signed = self._find_checkpoint(entry.log, entry.leaf_index, stamped=stamped)
             if entry.leaf_index is None or signed is None:
-                yield Receipt(entry=entry, proof=None)
+                yield LedgerReceipt(entry=entry, proof=None)
                 continue
-            nodes = self._nodes(signed.log).at(signed.size)
-            path = inclusion_proof(nodes, entry.leaf_index, signed.size)
-            yield Receipt(entry=entry, proof=make_receipt(entry, path, signed.note))
+            nodes = self._nodes(signed.log).with_size(signed.size)
+            path = build_inclusion_proof(nodes, entry.leaf_index, signed.size)
+            yield LedgerReceipt(entry=entry, proof=make_receipt(entry, path, signed.note))
 
-    def published(self) -> object:
+    def get_checkpoint_marker(self) -> object:
         """Return a marker that changes when this machine has a new checkpoint this year."""
-        return folder_of(self._settings, datetime.now(UTC).year).published_at
+        return get_tile_folder(self._settings, datetime.now(UTC).year).published_at
 
-    def page(self, entries: Sequence[LoggedEntry], skip: int, limit: int) -> ReceiptPage:
+    def build_page(
+        self, entries: Sequence[StoredLedgerEntry], skip: int, limit: int
+    ) -> ReceiptPage:
         """Return one page of receipts for the given entries.
 
         Attachment checks are omitted, because they are not delivery steps and are recorded at any
-        time between those steps. See :meth:`receipts` for the errors.
+        time between those steps. See :meth:`iter_receipts` for the errors.
         """
-        entries = [entry for entry in entries if _ATTACHMENT_CHECK not in entry.leaf]
-        receipts = list(self.receipts(entries[skip : skip + limit]))
+        entries = [entry for entry in entries if _ATTACHMENT_CHECK_MARKER not in entry.leaf]
+        receipts = list(self.iter_receipts(entries[skip : skip + limit]))
         return ReceiptPage(receipts=receipts, count=len(entries))
 
-    def _checkpoint(self, log: int, leaf_index: int, *, stamped: bool) -> SignedCheckpoint | None:
+    def _find_checkpoint(
+        self, log: int, leaf_index: int, *, stamped: bool
+    ) -> SignedCheckpoint | None:
         """Return a checkpoint that covers a ledger entry, or None if there is none yet."""
-        first = self._stamped(log, leaf_index) if stamped else None
+        first = self._find_stamped_checkpoint(log, leaf_index) if stamped else None
         if first is not None:
             return first
-        with self._turn:
+        with self._lock:
             newest = self._newest.get(log)
             now = time.monotonic()
-            if newest is None or now - newest.read_at >= FRESH_S or not newest.covering(leaf_index):
-                newest = self._newest[log] = _Newest(now, self._read_newest(log))
-        return newest.covering(leaf_index)
+            if (
+                newest is None
+                or now - newest.read_at >= CACHE_TTL_S
+                or not newest.find_covering(leaf_index)
+            ):
+                newest = self._newest[log] = _CheckpointCache(now, self._read_newest(log))
+        return newest.find_covering(leaf_index)
 
-    def _stamped(self, log: int, leaf_index: int) -> SignedCheckpoint | None:
+    def _find_stamped_checkpoint(self, log: int, leaf_index: int) -> SignedCheckpoint | None:
         with transaction(self.engine) as connection:
-            timestamp = timestamp_covering(connection, log, leaf_index)
-            signed = last_checkpoint(connection, log, below=timestamp.size) if timestamp else None
+            timestamp = find_covering_timestamp(connection, log, leaf_index)
+            signed = (
+                find_last_checkpoint(connection, log, below=timestamp.size) if timestamp else None
+            )
             if signed is None or signed.size <= leaf_index:
                 return None
-            return signed._replace(note=note_of(connection, signed))
+            return signed._replace(note=select_cosigned_note(connection, signed))
 
     def _read_newest(self, log: int) -> list[SignedCheckpoint]:
         """Return the newest cosigned checkpoint, followed by the newest signed checkpoint."""
         quorum = max(self._settings.notary.witness_quorum, 1)
         with transaction(self.engine) as connection:
             return [
-                signed._replace(note=note_of(connection, signed))
+                signed._replace(note=select_cosigned_note(connection, signed))
                 for signed in (
-                    last_cosigned(connection, log, at_least=quorum),
-                    last_checkpoint(connection, log),
+                    find_last_cosigned_checkpoint(connection, log, at_least=quorum),
+                    find_last_checkpoint(connection, log),
                 )
                 if signed is not None
             ]
 
 
-class _Newest(NamedTuple):
+class _CheckpointCache(NamedTuple):
     """The cached newest checkpoints of a log, in order of preference."""
 
     read_at: float
     checkpoints: Sequence[SignedCheckpoint]
 
-    def covering(self, leaf_index: int) -> SignedCheckpoint | None:
+    def find_covering(self, leaf_index: int) -> SignedCheckpoint | None:
         return next((signed for signed in self.checkpoints if signed.size > leaf_index), None)
 
 
-def _is_party(history: DocumentHistory, entry: LoggedEntry, office: str) -> bool:
+def _is_office_party(history: DocumentHistory, entry: StoredLedgerEntry, office: str) -> bool:
     if entry.is_confidential:
         return False
-    values = open_entry(entry.leaf, entry.salt, entry.opening)
+    values = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
     if office in (values.get("from"), values.get("to"), values.get("served")):
         return True
     if any(p.id == entry.package_id and p.sender == office for p in history.packages):
@@ -284,12 +296,14 @@ def _is_party(history: DocumentHistory, entry: LoggedEntry, office: str) -> bool
     )
 
 
-def _replaced(connection: sa.Connection, delivery: Delivery) -> set[UUID]:
+def _find_replaced_deliveries(connection: sa.Connection, delivery: Delivery) -> set[UUID]:
     """Return the deliveries that a delivery replaces, directly or indirectly."""
     replaced: set[UUID] = set()
     if delivery.redirect_of is None:
         return replaced
-    known = {other.id: other for other in deliveries_of(connection, [delivery.package_id])}
+    known = {
+        other.id: other for other in list_package_deliveries(connection, [delivery.package_id])
+    }
     before: UUID | None = delivery.redirect_of
     while before is not None and before not in replaced:
         replaced.add(before)
@@ -297,17 +311,17 @@ def _replaced(connection: sa.Connection, delivery: Delivery) -> set[UUID]:
     return replaced
 
 
-def _concerns(connection: sa.Connection, entry: LoggedEntry, system_id: str) -> bool:
+def _is_system_party(connection: sa.Connection, entry: StoredLedgerEntry, system_id: str) -> bool:
     """Return whether a system sent the entry's package, or receives the delivery of the entry.
 
     An entry about the package itself concerns the systems of all its deliveries.
     """
     if entry.is_confidential:
         return False
-    package = package_by_id(connection, entry.package_id)
+    package = find_package(connection, entry.package_id)
     if package is not None and package.system_id == system_id:
         return True
     return any(
         delivery.system_id == system_id and entry.delivery_id in (None, delivery.id)
-        for delivery in deliveries_of(connection, [entry.package_id])
+        for delivery in list_package_deliveries(connection, [entry.package_id])
     )

@@ -12,24 +12,24 @@ from typing import Final
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
 from axis.errors import AxisError
-from axis.ledger.note import HeldKey, NoteSigner
+from axis.ledger.note import ExternalSigningKey, NoteSigner
 from axis.ledger.tokenuri import is_token_uri, parse_token_uri
-from axis.services.installation.key_files import make_notary_key, make_salt_key, read_signer
+from axis.services.installation.key_files import create_notary_key, create_salt_key, read_signer
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
 from axis.trust.token import TokenKey, open_token_key
 
 #: Folder for the last checkpoints that were signed with a token, which has no folder of its own.
-_TOKEN_NAME: Final = "notary.token"  # noqa: S105  a file's name
+_TOKEN_STATE_NAME: Final = "notary.token"  # noqa: S105  a file's name
 
 
-def has_key(settings: Settings) -> bool:
+def has_signing_key(settings: Settings) -> bool:
     """Return whether a signing key is configured, without checking that a token is online."""
     key = settings.notary.key
     return is_token_uri(key) or settings.path(key).exists()
 
 
-def make_missing_keys(settings: Settings) -> list[Path]:
+def create_missing_keys(settings: Settings) -> list[Path]:
     """Create the ledger's salt key and signing key if they are missing.
 
     Existing keys are never replaced. A key in a PKCS#11 token is made with the token's own tool.
@@ -40,15 +40,15 @@ def make_missing_keys(settings: Settings) -> list[Path]:
     salt, key = settings.path(settings.notary.salt_key), settings.path(settings.notary.key)
     made = []
     if not salt.exists():
-        make_salt_key(salt)
+        create_salt_key(salt)
         made.append(salt)
-    if not has_key(settings):
-        make_notary_key(key)
+    if not has_signing_key(settings):
+        create_notary_key(key)
         made.append(key)
     return made
 
 
-def signer_named(settings: Settings, name: str) -> NoteSigner:
+def load_named_signer(settings: Settings, name: str) -> NoteSigner:
     """Return a note signer that uses the notary's key under the given name.
 
     Raises:
@@ -59,49 +59,49 @@ def signer_named(settings: Settings, name: str) -> NoteSigner:
     key = settings.notary.key
     if not is_token_uri(key):
         return read_signer(settings.path(key), name)
-    opened = _open(key, settings.path(_TOKEN_NAME).parent)
+    opened = _open_cached_token(key, settings.path(_TOKEN_STATE_NAME).parent)
     if not isinstance(opened.public, Ed25519PublicKey):
         raise AxisError("notary.key", path="the token")
-    held = HeldKey(public=opened.public.public_bytes_raw(), sign=opened.sign)
+    held = ExternalSigningKey(public=opened.public.public_bytes_raw(), sign=opened.sign)
     return NoteSigner(name, held)
 
 
-def memory_folder(settings: Settings) -> Path:
+def get_signer_state_folder(settings: Settings) -> Path:
     """Return the folder that stores the last signed checkpoints.
 
     It is next to the key, so it survives a restore of the database.
     """
     key = settings.notary.key
-    path = settings.path(_TOKEN_NAME if is_token_uri(key) else key)
+    path = settings.path(_TOKEN_STATE_NAME if is_token_uri(key) else key)
     return path.with_name(f"{path.name}.signed")
 
 
-def origin_of(settings: Settings, log: int) -> str:
+def get_log_origin(settings: Settings, log: int) -> str:
     """Return the origin (name) of a year's log, which is also the name of its key."""
     return f"{settings.notary.origin}/{log}"
 
 
-def folder_of(settings: Settings, log: int) -> TileFolder:
+def get_tile_folder(settings: Settings, log: int) -> TileFolder:
     """Return the folder in which a year's log is published."""
     return TileFolder(settings.path(settings.notary.tiles) / str(log))
 
 
-def signer_of(settings: Settings, log: int) -> NoteSigner:
+def load_log_signer(settings: Settings, log: int) -> NoteSigner:
     """Return the signer of a year's log.
 
     Raises:
-        AxisError: the key cannot be used; see :func:`signer_named`.
+        AxisError: the key cannot be used; see :func:`load_named_signer`.
     """
-    return signer_named(settings, origin_of(settings, log))
+    return load_named_signer(settings, get_log_origin(settings, log))
 
 
-def memory_of(settings: Settings, log: int) -> Path:
+def get_signer_state_file(settings: Settings, log: int) -> Path:
     """Return the file next to the key that stores the last checkpoint of a log."""
-    return memory_folder(settings) / str(log)
+    return get_signer_state_folder(settings) / str(log)
 
 
 @lru_cache(maxsize=2)
-def _open(uri: str, state_folder: Path) -> TokenKey:
+def _open_cached_token(uri: str, state_folder: Path) -> TokenKey:
     location = parse_token_uri(uri)
     return open_token_key(
         location.module,

@@ -13,17 +13,17 @@ from axis.services.ledger.cosigning import parse_witness
 from axis.settings import Settings
 from axis.store.checkpoints import (
     SignedCheckpoint,
-    Timestamp,
-    cosigned_size,
-    last_checkpoint,
-    last_cosigned,
-    last_timestamp,
+    TimestampRecord,
+    find_cosigned_size,
+    find_last_checkpoint,
+    find_last_cosigned_checkpoint,
+    find_last_timestamp,
 )
 from axis.store.engine import transaction
-from axis.store.ledger import head_size, latest_log, waiting
+from axis.store.ledger import count_inbox_entries, find_latest_log, find_log_size
 
 #: Entries that wait longer than this for a signature need an operator.
-LATE: Final = timedelta(minutes=1)
+MAX_SIGNING_DELAY: Final = timedelta(minutes=1)
 
 
 class WitnessStatus(NamedTuple):
@@ -44,16 +44,18 @@ class LedgerStatus:
     size: int = 0  #: entries in the log
     signed: SignedCheckpoint | None = None
     cosigned: SignedCheckpoint | None = None  #: by the quorum, or by one witness if none is set
-    stamped: Timestamp | None = None
+    stamped: TimestampRecord | None = None
     witnesses: tuple[WitnessStatus, ...] = ()
 
     def is_late(self, now: datetime) -> bool:
         """Return whether unsigned entries exist and the last checkpoint is overdue."""
         is_behind = bool(self.waiting) or self.size > (self.signed.size if self.signed else 0)
-        return is_behind and (self.signed is None or now - self.signed.signed_at > LATE)
+        return is_behind and (
+            self.signed is None or now - self.signed.signed_at > MAX_SIGNING_DELAY
+        )
 
 
-def ledger_status(
+def get_ledger_status(
     engine: sa.Engine, settings: Settings, log: int | None = None, *, witnesses: Sequence[str] = ()
 ) -> LedgerStatus:
     """Return the status of a log, by default the newest, and of the given witnesses.
@@ -63,18 +65,18 @@ def ledger_status(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        year = latest_log(connection) if log is None else log
-        pending = waiting(connection)
+        year = find_latest_log(connection) if log is None else log
+        pending = count_inbox_entries(connection)
         if year is None:
             return LedgerStatus(log=None, waiting=pending)
         # The size is read before the checkpoints, so that entries that are signed meanwhile do not
         # count as late.
-        size = head_size(connection, year) or 0
-        signed = last_checkpoint(connection, year)
+        size = find_log_size(connection, year) or 0
+        signed = find_last_checkpoint(connection, year)
         quorum = max(settings.notary.witness_quorum, 1)
         witness_statuses = []
         for witness in map(parse_witness, witnesses):
-            seen = cosigned_size(connection, year, witness.key.name) or 0
+            seen = find_cosigned_size(connection, year, witness.key.name) or 0
             behind = max(0, (signed.size if signed else 0) - seen)
             witness_statuses.append(WitnessStatus(witness.key.name, witness.url, seen, behind))
         return LedgerStatus(
@@ -82,7 +84,7 @@ def ledger_status(
             waiting=pending,
             size=size,
             signed=signed,
-            cosigned=last_cosigned(connection, year, at_least=quorum),
-            stamped=last_timestamp(connection, year, only_tokens=True),
+            cosigned=find_last_cosigned_checkpoint(connection, year, at_least=quorum),
+            stamped=find_last_timestamp(connection, year, only_tokens=True),
             witnesses=tuple(witness_statuses),
         )

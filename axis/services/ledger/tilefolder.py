@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Final
 
 from axis.errors import AxisError
-from axis.ledger.tiles import WIDTH, Tile
+from axis.ledger.tiles import TILE_WIDTH, LedgerTile
 
-_CHECKPOINT: Final = "checkpoint"
+_CHECKPOINT_FILE: Final = "checkpoint"
 
 
 class TileFolder:
@@ -24,7 +24,7 @@ class TileFolder:
     def __init__(self, path: Path) -> None:
         self.path = path
 
-    def read(self, tile: Tile) -> bytes:
+    def read(self, tile: LedgerTile) -> bytes:
         """Return a tile, deriving a partial tile from the full tile if that has replaced it.
 
         Raises:
@@ -35,12 +35,12 @@ class TileFolder:
         except OSError:
             pass
         try:
-            full = (self.path / Tile(tile.level, tile.number).path).read_bytes()
+            full = (self.path / LedgerTile(tile.level, tile.number).path).read_bytes()
         except OSError as error:
             raise AxisError("ledger.tile-missing", path=tile.path) from error
-        return cut_tile(tile, full)
+        return derive_partial_tile(tile, full)
 
-    def write(self, tiles: Iterable[tuple[Tile, bytes]]) -> None:
+    def write(self, tiles: Iterable[tuple[LedgerTile, bytes]]) -> None:
         """Write tiles durably, and remove the partial tiles that full tiles replace.
 
         Raises:
@@ -55,9 +55,9 @@ class TileFolder:
                     raise AxisError("ledger.tile-conflict", path=tile.path)
                 continue
             self._make_folder(target.parent)
-            _write_whole(target, content)
+            _write_atomically(target, content)
             folders.add(target.parent)
-            if tile.width == WIDTH:
+            if tile.width == TILE_WIDTH:
                 replaced.append(target.with_name(target.name + ".p"))
         for folder in folders:
             _sync_folder(folder)
@@ -72,7 +72,7 @@ class TileFolder:
     def read_checkpoint(self) -> str | None:
         """Return the published checkpoint, or None if there is none yet."""
         try:
-            return (self.path / _CHECKPOINT).read_bytes().decode(errors="replace")
+            return (self.path / _CHECKPOINT_FILE).read_bytes().decode(errors="replace")
         except FileNotFoundError:
             return None
 
@@ -80,14 +80,14 @@ class TileFolder:
     def published_at(self) -> int:
         """The publication time of the checkpoint in nanoseconds, or 0 if there is none."""
         try:
-            return (self.path / _CHECKPOINT).stat().st_mtime_ns
+            return (self.path / _CHECKPOINT_FILE).stat().st_mtime_ns
         except FileNotFoundError:
             return 0
 
     def write_checkpoint(self, note: str) -> None:
         """Publish a checkpoint whose tiles have already been written."""
         self._make_folder(self.path)
-        _write_whole(self.path / _CHECKPOINT, note.encode())
+        _write_atomically(self.path / _CHECKPOINT_FILE, note.encode())
         _sync_folder(self.path)
 
     def _make_folder(self, folder: Path) -> None:
@@ -100,11 +100,11 @@ class TileFolder:
             _sync_folder(path.parent)
 
 
-def cut_tile(tile: Tile, full: bytes) -> bytes:
+def derive_partial_tile(tile: LedgerTile, full: bytes) -> bytes:
     """Derive a partial tile or entry bundle from the full tile that replaced it."""
     if tile.level is not None:
-        return full[: tile.width * len(full) // WIDTH]
-    return full[: _end_of_entry(full, tile.width)]
+        return full[: tile.width * len(full) // TILE_WIDTH]
+    return full[: _find_entry_end_offset(full, tile.width)]
 
 
 def write_durably(place: Path, content: bytes) -> None:
@@ -114,11 +114,11 @@ def write_durably(place: Path, content: bytes) -> None:
     replaces.
     """
     place.parent.mkdir(parents=True, exist_ok=True)
-    _write_whole(place, content)
+    _write_atomically(place, content)
     _sync_folder(place.parent)
 
 
-def _write_whole(target: Path, content: bytes) -> None:
+def _write_atomically(target: Path, content: bytes) -> None:
     temporary = target.with_name(f".{target.name}.new")
     with temporary.open("wb") as file:
         file.write(content)
@@ -135,7 +135,7 @@ def _sync_folder(folder: Path) -> None:
         os.close(handle)
 
 
-def _end_of_entry(bundle: bytes, count: int) -> int:
+def _find_entry_end_offset(bundle: bytes, count: int) -> int:
     at = 0
     for _ in range(count):
         at += 2 + int.from_bytes(bundle[at : at + 2])

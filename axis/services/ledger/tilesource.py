@@ -8,31 +8,31 @@ from pathlib import Path
 from typing import Final, Protocol
 
 from axis.errors import AxisError
-from axis.ledger.tiles import Tile
-from axis.services.ledger.tilefolder import TileFolder, cut_tile
+from axis.ledger.tiles import LedgerTile
+from axis.services.ledger.tilefolder import TileFolder, derive_partial_tile
 
 _TIMEOUT_S: Final = 30.0
-_MOST_BYTES: Final = 256 * (65_535 + 2)
+_MAX_TILE_BYTES: Final = 256 * (65_535 + 2)
 
 
 class TileSource(Protocol):
     """The interface for reading the files of a log."""
 
-    def read(self, tile: Tile) -> bytes:
+    def read(self, tile: LedgerTile) -> bytes:
         """Return the bytes of a tile of the log."""
 
     def read_checkpoint(self) -> str | None:
         """Return the newest signed checkpoint."""
 
 
-class WebTiles:
+class HttpTileSource:
     """A reader for the tiles and checkpoint of a log on a web server."""
 
     def __init__(self, prefix: str) -> None:
         """Store the log's base URL, which uses ``http`` or ``https``."""
         self._prefix = prefix.rstrip("/")
 
-    def read(self, tile: Tile) -> bytes:
+    def read(self, tile: LedgerTile) -> bytes:
         """Return a tile, deriving a partial tile from the full tile if that has replaced it.
 
         Raises:
@@ -42,10 +42,10 @@ class WebTiles:
         content = self._get(tile.path)
         if content is not None:
             return content
-        full = self._get(Tile(tile.level, tile.number).path)
+        full = self._get(LedgerTile(tile.level, tile.number).path)
         if full is None:
             raise AxisError("ledger.tile-missing", path=tile.path)
-        return cut_tile(tile, full)
+        return derive_partial_tile(tile, full)
 
     def read_checkpoint(self) -> str | None:
         """Return the newest signed checkpoint.
@@ -60,7 +60,7 @@ class WebTiles:
         url = f"{self._prefix}/{path}"
         try:
             with urllib.request.urlopen(url, timeout=_TIMEOUT_S) as response:  # noqa: S310
-                content: bytes = response.read(_MOST_BYTES + 1)
+                content: bytes = response.read(_MAX_TILE_BYTES + 1)
                 return content
         except urllib.error.HTTPError as error:
             with error:  # the error is also the response; this closes its connection
@@ -71,8 +71,8 @@ class WebTiles:
             raise AxisError("ledger.source-unavailable", url=url, reason=str(error)) from error
 
 
-def open_source(name: str) -> TileSource:
+def open_tile_source(name: str) -> TileSource:
     """Return a tile source for a URL or a folder path."""
     if name.startswith(("http://", "https://")):
-        return WebTiles(name)
+        return HttpTileSource(name)
     return TileFolder(Path(name))

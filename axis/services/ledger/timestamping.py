@@ -17,21 +17,26 @@ import sqlalchemy as sa
 from cryptography import x509
 
 from axis.errors import AxisError
-from axis.ledger.timestamp import make_request, verify_token
-from axis.services.installation.http import refusals_closed
+from axis.ledger.timestamp import build_timestamp_request, verify_timestamp_response
+from axis.services.installation.http import close_on_http_error
 from axis.settings import Settings
-from axis.store.checkpoints import Timestamp, add_timestamp, last_checkpoint, last_timestamp
+from axis.store.checkpoints import (
+    TimestampRecord,
+    find_last_checkpoint,
+    find_last_timestamp,
+    insert_timestamp,
+)
 from axis.store.engine import transaction
 from axis.trust.extensions import strip_malformed_extensions
 
 _LOG: Final = logging.getLogger(__name__)
 _TIMEOUT_S: Final = 10.0
-_MOST_BYTES: Final = 1_000_000
+_MAX_RESPONSE_BYTES: Final = 1_000_000
 
 
-def stamp(
+def timestamp_latest_checkpoint(
     engine: sa.Engine, settings: Settings, *, log: int, now: Callable[[], datetime]
-) -> Timestamp | None:
+) -> TimestampRecord | None:
     """Request a timestamp for the last checkpoint if one is due, and return the result.
 
     Raises:
@@ -42,8 +47,8 @@ def stamp(
         return None
     # 1. Check whether one is due: a checkpoint needs only one time stamp.
     with transaction(engine) as connection:
-        checkpoint = last_checkpoint(connection, log)
-        last = last_timestamp(connection, log)
+        checkpoint = find_last_checkpoint(connection, log)
+        last = find_last_timestamp(connection, log)
     if checkpoint is None:
         return None
     if last is not None:
@@ -56,36 +61,40 @@ def stamp(
     token: bytes | None = None
     failure: str | None = None
     try:
-        token = ask_authority(settings, checkpoint.note.encode())
+        token = request_timestamp(settings, checkpoint.note.encode())
     except (OSError, ValueError) as error:
         failure = str(error)
     except AxisError as error:
         failure = str(error)
     # 3. Record success or failure.
-    timestamp = Timestamp(log, checkpoint.size, asked_at, token, failure)
+    timestamp = TimestampRecord(log, checkpoint.size, asked_at, token, failure)
     with transaction(engine) as connection:
-        add_timestamp(connection, timestamp)
+        insert_timestamp(connection, timestamp)
     if failure is not None:
         _LOG.warning("no time stamp", extra={"code": "ledger.timestamp"})
     return timestamp
 
 
-def ask_authority(settings: Settings, content: bytes) -> bytes:
+def request_timestamp(settings: Settings, content: bytes) -> bytes:
     """Request an RFC 3161 timestamp for bytes, and return the verified response.
 
     Raises:
         OSError, ValueError: the authority cannot be reached, or its certificates cannot be read.
         AxisError: ``ledger.timestamp``: its response is invalid.
     """
-    request = make_request(content)
-    response = _post(settings.notary.tsa_url, request.body)
-    verify_token(
-        response, content, roots_of(settings), nonce=request.nonce, repair=strip_malformed_extensions
+    request = build_timestamp_request(content)
+    response = _post_timestamp_query(settings.notary.tsa_url, request.body)
+    verify_timestamp_response(
+        response,
+        content,
+        load_timestamp_roots(settings),
+        nonce=request.nonce,
+        repair=strip_malformed_extensions,
     )
     return response
 
 
-def roots_of(settings: Settings) -> list[x509.Certificate]:
+def load_timestamp_roots(settings: Settings) -> list[x509.Certificate]:
     """Return the trust anchors of the timestamp authority.
 
     Raises:
@@ -94,13 +103,13 @@ def roots_of(settings: Settings) -> list[x509.Certificate]:
     return x509.load_pem_x509_certificates(settings.path(settings.notary.tsa_roots).read_bytes())
 
 
-def _post(url: str, body: bytes) -> bytes:
+def _post_timestamp_query(url: str, body: bytes) -> bytes:
     request = urllib.request.Request(  # noqa: S310  the address is configured
         url, data=body, headers={"Content-Type": "application/timestamp-query"}, method="POST"
     )
     with (
-        refusals_closed(),
+        close_on_http_error(),
         urllib.request.urlopen(request, timeout=_TIMEOUT_S) as response,  # noqa: S310
     ):
-        content: bytes = response.read(_MOST_BYTES)
+        content: bytes = response.read(_MAX_RESPONSE_BYTES)
         return content

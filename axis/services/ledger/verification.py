@@ -20,27 +20,31 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
-from axis.ledger.locate import TrustedTiles, locate, root_of_parts
+from axis.ledger.locate import TrustedTiles, compute_root_from_tiles, locate_mismatches
 from axis.ledger.note import VerifierKey
-from axis.ledger.row_check import Finding, Wrong, examine_rows
-from axis.ledger.tiles import WIDTH
-from axis.services.ledger.bodycheck import wrong_bodies
+from axis.ledger.row_check import LedgerFinding, LedgerFindingKind, check_ledger_rows
+from axis.ledger.tiles import TILE_WIDTH
+from axis.services.ledger.bodycheck import find_damaged_bodies
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
-from axis.store.bodies import open_bodies
-from axis.store.checkpoints import SignedCheckpoint, checkpoints_of
+from axis.store.bodies import open_configured_body_store
+from axis.store.checkpoints import SignedCheckpoint, list_checkpoints
 from axis.store.engine import open_engine, transaction
-from axis.store.ledger import plain_rows
-from axis.structs import ready
+from axis.store.ledger import select_raw_entries
+from axis.structs import prepare_struct_type
 
 #: Findings that change the root of the tree.
-_ROWS: Final = (Wrong.LEAF, Wrong.MISSING, Wrong.UNSIGNED)
+_ROOT_CHANGING_FINDINGS: Final = (
+    LedgerFindingKind.LEAF,
+    LedgerFindingKind.MISSING,
+    LedgerFindingKind.UNSIGNED,
+)
 
-PART: Final = 64 * WIDTH  #: entries per segment
+SEGMENT_SIZE: Final = 64 * TILE_WIDTH  #: entries per segment
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Task:
+class LogVerificationTask:
     """The parameters of the worker processes that verify a log."""
 
     url: str
@@ -51,13 +55,13 @@ class Task:
     bodies: Settings | None  #: settings of the body store, if the bodies are verified too
 
 
-class Part(msgspec.Struct, frozen=True):
+class LogSegmentResult(msgspec.Struct, frozen=True):
     """The result of verifying one segment of a log."""
 
     start: int
-    findings: list[Finding]  #: findings in the rows themselves
-    located: list[Finding]  #: findings that apply if the rows do not give the signed root
-    shown: list[Finding]  #: findings that apply if the rows do give that root: wrong tiles
+    findings: list[LedgerFinding]  #: findings in the rows themselves
+    located: list[LedgerFinding]  #: findings that apply if the rows do not give the signed root
+    shown: list[LedgerFinding]  #: findings that apply if the rows do give that root: wrong tiles
     tile_roots: list[bytes | None]  #: root hashes of its full tiles; None if a row is missing
     rest: list[bytes | None]  #: leaf hashes after the last full tile
     #: the leaf hashes since the last full tile, by the size of each checkpoint in this segment
@@ -65,16 +69,16 @@ class Part(msgspec.Struct, frozen=True):
 
 
 @dataclass(slots=True, kw_only=True)
-class Verdict:
+class LogVerificationResult:
     """The result of verifying a log."""
 
     checkpoint: Checkpoint
     entries: int = 0
-    findings: list[Finding] = field(default_factory=list)
+    findings: list[LedgerFinding] = field(default_factory=list)
     root: bytes | None = None  #: root computed from the rows; None if rows are missing
 
     @property
-    def is_good(self) -> bool:
+    def is_valid(self) -> bool:
         """Whether all rows, tiles and checkpoints match the signed root."""
         return not self.findings and self.root == self.checkpoint.root
 
@@ -89,7 +93,7 @@ def verify_log(
     bodies: Settings | None = None,
     resume: Path | None = None,
     progress: Callable[[int, int], None] = lambda done, size: None,
-) -> Verdict:
+) -> LogVerificationResult:
     """Verify a log up to its newest recorded or published checkpoint.
 
     With ``bodies``, the stored bytes of every accepted package are read and hashed too.
@@ -103,7 +107,7 @@ def verify_log(
     engine = open_engine(url)
     try:
         with transaction(engine) as connection:
-            recorded = checkpoints_of(connection, log)
+            recorded = list_checkpoints(connection, log)
     finally:
         engine.dispose()
     notes = [checkpoint.note for checkpoint in recorded[-1:]]
@@ -113,9 +117,9 @@ def verify_log(
         raise AxisError("ledger.no-checkpoint", log=log)
     signed = [verify_checkpoint(note, key).checkpoint for note in notes]
     newest = max(signed, key=lambda checkpoint: checkpoint.size)
-    result = Verdict(checkpoint=newest, entries=newest.size)
+    result = LogVerificationResult(checkpoint=newest, entries=newest.size)
     # 2. Check the rows, segment by segment.
-    task = Task(
+    task = LogVerificationTask(
         url=url,
         folder=str(folder.path),
         log=log,
@@ -124,10 +128,10 @@ def verify_log(
         bodies=bodies,
     )
     sizes = sorted({checkpoint.size for checkpoint in recorded if checkpoint.size <= newest.size})
-    segments: dict[int, Part] = {}
-    for segment in _parts(task, sizes, processes, resume):
+    segments: dict[int, LogSegmentResult] = {}
+    for segment in _verify_segments(task, sizes, processes, resume):
         segments[segment.start] = segment
-        progress(min(len(segments) * PART, newest.size), newest.size)
+        progress(min(len(segments) * SEGMENT_SIZE, newest.size), newest.size)
     ordered = [segments[start] for start in sorted(segments)]
     # 3. Do the rows give the root that was signed?
     tile_roots = [root for segment in ordered for root in segment.tile_roots]
@@ -135,61 +139,71 @@ def verify_log(
     whole = [root for root in tile_roots if root is not None]
     ends = [digest for digest in rest if digest is not None]
     if len(whole) == len(tile_roots) and len(ends) == len(rest):
-        result.root = root_of_parts(whole, ends, newest.size)
+        result.root = compute_root_from_tiles(whole, ends, newest.size)
     for segment in ordered:
         result.findings += segment.findings
         result.findings += segment.shown if result.root == newest.root else segment.located
     if result.root != newest.root and not any(
-        finding.wrong in _ROWS for finding in result.findings
+        finding.wrong in _ROOT_CHANGING_FINDINGS for finding in result.findings
     ):
-        result.findings.append(Finding(0, Wrong.UNSIGNED, newest.size))
+        result.findings.append(LedgerFinding(0, LedgerFindingKind.UNSIGNED, newest.size))
     # 4. Does every recorded checkpoint match the rows, up to the first wrong row?
-    wrong = [f.at for f in result.findings if f.wrong in _ROWS]
+    wrong = [f.at for f in result.findings if f.wrong in _ROOT_CHANGING_FINDINGS]
     valid_size = min(wrong, default=newest.size)
     inner = {size: hashes for segment in ordered for size, hashes in segment.inner.items()}
-    result.findings += _wrong_checkpoints(recorded, key, valid_size, tile_roots, inner)
-    result.findings = sorted(set(result.findings), key=_order)
+    result.findings += _find_invalid_checkpoints(recorded, key, valid_size, tile_roots, inner)
+    result.findings = sorted(set(result.findings), key=_get_finding_sort_key)
     return result
 
 
-def check_part(
-    engine: sa.Engine, trusted: TrustedTiles, task: Task, start: int, sizes: Sequence[int]
-) -> Part:
+def verify_segment(
+    engine: sa.Engine,
+    trusted: TrustedTiles,
+    task: LogVerificationTask,
+    start: int,
+    sizes: Sequence[int],
+) -> LogSegmentResult:
     """Check the rows of one log segment, individually and against the tiles."""
-    stop = min(start + PART, task.size)
+    stop = min(start + SEGMENT_SIZE, task.size)
     with transaction(engine) as connection:
-        rows = plain_rows(connection, task.log, start, stop)
-        findings, hashes = examine_rows(rows, start, stop)
+        rows = select_raw_entries(connection, task.log, start, stop)
+        findings, hashes = check_ledger_rows(rows, start, stop)
         if task.bodies is not None:
-            findings += wrong_bodies(connection, open_bodies(task.bodies), rows)
-    tiles = locate(trusted, TileFolder(Path(task.folder)).read, start, hashes)
+            findings += find_damaged_bodies(
+                connection, open_configured_body_store(task.bodies), rows
+            )
+    tiles = locate_mismatches(trusted, TileFolder(Path(task.folder)).read, start, hashes)
     inner = {}
     for size in sizes:
-        since = hashes[(size - start) // WIDTH * WIDTH : size - start]
+        since = hashes[(size - start) // TILE_WIDTH * TILE_WIDTH : size - start]
         whole = [digest for digest in since if digest is not None]
         if len(whole) == len(since):
             inner[size] = whole
-    return Part(
+    return LogSegmentResult(
         start=start,
         findings=findings,
         located=tiles.located,
         shown=tiles.shown,
         tile_roots=tiles.roots,
-        rest=hashes[len(tiles.roots) * WIDTH :],
+        rest=hashes[len(tiles.roots) * TILE_WIDTH :],
         inner=inner,
     )
 
 
-def _parts(task: Task, sizes: Sequence[int], processes: int, resume: Path | None) -> Iterator[Part]:
-    identity = hashlib.sha256(_identity(task).encode()).hexdigest()
+def _verify_segments(
+    task: LogVerificationTask, sizes: Sequence[int], processes: int, resume: Path | None
+) -> Iterator[LogSegmentResult]:
+    identity = hashlib.sha256(_describe_task(task).encode()).hexdigest()
     saved = dict(_load_results(resume, identity)) if resume else {}
     yield from saved.values()
-    starts = [start for start in range(0, task.size, PART) if start not in saved]
+    starts = [start for start in range(0, task.size, SEGMENT_SIZE) if start not in saved]
     if processes == 1:
         engine, trusted = _open_resources(task)
         try:
             for start in starts:
-                segment = check_part(engine, trusted, task, start, _inside(sizes, start))
+                segment = verify_segment(
+                    engine, trusted, task, start, _filter_sizes_in_segment(sizes, start)
+                )
                 if resume is not None:
                     _save_result(resume, identity, segment)
                 yield segment
@@ -198,11 +212,18 @@ def _parts(task: Task, sizes: Sequence[int], processes: int, resume: Path | None
         return
     context = get_context("spawn")
     with ProcessPoolExecutor(max_workers=processes, mp_context=context) as pool:
-        running: set[Future[Part]] = set()
+        running: set[Future[LogSegmentResult]] = set()
         pending = iter(starts)
         while True:
             for start in pending:
-                running.add(pool.submit(_check_part_here, task, start, _inside(sizes, start)))
+                running.add(
+                    pool.submit(
+                        _verify_segment_in_worker,
+                        task,
+                        start,
+                        _filter_sizes_in_segment(sizes, start),
+                    )
+                )
                 if len(running) >= processes * 3:
                     break
             if not running:
@@ -215,66 +236,70 @@ def _parts(task: Task, sizes: Sequence[int], processes: int, resume: Path | None
                 yield segment
 
 
-def _identity(task: Task) -> str:
-    return repr((task.log, task.size, task.root, task.bodies is not None, PART))
+def _describe_task(task: LogVerificationTask) -> str:
+    return repr((task.log, task.size, task.root, task.bodies is not None, SEGMENT_SIZE))
 
 
-def _wrong_checkpoints(
+def _find_invalid_checkpoints(
     recorded: Sequence[SignedCheckpoint],
     key: VerifierKey,
     valid_size: int,
     tile_roots: Sequence[bytes | None],
     inner: dict[int, list[bytes]],
-) -> Iterator[Finding]:
+) -> Iterator[LedgerFinding]:
     for checkpoint in recorded:
         try:
             signed = verify_checkpoint(checkpoint.note, key).checkpoint
-            full = tile_roots[: checkpoint.size // WIDTH]
+            full = tile_roots[: checkpoint.size // TILE_WIDTH]
             whole = [root for root in full if root is not None]
             if (signed.size, signed.root) != (checkpoint.size, checkpoint.root):
-                yield Finding(checkpoint.size, Wrong.CHECKPOINT)
+                yield LedgerFinding(checkpoint.size, LedgerFindingKind.CHECKPOINT)
             elif checkpoint.size <= valid_size and checkpoint.size in inner:
-                rest = inner[checkpoint.size] if checkpoint.size % WIDTH else []
-                if root_of_parts(whole, rest, checkpoint.size) != signed.root:
-                    yield Finding(checkpoint.size, Wrong.CHECKPOINT)
+                rest = inner[checkpoint.size] if checkpoint.size % TILE_WIDTH else []
+                if compute_root_from_tiles(whole, rest, checkpoint.size) != signed.root:
+                    yield LedgerFinding(checkpoint.size, LedgerFindingKind.CHECKPOINT)
         except AxisError:
-            yield Finding(checkpoint.size, Wrong.CHECKPOINT)
+            yield LedgerFinding(checkpoint.size, LedgerFindingKind.CHECKPOINT)
 
 
-def _order(finding: Finding) -> tuple[int, str, int]:
+def _get_finding_sort_key(finding: LedgerFinding) -> tuple[int, str, int]:
     return finding.at, finding.wrong, finding.until or 0
 
 
-def _inside(sizes: Sequence[int], start: int) -> list[int]:
-    return [size for size in sizes if start < size <= start + PART]
+def _filter_sizes_in_segment(sizes: Sequence[int], start: int) -> list[int]:
+    return [size for size in sizes if start < size <= start + SEGMENT_SIZE]
 
 
-def _open_resources(task: Task) -> tuple[sa.Engine, TrustedTiles]:
+def _open_resources(task: LogVerificationTask) -> tuple[sa.Engine, TrustedTiles]:
     trusted = TrustedTiles(TileFolder(Path(task.folder)).read, task.size, task.root)
     return open_engine(task.url), trusted
 
 
 #: Resources that a worker process opens once; it exits after this verification.
-_tools_here = lru_cache(maxsize=1)(_open_resources)
+_get_worker_resources = lru_cache(maxsize=1)(_open_resources)
 
 
-def _check_part_here(task: Task, start: int, sizes: Sequence[int]) -> Part:
-    engine, trusted = _tools_here(task)
-    return check_part(engine, trusted, task, start, sizes)
+def _verify_segment_in_worker(
+    task: LogVerificationTask, start: int, sizes: Sequence[int]
+) -> LogSegmentResult:
+    engine, trusted = _get_worker_resources(task)
+    return verify_segment(engine, trusted, task, start, sizes)
 
 
-def _save_result(path: Path, identity: str, segment: Part) -> None:
+def _save_result(path: Path, identity: str, segment: LogSegmentResult) -> None:
     line = msgspec.json.encode((identity, segment))
     with path.open("ab") as file:
         file.write(line + b"\n")
 
 
-def _load_results(path: Path, identity: str) -> Iterator[tuple[int, Part]]:
+def _load_results(path: Path, identity: str) -> Iterator[tuple[int, LogSegmentResult]]:
     if not path.exists():
         return
     for line in path.read_bytes().splitlines():
         try:
-            saved_identity, segment = msgspec.json.decode(line, type=ready(tuple[str, Part]))
+            saved_identity, segment = msgspec.json.decode(
+                line, type=prepare_struct_type(tuple[str, LogSegmentResult])
+            )
         except msgspec.DecodeError:
             continue  # incomplete last line of a killed run
         if saved_identity == identity:

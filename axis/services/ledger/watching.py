@@ -9,17 +9,17 @@ from typing import NamedTuple
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
-from axis.ledger.errors import RollbackSeenError
-from axis.ledger.merkle import consistency_proof
+from axis.ledger.errors import LedgerRollbackError
+from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.note import VerifierKey
-from axis.ledger.splitview import SplitView, prove_split_view
+from axis.ledger.splitview import SplitViewProof, prove_split_view
 from axis.ledger.tiles import TileNodes
-from axis.ledger.view import accept
+from axis.ledger.view import accept_checkpoint
 from axis.services.ledger.tilefolder import write_durably
 from axis.services.ledger.tilesource import TileSource
 
 
-class Seen(NamedTuple):
+class LogGrowth(NamedTuple):
     """The size of a monitored log, and its growth since the previous check."""
 
     size: int
@@ -27,18 +27,18 @@ class Seen(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Comparison:
+class CheckpointComparison:
     """The result of comparing two checkpoints of a log."""
 
     old_size: int
     new_size: int
     path: Sequence[bytes] = ()  #: proof that the larger log begins with the smaller one
-    split: SplitView | None = None  #: proof that the two contradict each other
+    split: SplitViewProof | None = None  #: proof that the two contradict each other
 
 
 def compare_checkpoints(
     source: TileSource, key: VerifierKey, one: str, other: str, *, size: int
-) -> Comparison:
+) -> CheckpointComparison:
     """Prove that two checkpoints are consistent, or that they contradict each other.
 
     ``size`` is the size of the source's newest checkpoint.
@@ -50,11 +50,11 @@ def compare_checkpoints(
     old, new = sorted(verify_checkpoint(note, key).checkpoint.size for note in (one, other))
     nodes = TileNodes(source.read, max(size, new))
     split = prove_split_view(one, other, nodes, key)
-    path = consistency_proof(nodes, old, new) if split is None else ()
-    return Comparison(old_size=old, new_size=new, path=path, split=split)
+    path = build_consistency_proof(nodes, old, new) if split is None else ()
+    return CheckpointComparison(old_size=old, new_size=new, path=path, split=split)
 
 
-def look(source: TileSource, key: VerifierKey, memory: Path) -> Seen:
+def check_log_growth(source: TileSource, key: VerifierKey, memory: Path) -> LogGrowth:
     """Check that the newest checkpoint extends the one in the state file, and save it.
 
     ``memory`` is the path of the state file.
@@ -62,7 +62,7 @@ def look(source: TileSource, key: VerifierKey, memory: Path) -> Seen:
     Raises:
         AxisError: the log contradicts the earlier checkpoint;
             ``<memory>.split.json`` contains the proof, if the log's tiles allow one.
-        RollbackSeenError: the log has become smaller; ``<memory>.rolled-back`` contains its
+        LedgerRollbackError: the log has become smaller; ``<memory>.rolled-back`` contains its
             checkpoint.
         AxisError: ``ledger.no-checkpoint``: the log has no checkpoint.
     """
@@ -74,20 +74,24 @@ def look(source: TileSource, key: VerifierKey, memory: Path) -> Seen:
     old = verify_checkpoint(last, key).checkpoint if last is not None else None
     nodes = TileNodes(source.read, new.size)
     try:
-        path = consistency_proof(nodes, old.size, new.size) if old and old.size <= new.size else []
-        accept(last, note, path, key)
+        path = (
+            build_consistency_proof(nodes, old.size, new.size)
+            if old and old.size <= new.size
+            else []
+        )
+        accept_checkpoint(last, note, path, key)
     except AxisError as error:
         if last is not None:
-            _keep_evidence(error, last, note, nodes, key, memory)
+            _save_contradiction_proof(error, last, note, nodes, key, memory)
         raise
     write_durably(memory, note.encode())
-    return Seen(new.size, new.size - (old.size if old else 0))
+    return LogGrowth(new.size, new.size - (old.size if old else 0))
 
 
-def _keep_evidence(
+def _save_contradiction_proof(
     error: AxisError, last: str, note: str, nodes: TileNodes, key: VerifierKey, memory: Path
 ) -> None:
-    if isinstance(error, RollbackSeenError):
+    if isinstance(error, LedgerRollbackError):
         write_durably(memory.with_name(memory.name + ".rolled-back"), note.encode())
         return
     try:

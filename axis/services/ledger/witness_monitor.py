@@ -11,18 +11,18 @@ from typing import Final, Self
 
 import sqlalchemy as sa
 
-from axis.errors import AxisError, Fault
+from axis.errors import AxisError, FaultCategory
 from axis.ledger.errors import CosignersOverdueError
-from axis.services.ledger.cosigning import ask_witnesses, parse_witness
-from axis.services.ledger.signing import folder_of, has_key, signer_of
-from axis.services.ledger.timestamping import stamp
+from axis.services.ledger.cosigning import collect_cosignatures, parse_witness
+from axis.services.ledger.signing import get_tile_folder, has_signing_key, load_log_signer
+from axis.services.ledger.timestamping import timestamp_latest_checkpoint
 from axis.settings import Settings
-from axis.store.checkpoints import first_checkpoint_above, last_cosigned
+from axis.store.checkpoints import find_first_checkpoint_above, find_last_cosigned_checkpoint
 from axis.store.engine import transaction
-from axis.store.ledger import latest_log
+from axis.store.ledger import find_latest_log
 
 _LOG: Final = logging.getLogger(__name__)
-_EVERY_S: Final = 1.0
+_POLL_INTERVAL_S: Final = 1.0
 
 
 class WitnessMonitor:
@@ -65,17 +65,17 @@ class WitnessMonitor:
             raise self._failure
 
     def _run(self) -> None:
-        while not self._stop.wait(_EVERY_S):
+        while not self._stop.wait(_POLL_INTERVAL_S):
             try:
-                attend(self._engine, self._settings, self._now)
+                run_witness_round(self._engine, self._settings, self._now)
             except AxisError as error:
-                if error.fault is Fault.AXIS:
+                if error.fault is FaultCategory.AXIS:
                     self._failure = error
                     return
                 _LOG.warning("attendance failed", extra={"code": error.code})
 
 
-def attend(engine: sa.Engine, settings: Settings, now: Callable[[], datetime]) -> None:
+def run_witness_round(engine: sa.Engine, settings: Settings, now: Callable[[], datetime]) -> None:
     """Request cosignatures and a timestamp once, and check the witness quorum.
 
     Raises:
@@ -84,22 +84,22 @@ def attend(engine: sa.Engine, settings: Settings, now: Callable[[], datetime]) -
         AxisError: the keys or the database cannot be used now.
     """
     with transaction(engine) as connection:
-        log = latest_log(connection)
-    if log is None or not has_key(settings):
+        log = find_latest_log(connection)
+    if log is None or not has_signing_key(settings):
         return
-    ask_witnesses(
+    collect_cosignatures(
         engine,
         [parse_witness(text) for text in settings.notary.witnesses],
         log=log,
-        folder=folder_of(settings, log),
-        log_key=signer_of(settings, log).verifier,
+        folder=get_tile_folder(settings, log),
+        log_key=load_log_signer(settings, log).verifier,
         now=now,
     )
-    stamp(engine, settings, log=log, now=now)
-    demand_cosigned(engine, settings, log=log, now=now())
+    timestamp_latest_checkpoint(engine, settings, log=log, now=now)
+    require_cosignatures(engine, settings, log=log, now=now())
 
 
-def demand_cosigned(engine: sa.Engine, settings: Settings, *, log: int, now: datetime) -> None:
+def require_cosignatures(engine: sa.Engine, settings: Settings, *, log: int, now: datetime) -> None:
     """Check that every checkpoint was cosigned by the quorum within the allowed time.
 
     APIs call this if they must stop accepting packages while cosignatures are missing.
@@ -111,8 +111,8 @@ def demand_cosigned(engine: sa.Engine, settings: Settings, *, log: int, now: dat
     if quorum <= 0:
         return
     with transaction(engine) as connection:
-        cosigned = last_cosigned(connection, log, at_least=quorum)
-        oldest = first_checkpoint_above(connection, log, cosigned.size if cosigned else 0)
+        cosigned = find_last_cosigned_checkpoint(connection, log, at_least=quorum)
+        oldest = find_first_checkpoint_above(connection, log, cosigned.size if cosigned else 0)
     if oldest is None:
         return
     late = now - oldest.signed_at

@@ -10,21 +10,21 @@ import sqlalchemy as sa
 
 from axis.envelope.errors import TypeUnknownError
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.types.rules import Rules
-from axis.services.reports.messages import Standing, league
-from axis.store.assignments import Assignment, assignments, stories_open
-from axis.store.directory import names_of
+from axis.envelope.types.rules import MessageTypeRules
+from axis.services.reports.messages import AnswerStatus, rank_offices_by_answer
+from axis.store.assignments import OfficeAssignment, find_recent_cases, select_assignments
+from axis.store.directory import find_office_names
 from axis.store.engine import transaction
-from axis.store.messages import Open, unsynced
-from axis.store.types import load_types
+from axis.store.messages import UndeliveredMessage, list_undelivered_messages
+from axis.store.types import load_type_registry
 
 #: The maximum number of requests that are ranked if none is named.
-_MOST_STORIES: Final = 20
+_MAX_CASES: Final = 20
 
 
-def open_messages(
+def list_open_messages(
     engine: sa.Engine, name: str, *, refused_since: datetime, now: datetime
-) -> tuple[Sequence[Open], Mapping[str, str]]:
+) -> tuple[Sequence[UndeliveredMessage], Mapping[str, str]]:
     """Return the messages of a type that are unfinished, or were refused and not resent.
 
     The names of their senders and recipients are returned too, by code. Messages that were refused
@@ -34,14 +34,14 @@ def open_messages(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        messages = list(unsynced(connection, name, refused_since=refused_since))
+        messages = list(list_undelivered_messages(connection, name, refused_since=refused_since))
         codes = {code for message in messages for code in (message.sender, message.recipient)}
-        return messages, names_of(connection, {code for code in codes if code}, at=now)
+        return messages, find_office_names(connection, {code for code in codes if code}, at=now)
 
 
 def rank_offices(
     engine: sa.Engine, name: str, story: str | None, *, now: datetime
-) -> tuple[Sequence[tuple[int | None, Assignment, Standing]], Mapping[str, str]]:
+) -> tuple[Sequence[tuple[int | None, OfficeAssignment, AnswerStatus]], Mapping[str, str]]:
     """Return the rank, request and status of each office that got a request of a type.
 
     The names of the offices are returned too, by code. ``story`` is the key of one case. Without
@@ -52,19 +52,21 @@ def rank_offices(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        rules = _ranking_rules(load_types(connection), name)
-        cases = [story] if story else stories_open(connection, rules, most=_MOST_STORIES)
-        requests = assignments(connection, rules, cases)
-        names = names_of(connection, {request.address for request in requests}, at=now)
+        rules = _find_ranking_rules(load_type_registry(connection), name)
+        cases = [story] if story else find_recent_cases(connection, rules, most=_MAX_CASES)
+        requests = select_assignments(connection, rules, cases)
+        names = find_office_names(connection, {request.address for request in requests}, at=now)
     ranked = [
         row
         for key in cases
-        for row in league((request for request in requests if request.story == key), now=now)
+        for row in rank_offices_by_answer(
+            (request for request in requests if request.story == key), now=now
+        )
     ]
     return ranked, names
 
 
-def _ranking_rules(registry: TypeRegistry, name: str) -> Rules:
+def _find_ranking_rules(registry: TypeRegistry, name: str) -> MessageTypeRules:
     for rules in registry.named(name):
         if rules.league:
             return rules

@@ -10,89 +10,95 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.envelope.limits import DEFAULT
-from axis.envelope.prescan import prescan
+from axis.envelope.limits import DEFAULT_LIMITS
+from axis.envelope.prescan import prescan_package
 from axis.envelope.tree import parse_tree
-from axis.envelope.types.check import Stored, check
+from axis.envelope.types import check as type_check
+from axis.envelope.types.check import AcceptedMessageSample
 from axis.envelope.types.errors import TypeRefusedError
 from axis.envelope.types.reader import MessageType
-from axis.envelope.types.registry import State, TypeRegistry, built_in
-from axis.envelope.types.rules import Rules
+from axis.envelope.types.registry import TypeRegistry, TypeVersionState, load_built_in_rules
+from axis.envelope.types.rules import MessageTypeRules
 from axis.errors import AxisError
-from axis.services.installation.cache import Cached
+from axis.services.installation.cache import CachedValue
 from axis.settings import Settings
-from axis.store.bodies import open_bodies
+from axis.store.bodies import open_configured_body_store
 from axis.store.bodies.errors import BodyMissingError
 from axis.store.engine import transaction
 from axis.store.types import (
-    TypeRecord,
-    count_stored,
-    load_types,
-    save_type,
-    set_state,
-    stored_of,
-    takers,
-    type_records,
-    types_version,
+    MessageTypeRecord,
+    count_stored_messages,
+    list_stored_messages,
+    list_type_records,
+    list_type_subscribers,
+    load_type_registry,
+    save_message_type,
+    select_types_version,
+    update_type_state,
 )
 
 #: For each target state, the states from which a version can enter it.
-_BEFORE: Final = {State.ACTIVE: (State.ADDED, State.RETIRED), State.RETIRED: (State.ACTIVE,)}
+_ALLOWED_SOURCE_STATES: Final = {
+    TypeVersionState.ACTIVE: (TypeVersionState.ADDED, TypeVersionState.RETIRED),
+    TypeVersionState.RETIRED: (TypeVersionState.ACTIVE,),
+}
 _BUILT_IN: Final = "built in"
 #: The maximum number of stored messages that are read again when a version's files change.
-_MOST_STORED: Final = 100_000
+_MAX_STORED_MESSAGES: Final = 100_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ListedType:
+class MessageTypeSummary:
     """A version of a message type, with its state and subscribers."""
 
-    rules: Rules
+    rules: MessageTypeRules
     state: str  #: ``added``, ``active``, ``retired`` or ``built in``
     takers: Sequence[tuple[str, str]] | None = None  #: kind and id; None: all accept it
-    record: TypeRecord | None = None  #: when its state changed; only in lists of added types
+    record: MessageTypeRecord | None = None  #: when its state changed; only in lists of added types
     messages: int | None = None  #: how many were accepted; only in lists of added types
 
 
-def cached_types(engine: sa.Engine) -> Cached[TypeRegistry]:
+def create_type_cache(engine: sa.Engine) -> CachedValue[TypeRegistry]:
     """Return a cache of the message types that is reloaded when they change."""
     version = -1
 
     def reload(types: TypeRegistry | None) -> TypeRegistry:
         nonlocal version
         with transaction(engine) as connection:
-            newest = types_version(connection)
+            newest = select_types_version(connection)
             if types is None or newest != version:
-                types, version = load_types(connection), newest
+                types, version = load_type_registry(connection), newest
         return types
 
-    return Cached(reload)
+    return CachedValue(reload)
 
 
-def list_types(engine: sa.Engine) -> list[ListedType]:
+def list_message_types(engine: sa.Engine) -> list[MessageTypeSummary]:
     """Return all versions of all message types, starting with the built-in types.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    types = [ListedType(rules=rules, state=_BUILT_IN) for rules in built_in().values()]
+    types = [
+        MessageTypeSummary(rules=rules, state=_BUILT_IN) for rules in load_built_in_rules().values()
+    ]
     with transaction(engine) as connection:
-        registry = load_types(connection)
-        for record in type_records(connection):
+        registry = load_type_registry(connection)
+        for record in list_type_records(connection):
             rules = registry.rules(record.type, record.version)
             types.append(
-                ListedType(
+                MessageTypeSummary(
                     rules=rules,
                     state=record.state.value,
-                    takers=_takers(connection, rules),
+                    takers=_list_subscribers(connection, rules),
                     record=record,
-                    messages=count_stored(connection, record.type, record.version),
+                    messages=count_stored_messages(connection, record.type, record.version),
                 )
             )
     return types
 
 
-def show_type(engine: sa.Engine, type_id: str) -> ListedType:
+def describe_message_type(engine: sa.Engine, type_id: str) -> MessageTypeSummary:
     """Return one version of a message type, or the newest if the id has no version.
 
     Raises:
@@ -100,14 +106,16 @@ def show_type(engine: sa.Engine, type_id: str) -> ListedType:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        registry = load_types(connection)
+        registry = load_type_registry(connection)
         rules = registry.find(type_id)
-        return ListedType(
-            rules=rules, state=_state(registry, rules), takers=_takers(connection, rules)
+        return MessageTypeSummary(
+            rules=rules,
+            state=_get_type_state(registry, rules),
+            takers=_list_subscribers(connection, rules),
         )
 
 
-def find_type(engine: sa.Engine, type_id: str) -> MessageType:
+def find_message_type(engine: sa.Engine, type_id: str) -> MessageType:
     """Return a custom message type with its files, by default in its newest version.
 
     Raises:
@@ -115,12 +123,12 @@ def find_type(engine: sa.Engine, type_id: str) -> MessageType:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        registry = load_types(connection)
+        registry = load_type_registry(connection)
     rules = registry.find(type_id)
     return registry.type_of(rules.type, rules.version)
 
 
-def check_type(
+def check_message_type(
     engine: sa.Engine,
     settings: Settings,
     files: Mapping[str, bytes],
@@ -144,16 +152,25 @@ def check_type(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        registry = load_types(connection)
-        size = min(count_stored(connection, name, version), _MOST_STORED)
-        accepted = list(stored_of(connection, name, version, most=_MOST_STORED)) if size else []
+        registry = load_type_registry(connection)
+        size = min(count_stored_messages(connection, name, version), _MAX_STORED_MESSAGES)
+        accepted = (
+            list(list_stored_messages(connection, name, version, most=_MAX_STORED_MESSAGES))
+            if size
+            else []
+        )
     numbers = count(1)
-    message_type, problems = check(
+    message_type, problems = type_check.check_message_type(
         files,
         name=name,
         version=version,
-        others=[*built_in().values(), *(registry.rules(*key) for key in registry.entries())],
-        stored=_stored(settings, registry, (name, version), accepted) if accepted else (),
+        others=[
+            *load_built_in_rules().values(),
+            *(registry.rules(*key) for key in registry.entries()),
+        ],
+        stored=_iter_stored_messages(settings, registry, (name, version), accepted)
+        if accepted
+        else (),
         progress=lambda: progress(next(numbers), size),
     )
     if problems or message_type is None:
@@ -161,7 +178,7 @@ def check_type(
     return message_type
 
 
-def add_type(
+def add_message_type(
     engine: sa.Engine,
     settings: Settings,
     files: Mapping[str, bytes],
@@ -174,7 +191,7 @@ def add_type(
 ) -> bool | None:
     """Check a version of a message type, then add it or replace its files.
 
-    The check is that of :func:`check_type`. Return whether the version is new, or None for
+    The check is that of :func:`check_message_type`. Return whether the version is new, or None for
     ``dry_run``, which only checks.
 
     Raises:
@@ -182,18 +199,23 @@ def add_type(
         AxisError: ``type.state``: the type is built in.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    check_type(engine, settings, files, name=name, version=version, progress=progress)
-    if name in built_in():
+    check_message_type(engine, settings, files, name=name, version=version, progress=progress)
+    if name in load_built_in_rules():
         raise AxisError(
-            "type.state", type=f"{name}/{version}", state=_BUILT_IN, wanted=State.ADDED.value
+            "type.state",
+            type=f"{name}/{version}",
+            state=_BUILT_IN,
+            wanted=TypeVersionState.ADDED.value,
         )
     if dry_run:
         return None
     with transaction(engine) as connection:
-        return save_type(connection, name, version, files, at=now)
+        return save_message_type(connection, name, version, files, at=now)
 
 
-def change_state(engine: sa.Engine, type_id: str, state: State, *, now: datetime) -> Rules:
+def change_type_state(
+    engine: sa.Engine, type_id: str, state: TypeVersionState, *, now: datetime
+) -> MessageTypeRules:
     """Activate or retire a version of a message type, and return its rules.
 
     Raises:
@@ -202,36 +224,46 @@ def change_state(engine: sa.Engine, type_id: str, state: State, *, now: datetime
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        registry = load_types(connection)
+        registry = load_type_registry(connection)
         rules = registry.find(type_id)
-        before = _state(registry, rules)
-        if before not in _BEFORE[state]:
+        before = _get_type_state(registry, rules)
+        if before not in _ALLOWED_SOURCE_STATES[state]:
             raise AxisError("type.state", type=rules.id, state=before, wanted=state.value)
-        set_state(connection, rules.type, rules.version, state, at=now)
+        update_type_state(connection, rules.type, rules.version, state, at=now)
     return rules
 
 
-def _state(registry: TypeRegistry, rules: Rules) -> str:
+def _get_type_state(registry: TypeRegistry, rules: MessageTypeRules) -> str:
     entry = registry.entries().get((rules.type, rules.version))
     return entry.state.value if entry else _BUILT_IN
 
 
-def _takers(connection: sa.Connection, rules: Rules) -> Sequence[tuple[str, str]] | None:
-    return takers(connection, rules.type, rules.version) if rules.receive.declared else None
+def _list_subscribers(
+    connection: sa.Connection, rules: MessageTypeRules
+) -> Sequence[tuple[str, str]] | None:
+    return (
+        list_type_subscribers(connection, rules.type, rules.version)
+        if rules.receive.declared
+        else None
+    )
 
 
-def _stored(
+def _iter_stored_messages(
     settings: Settings,
     registry: TypeRegistry,
     key: tuple[str, str],
     accepted: Sequence[tuple[str, bytes]],
-) -> Iterator[Stored]:
+) -> Iterator[AcceptedMessageSample]:
     """Yield the stored messages of a type, parsed with the rules used to relay them."""
-    bodies = open_bodies(settings)
+    bodies = open_configured_body_store(settings)
     before = registry.type_of(*key)
     for package_id, digest in accepted:
         try:
             body = bodies.read(digest)
         except BodyMissingError:
             continue  # purged since the list was read
-        yield Stored(package_id, body, before.read(parse_tree(body), None, prescan(body), DEFAULT))
+        yield AcceptedMessageSample(
+            package_id,
+            body,
+            before.read(parse_tree(body), None, prescan_package(body), DEFAULT_LIMITS),
+        )

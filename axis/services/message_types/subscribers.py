@@ -9,20 +9,25 @@ import sqlalchemy as sa
 
 from axis.directory.errors import OfficeUnknownError
 from axis.directory.snapshot import Directory
-from axis.envelope.types.registry import OFFICE, SYSTEM
+from axis.envelope.types.registry import OFFICE_SCOPE, SYSTEM_SCOPE
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.services.accounts.admin_actions import Order, record_of_system
+from axis.ledger.entry import EntrySealer
+from axis.services.accounts.admin_actions import AdminCommand, record_system_action
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.types import drop, is_taken, load_types, take
-from axis.trust.access.values import Caller
-from axis.trust.roles import DUTIES
+from axis.store.types import (
+    delete_type_subscription,
+    has_type_subscription,
+    load_type_registry,
+    save_type_subscription,
+)
+from axis.trust.access.values import AuthenticatedCaller
+from axis.trust.roles import REQUIRED_ROLES
 
 _COMMANDS: Final = {True: "type accept", False: "type decline"}
 
 
-def declare_for(
+def set_subscription_as_operator(
     engine: sa.Engine, type_id: str, kind: str, code: str, *, takes: bool, now: datetime
 ) -> tuple[str, bool]:
     """Subscribe or unsubscribe an office or system to a message type, for an operator.
@@ -36,23 +41,23 @@ def declare_for(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        rules = load_types(connection).find(type_id)
+        rules = load_type_registry(connection).find(type_id)
         directory = load_directory(connection)
         key = code
-        if kind == OFFICE:
-            key = directory.office_with(code, now).office_id
-        elif code not in directory.systems():
+        if kind == OFFICE_SCOPE:
+            key = directory.require_office(code, now).office_id
+        elif code not in directory.get_systems():
             raise AxisError("system.unknown", system_id=code)
         if takes:
-            take(connection, kind, key, rules.type, rules.version, at=now)
+            save_type_subscription(connection, kind, key, rules.type, rules.version, at=now)
             return rules.id, True
-        return rules.id, drop(connection, kind, key, rules.type, rules.version)
+        return rules.id, delete_type_subscription(connection, kind, key, rules.type, rules.version)
 
 
-def declare(
+def set_subscription_as_system(
     engine: sa.Engine,
-    sealer: Sealer,
-    caller: Caller,
+    sealer: EntrySealer,
+    caller: AuthenticatedCaller,
     directory: Directory,
     *,
     name: str,
@@ -72,33 +77,33 @@ def declare(
         OfficeUnknownError: the system does not serve this office.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    kind, key = SYSTEM, caller.system_id
+    kind, key = SYSTEM_SCOPE, caller.system_id
     if code is not None:
-        kind, key = OFFICE, _own_office(directory, caller.system_id, code, now)
+        kind, key = OFFICE_SCOPE, _require_own_office(directory, caller.system_id, code, now)
     with transaction(engine) as connection:
-        rules = load_types(connection, only=[name]).rules(name, version)
+        rules = load_type_registry(connection, only=[name]).rules(name, version)
         if not rules.receive.declared:
             raise AxisError("type.needs-no-word", type=rules.id)
-        if is_taken(connection, kind, key, name, version) is takes:
+        if has_type_subscription(connection, kind, key, name, version) is takes:
             return rules.id, False
-        invocation = Order(
+        invocation = AdminCommand(
             who=f"{caller.system_id} ({caller.proof.value} {caller.credential})"[:255],
-            role=DUTIES[_COMMANDS[takes]],
+            role=REQUIRED_ROLES[_COMMANDS[takes]],
             command=_COMMANDS[takes],
             arguments={"type_id": rules.id, kind: code or key},
         )
         # In the same transaction as the change, so that neither exists without the other.
-        record_of_system(connection, sealer, invocation, now=now)
+        record_system_action(connection, sealer, invocation, now=now)
         if takes:
-            take(connection, kind, key, name, version, at=now)
+            save_type_subscription(connection, kind, key, name, version, at=now)
         else:
-            drop(connection, kind, key, name, version)
+            delete_type_subscription(connection, kind, key, name, version)
     return rules.id, True
 
 
-def _own_office(directory: Directory, system_id: str, code: str, now: datetime) -> str:
+def _require_own_office(directory: Directory, system_id: str, code: str, now: datetime) -> str:
     office = directory.find(code, now)
-    system = directory.system_of(office.office_id, now) if office else None
+    system = directory.get_office_system(office.office_id, now) if office else None
     if office is None or system is None or system.system_id != system_id:
         # The same error as for unknown offices: do not reveal which offices others serve.
         raise OfficeUnknownError(code=code, at=now.isoformat())

@@ -14,30 +14,39 @@ from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
-from axis.directory.dry_run import Rehearsal, rehearse
-from axis.directory.importing import ImportPlan, plan_import
-from axis.directory.maintenance import UpkeepPlan, plan_contact, plan_state
-from axis.directory.reorganisations import Act, read_plan
-from axis.directory.rules import RulePlan, plan_rules
-from axis.directory.succession import ActPlan, plan_file, plan_reorganisation
-from axis.directory.values import State, micros, moment
-from axis.formats.problems import Problems
-from axis.store.directory import certificates, load_directory, undelivered
-from axis.store.directory_changes import Progress, change_directory, revoke_change, unwatched
-from axis.store.directory_source import import_vn2025
+from axis.directory.dry_run import ReorganisationPreview, preview_reorganisation
+from axis.directory.importing import OfficeImportPlan, plan_office_import
+from axis.directory.maintenance import OfficeUpdatePlan, plan_contact_change, plan_state_change
+from axis.directory.reorganisations import OfficeReorganisation, read_reorganisation_plan
+from axis.directory.rules import SplitRulePlan, plan_split_rules
+from axis.directory.succession import (
+    ReorganisationPlan,
+    plan_reorganisation,
+    plan_reorganisation_file,
+)
+from axis.directory.values import OfficeState, from_micros, to_micros
+from axis.formats.problems import TableErrorCollector
+from axis.store.directory import list_bound_certificates, list_unfinished_deliveries, load_directory
+from axis.store.directory_changes import (
+    ProgressCallback,
+    ignore_progress,
+    revert_directory_change,
+    update_directory,
+)
+from axis.store.directory_source import import_vn2025_files
 from axis.store.engine import transaction
 
 __all__ = [
-    "RehearsedPlan",
-    "apply_plan",
+    "PlanSimulation",
+    "apply_reorganisation_plan",
     "import_offices",
-    "import_vn2025",
-    "rehearse_plan",
-    "reorganise",
-    "revoke_change",
-    "set_contact",
-    "set_rules",
-    "set_state",
+    "import_vn2025_files",
+    "reorganise_offices",
+    "revert_directory_change",
+    "set_office_contact",
+    "set_office_state",
+    "set_successor_rules",
+    "simulate_reorganisation_plan",
 ]
 
 
@@ -49,12 +58,12 @@ def import_offices(
     by: str,
     now: datetime,
     dry_run: bool = False,
-    progress: Progress = unwatched,
-) -> tuple[ImportPlan, int]:
+    progress: ProgressCallback = ignore_progress,
+) -> tuple[OfficeImportPlan, int]:
     """Import the new offices from a CSV file, or none if any line is invalid."""
-    return change_directory(
+    return update_directory(
         engine,
-        lambda directory: plan_import(directory, data, now, source=source),
+        lambda directory: plan_office_import(directory, data, now, source=source),
         kind="import",
         by=by,
         at=now,
@@ -63,28 +72,28 @@ def import_offices(
     )
 
 
-def set_state(
+def set_office_state(
     engine: sa.Engine,
     code: str,
-    state: State,
+    state: OfficeState,
     *,
     start: datetime,
     basis: str,
     by: str,
     now: datetime,
-) -> tuple[UpkeepPlan, int]:
+) -> tuple[OfficeUpdatePlan, int]:
     """Suspend an office from ``start`` on, which holds its documents, or reactivate it."""
-    return change_directory(
+    return update_directory(
         engine,
-        lambda directory: plan_state(directory, code, state, start=micros(start)),
-        kind="suspend" if state is State.SUSPENDED else "resume",
+        lambda directory: plan_state_change(directory, code, state, start=to_micros(start)),
+        kind="suspend" if state is OfficeState.SUSPENDED else "resume",
         by=by,
         at=now,
         legal_basis=basis,
     )
 
 
-def set_contact(
+def set_office_contact(
     engine: sa.Engine,
     code: str,
     *,
@@ -94,12 +103,12 @@ def set_contact(
     start: datetime,
     by: str,
     now: datetime,
-) -> tuple[UpkeepPlan, int]:
+) -> tuple[OfficeUpdatePlan, int]:
     """Replace the contact data of an office from ``start`` on."""
-    return change_directory(
+    return update_directory(
         engine,
-        lambda directory: plan_contact(
-            directory, code, start=micros(start), email=email, phone=phone, address=address
+        lambda directory: plan_contact_change(
+            directory, code, start=to_micros(start), email=email, phone=phone, address=address
         ),
         kind="contact",
         by=by,
@@ -107,11 +116,11 @@ def set_contact(
     )
 
 
-def reorganise(
-    engine: sa.Engine, act: Act, *, by: str, now: datetime, dry_run: bool = False
-) -> tuple[ActPlan, int]:
+def reorganise_offices(
+    engine: sa.Engine, act: OfficeReorganisation, *, by: str, now: datetime, dry_run: bool = False
+) -> tuple[ReorganisationPlan, int]:
     """Record a reorganisation that merges, splits, renames, recodes, moves or closes offices."""
-    return change_directory(
+    return update_directory(
         engine,
         lambda directory: plan_reorganisation(directory, [act], source="the act"),
         kind=act.kind.value,
@@ -122,13 +131,13 @@ def reorganise(
     )
 
 
-def apply_plan(
+def apply_reorganisation_plan(
     engine: sa.Engine, data: bytes, *, source: str, by: str, now: datetime, dry_run: bool = False
-) -> tuple[ActPlan, int]:
+) -> tuple[ReorganisationPlan, int]:
     """Record all reorganisations of a plan file, in the order of its lines."""
-    return change_directory(
+    return update_directory(
         engine,
-        lambda directory: plan_file(directory, data, source=source),
+        lambda directory: plan_reorganisation_file(directory, data, source=source),
         kind="plan",
         by=by,
         at=now,
@@ -136,7 +145,7 @@ def apply_plan(
     )
 
 
-def set_rules(
+def set_successor_rules(
     engine: sa.Engine,
     code: str,
     *,
@@ -147,18 +156,18 @@ def set_rules(
     document_types: Mapping[str, str],
     by: str,
     now: datetime,
-) -> tuple[RulePlan, int]:
+) -> tuple[SplitRulePlan, int]:
     """Record which successor receives the documents of a split office from ``start`` on.
 
     ``subunits`` and ``document_types`` map names to the codes of successors. All other documents go
     to the office ``default``, or are held for the user ``hold`` to decide.
     """
-    return change_directory(
+    return update_directory(
         engine,
-        lambda directory: plan_rules(
+        lambda directory: plan_split_rules(
             directory,
             code,
-            start=micros(start),
+            start=to_micros(start),
             default=default,
             hold=hold,
             subunits=subunits,
@@ -171,15 +180,15 @@ def set_rules(
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RehearsedPlan:
+class PlanSimulation:
     """The result of a dry run of a reorganisation plan, with its effects on a given day."""
 
     on: datetime
-    plan: ActPlan
-    effects: Rehearsal
+    plan: ReorganisationPlan
+    effects: ReorganisationPreview
 
 
-def rehearse_plan(
+def simulate_reorganisation_plan(
     engine: sa.Engine,
     data: bytes,
     *,
@@ -187,7 +196,7 @@ def rehearse_plan(
     on: datetime | None,
     grace: timedelta,
     now: datetime,
-) -> RehearsedPlan:
+) -> PlanSimulation:
     """Return the effects of a plan file on codes, systems, deliveries and certificates.
 
     Nothing is recorded. ``on`` is the day to simulate, by default the day of the last
@@ -195,11 +204,16 @@ def rehearse_plan(
     """
     with transaction(engine) as connection:
         directory = load_directory(connection)
-        deliveries, bound = undelivered(connection), certificates(connection)
-    plan = plan_file(directory, data, source=source)
-    last = max((act.at for act in read_plan(data, Problems())[0]), default=0)
-    on = on or moment(last) or now
-    effects = rehearse(
+        deliveries, bound = (
+            list_unfinished_deliveries(connection),
+            list_bound_certificates(connection),
+        )
+    plan = plan_reorganisation_file(directory, data, source=source)
+    last = max(
+        (act.at for act in read_reorganisation_plan(data, TableErrorCollector())[0]), default=0
+    )
+    on = on or from_micros(last) or now
+    effects = preview_reorganisation(
         directory, plan.draft, on=on, grace=grace, undelivered=deliveries, certificates=bound
     )
-    return RehearsedPlan(on=on, plan=plan, effects=effects)
+    return PlanSimulation(on=on, plan=plan, effects=effects)

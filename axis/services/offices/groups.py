@@ -7,31 +7,31 @@ from datetime import datetime
 import sqlalchemy as sa
 
 from axis.directory.column_names import OFFICE_COLUMNS
-from axis.directory.groups import expand
+from axis.directory.groups import expand_group
 from axis.directory.values import GroupFact, Office
 from axis.errors import AxisError
-from axis.formats.problems import Problems, TableRefusedError
-from axis.formats.reading import Table, read_table
+from axis.formats.problems import TableErrorCollector, TableRefusedError
+from axis.formats.reading import ParsedTable, read_table
 from axis.store.directory import load_directory
-from axis.store.directory_groups import load_groups, set_group
+from axis.store.directory_groups import load_office_groups, save_office_group
 from axis.store.engine import transaction
 
-__all__ = ["list_groups", "list_members", "read_members", "set_group"]
+__all__ = ["list_group_members", "list_groups", "read_group_members", "save_office_group"]
 
 
-def read_members(data: bytes, *, source: str) -> Table:
+def read_group_members(data: bytes, *, source: str) -> ParsedTable:
     """Parse a table of office codes, such as the output of ``axis office export``.
 
     Raises:
         TableRefusedError: it has no column of codes, or a line cannot be read.
     """
-    problems = Problems()
+    problems = TableErrorCollector()
     names = {"code": OFFICE_COLUMNS["code"]}
     table = read_table(data, problems, required=("code",), names=names)
     if not table.lines and not problems:
         problems.add(AxisError("table.no-lines"))
     if problems:
-        raise TableRefusedError.of(problems.sorted(), source=source)
+        raise TableRefusedError.from_problems(problems.sorted(), source=source)
     return table
 
 
@@ -42,11 +42,11 @@ def list_groups(engine: sa.Engine) -> list[GroupFact]:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        groups = load_groups(connection).groups
+        groups = load_office_groups(connection).groups
     return sorted(groups, key=lambda group: (group.group_id, group.start))
 
 
-def list_members(engine: sa.Engine, group_id: str, at: datetime) -> list[Office]:
+def list_group_members(engine: sa.Engine, group_id: str, at: datetime) -> list[Office]:
     """Return the offices that are members of a group at a given time.
 
     Raises:
@@ -55,5 +55,5 @@ def list_members(engine: sa.Engine, group_id: str, at: datetime) -> list[Office]
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        directory, groups = load_directory(connection), load_groups(connection)
-    return expand(directory, groups, group_id, at)
+        directory, groups = load_directory(connection), load_office_groups(connection)
+    return expand_group(directory, groups, group_id, at)

@@ -9,32 +9,32 @@ from datetime import datetime
 import sqlalchemy as sa
 
 from axis.directory.errors import OfficeUnknownError
-from axis.directory.records import Record, office_at
-from axis.directory.resolution import holder_at
+from axis.directory.records import OfficeRecord, get_office_at
+from axis.directory.resolution import find_code_holder
 from axis.directory.snapshot import Directory
-from axis.directory.values import Office, State, System, micros
-from axis.store.directory import load_directory, refresh_directory, touched_offices
-from axis.store.directory_changes import Believed, history_of
+from axis.directory.values import Office, OfficeState, System, to_micros
+from axis.store.directory import find_changed_offices, load_directory, refresh_directory
+from axis.store.directory_changes import FactHistoryEntry, list_office_history
 from axis.store.engine import transaction
 
 __all__ = [
-    "Believed",
-    "ChangedOffices",
+    "FactHistoryEntry",
+    "OfficeChangeSet",
     "OfficeDetails",
-    "PlacedOffice",
-    "changed_offices",
-    "current_directory",
+    "OfficeListing",
     "describe_office",
-    "export_vn2025",
-    "find_record",
+    "export_2025_reform_files",
+    "find_office_record",
+    "get_office_history",
+    "list_changed_offices",
     "list_offices",
-    "office_history",
+    "load_current_directory",
     "reload_offices",
 ]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PlacedOffice:
+class OfficeListing:
     """An office at a given time, with its parent office and the system that serves it."""
 
     office: Office
@@ -46,20 +46,20 @@ class PlacedOffice:
 class OfficeDetails:
     """An office at a given time, with its full record and accepted message types."""
 
-    now: PlacedOffice
-    record: Record
+    now: OfficeListing
+    record: OfficeRecord
     accepts: Sequence[str]  #: the message types that it accepts, such as ``dossier/1``
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ChangedOffices:
+class OfficeChangeSet:
     """The current directory, with the offices that changed since an earlier version."""
 
     directory: Directory
     versions: Mapping[str, int]  #: office id → the version that last changed the office
 
 
-def current_directory(engine: sa.Engine) -> Directory:
+def load_current_directory(engine: sa.Engine) -> Directory:
     """Load the current directory, which takes seconds if it is large.
 
     Raises:
@@ -76,7 +76,7 @@ def list_offices(
     level: str | None = None,
     below: str | None = None,
     unconnected: bool = False,
-) -> list[PlacedOffice]:
+) -> list[OfficeListing]:
     """Return the offices that are active or suspended at a given time, in recorded order.
 
     ``level`` restricts them to one level, ``below`` to the subordinates of the office with this
@@ -86,19 +86,21 @@ def list_offices(
         OfficeUnknownError: no office has or had the code ``below``.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    directory = current_directory(engine)
+    directory = load_current_directory(engine)
     under = None
     if below:
-        under = set(_offices_below(directory, find_record(directory, below, at).office_id, at))
+        under = set(
+            _iter_subordinate_ids(directory, find_office_record(directory, below, at).office_id, at)
+        )
     offices = []
-    for record in directory.records():
-        office = office_at(record, micros(at))
+    for record in directory.iter_records():
+        office = get_office_at(record, to_micros(at))
         if (
-            office.state not in (State.CLOSED, State.PLANNED)
+            office.state not in (OfficeState.CLOSED, OfficeState.PLANNED)
             and level in (None, office.level)
             and (under is None or office.office_id in under)
         ):
-            offices.append(_placed(directory, office, at))
+            offices.append(_build_office_listing(directory, office, at))
     if unconnected:
         offices = [placed for placed in offices if not (placed.system and placed.system.connected)]
     return offices
@@ -111,27 +113,29 @@ def describe_office(engine: sa.Engine, code: str, at: datetime) -> OfficeDetails
         OfficeUnknownError: no office has or had the code.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    from axis.store.types import load_types  # imports lxml, which other commands do not need
+    from axis.store.types import (
+        load_type_registry,  # imports lxml, which other commands do not need
+    )
 
     with transaction(engine) as connection:
         directory = load_directory(connection)
-        record = find_record(directory, code, at)
-        types = load_types(connection)
-    placed = _placed(directory, office_at(record, micros(at)), at)
+        record = find_office_record(directory, code, at)
+        types = load_type_registry(connection)
+    placed = _build_office_listing(directory, get_office_at(record, to_micros(at)), at)
     system_id = placed.system.system_id if placed.system else None
     return OfficeDetails(
         now=placed, record=record, accepts=types.accepts(record.office_id, system_id)
     )
 
 
-def office_history(
+def get_office_history(
     engine: sa.Engine, code: str, at: datetime, *, directory: Directory | None = None
-) -> tuple[str, list[Believed]]:
+) -> tuple[str, list[FactHistoryEntry]]:
     """Return the id of an office and all facts about it, in the order they were recorded.
 
     Corrected facts are included, and so are facts of other offices that name this office as
-    successor. The office is found as in :func:`find_record`. The directory is loaded if the caller
-    passes none.
+    successor. The office is found as in :func:`find_office_record`. The directory is loaded if the
+    caller passes none.
 
     Raises:
         OfficeUnknownError: no office has or had the code.
@@ -140,13 +144,13 @@ def office_history(
     with transaction(engine) as connection:
         if directory is None:
             directory = load_directory(connection)
-        office_id = find_record(directory, code, at).office_id
-        return office_id, history_of(connection, office_id)
+        office_id = find_office_record(directory, code, at).office_id
+        return office_id, list_office_history(connection, office_id)
 
 
-def changed_offices(
+def list_changed_offices(
     engine: sa.Engine, *, since: int = 0, directory: Directory | None = None
-) -> ChangedOffices:
+) -> OfficeChangeSet:
     """Return the offices that changed after a directory version, or all offices for 0.
 
     Changes are included up to the version of ``directory``, which is loaded if the caller passes
@@ -158,11 +162,11 @@ def changed_offices(
     with transaction(engine) as connection:
         if directory is None:
             directory = load_directory(connection)
-        versions = touched_offices(connection, since=since, until=directory.version)
-    return ChangedOffices(directory=directory, versions=versions)
+        versions = find_changed_offices(connection, since=since, until=directory.version)
+    return OfficeChangeSet(directory=directory, versions=versions)
 
 
-def reload_offices(engine: sa.Engine, known: Directory) -> ChangedOffices | None:
+def reload_offices(engine: sa.Engine, known: Directory) -> OfficeChangeSet | None:
     """Return all offices if the directory has changed since the snapshot ``known``, else None.
 
     Raises:
@@ -172,11 +176,11 @@ def reload_offices(engine: sa.Engine, known: Directory) -> ChangedOffices | None
         directory = refresh_directory(connection, known)
         if directory is known:
             return None
-        versions = touched_offices(connection, since=0, until=directory.version)
-    return ChangedOffices(directory=directory, versions=versions)
+        versions = find_changed_offices(connection, since=0, until=directory.version)
+    return OfficeChangeSet(directory=directory, versions=versions)
 
 
-def export_vn2025(engine: sa.Engine) -> Mapping[str, bytes]:
+def export_2025_reform_files(engine: sa.Engine) -> Mapping[str, bytes]:
     """Rebuild the imported files of the 1 July 2025 reform from the current directory.
 
     The result maps file names to their contents.
@@ -188,10 +192,10 @@ def export_vn2025(engine: sa.Engine) -> Mapping[str, bytes]:
     from axis.store import directory_source
 
     with transaction(engine) as connection:
-        return directory_source.export_vn2025(connection)
+        return directory_source.export_vn2025_files(connection)
 
 
-def find_record(directory: Directory, code: str, at: datetime) -> Record:
+def find_office_record(directory: Directory, code: str, at: datetime) -> OfficeRecord:
     """Return the record of the office that has a code at a given time, or last had it.
 
     An office id is accepted instead of a code.
@@ -199,20 +203,20 @@ def find_record(directory: Directory, code: str, at: datetime) -> Record:
     Raises:
         OfficeUnknownError: no office has or had it.
     """
-    fact = holder_at(directory.holders(code), micros(at))
-    record = directory.record(fact.office_id if fact else code)
+    fact = find_code_holder(directory.get_code_holders(code), to_micros(at))
+    record = directory.get_record(fact.office_id if fact else code)
     if record is None:
         raise OfficeUnknownError(code=code, at=at.isoformat())
     return record
 
 
-def _placed(directory: Directory, office: Office, at: datetime) -> PlacedOffice:
-    parent = directory.office(office.parent_id, at) if office.parent_id else None
-    system = directory.system_of(office.office_id, at)
-    return PlacedOffice(office=office, parent=parent, system=system)
+def _build_office_listing(directory: Directory, office: Office, at: datetime) -> OfficeListing:
+    parent = directory.get_office(office.parent_id, at) if office.parent_id else None
+    system = directory.get_office_system(office.office_id, at)
+    return OfficeListing(office=office, parent=parent, system=system)
 
 
-def _offices_below(directory: Directory, office_id: str, at: datetime) -> Iterator[str]:
-    for child_id in directory.children(office_id, at):
+def _iter_subordinate_ids(directory: Directory, office_id: str, at: datetime) -> Iterator[str]:
+    for child_id in directory.iter_children(office_id, at):
         yield child_id
-        yield from _offices_below(directory, child_id, at)
+        yield from _iter_subordinate_ids(directory, child_id, at)

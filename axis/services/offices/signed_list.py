@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from axis.directory.listing import entry_of, seal
-from axis.services.ledger.signing import signer_named
+from axis.directory.listing import build_listing_entry, sign_listing
+from axis.services.ledger.signing import load_named_signer
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SignedList:
+class SignedOfficeList:
     """The signed list of all offices, as a signed note followed by JSON Lines."""
 
     data: bytes
     valid_until: datetime
 
 
-def sign_list(
+def sign_office_list(
     settings: Settings, directory: Directory, versions: Mapping[str, int], *, now: datetime
-) -> SignedList:
+) -> SignedOfficeList:
     """Return the list of all offices at ``now``, signed with the notary's key.
 
     Args:
@@ -37,15 +37,18 @@ def sign_list(
 
     Raises:
         AxisError: the key cannot be used; for a key
-            on a token, the errors of :func:`axis.services.ledger.signing.signer_named`.
+            on a token, the errors of :func:`axis.services.ledger.signing.load_named_signer`.
     """
     now = now.replace(microsecond=0)
     valid_until = now + timedelta(days=settings.directory.snapshot_days)
-    data = seal(
-        (entry_of(directory, office_id, version, now) for office_id, version in versions.items()),
-        signer_named(settings, settings.notary.origin),
+    data = sign_listing(
+        (
+            build_listing_entry(directory, office_id, version, now)
+            for office_id, version in versions.items()
+        ),
+        load_named_signer(settings, settings.notary.origin),
         version=directory.version,
         made_at=now,
         valid_until=valid_until,
     )
-    return SignedList(data=data, valid_until=valid_until)
+    return SignedOfficeList(data=data, valid_until=valid_until)

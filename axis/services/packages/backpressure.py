@@ -13,21 +13,21 @@ from typing import Final
 
 from aiormq.channel import Channel
 
-from axis.broker.connection import GONE
+from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.topology import INTAKE_QUEUE
 from axis.services.packages.errors import IntakeBusyError
 from axis.services.packages.ledger_health import LedgerHealth
 from axis.settings import IntakeSettings
-from axis.store.bodies.disk_space import free_bytes
+from axis.store.bodies.disk_space import get_free_bytes
 
 #: How long the result of a check is reused.
-FRESH_S: Final = 1.0
+CHECK_CACHE_S: Final = 1.0
 
 #: Timeout for a query to RabbitMQ, which does not respond on a connection that it has blocked.
-ASK_TIMEOUT_S: Final = 2.0
+QUEUE_QUERY_TIMEOUT_S: Final = 2.0
 
 
-class Backpressure:
+class IntakeBackpressure:
     """A capacity check that the APIs run before they read a package.
 
     The result is recomputed at most once a second.
@@ -58,7 +58,7 @@ class Backpressure:
         self._elapsed = elapsed
         self._checked_at: float | None = None
         self._reason: str | None = None
-        self._turn = asyncio.Lock()
+        self._lock = asyncio.Lock()
         self._counting: asyncio.Task[int] | None = None
 
     async def check(self) -> None:
@@ -68,30 +68,30 @@ class Backpressure:
             IntakeBusyError: the axis is overloaded; the fact ``retry_after_s`` gives the retry
                 delay.
         """
-        async with self._turn:
+        async with self._lock:
             now = self._elapsed()
-            if self._checked_at is None or now - self._checked_at >= FRESH_S:
-                self._reason, self._checked_at = await self._reason_to_stop(), now
+            if self._checked_at is None or now - self._checked_at >= CHECK_CACHE_S:
+                self._reason, self._checked_at = await self._find_stop_reason(), now
         if self._reason is not None:
             raise IntakeBusyError(reason=self._reason, retry_after_s=self._settings.retry_after_s)
 
-    async def _reason_to_stop(self) -> str | None:
+    async def _find_stop_reason(self) -> str | None:
         try:
-            free = await asyncio.to_thread(free_bytes, self._bodies)
+            free = await asyncio.to_thread(get_free_bytes, self._bodies)
         except OSError:
             return "disk-away"  # the disk is not mounted or cannot be read
         if free < self._settings.free_bytes:
             return "disk"
         try:
             waiting = await self._count_waiting()
-        except GONE:
+        except CONNECTION_ERRORS:
             return "broker-away"
         if waiting is None:
             return "broker-blocks"
         if waiting >= self._settings.waiting:
             return "queue"
         return (
-            None if self._ledger is None else await asyncio.to_thread(self._ledger.reason_to_stop)
+            None if self._ledger is None else await asyncio.to_thread(self._ledger.find_stop_reason)
         )
 
     async def _count_waiting(self) -> int | None:
@@ -101,15 +101,15 @@ class Backpressure:
         the channel permanently.
         """
         if self._counting is None:
-            self._counting = asyncio.create_task(self._queue_length())
+            self._counting = asyncio.create_task(self._fetch_queue_length())
             # Retrieve the task's error, because nothing else does if the connection closes.
             self._counting.add_done_callback(lambda task: task.cancelled() or task.exception())
-        finished, _ = await asyncio.wait({self._counting}, timeout=ASK_TIMEOUT_S)
+        finished, _ = await asyncio.wait({self._counting}, timeout=QUEUE_QUERY_TIMEOUT_S)
         if not finished:
             return None
         counting, self._counting = self._counting, None
         return counting.result()
 
-    async def _queue_length(self) -> int:
+    async def _fetch_queue_length(self) -> int:
         response = await self._channel.queue_declare(INTAKE_QUEUE, passive=True)
         return response.message_count or 0

@@ -11,17 +11,21 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from uuid import UUID
 
-from axis.delivery.admission.admit import NO_SYSTEM, Admission, Route
-from axis.delivery.ids import delivery_id_of
-from axis.delivery.states import Event, State
-from axis.delivery.status_rules import STOPS, Kind, Outcome, initial_outcome
-from axis.delivery.transitions import move
+from axis.delivery.admission.admit import NO_SYSTEM, AdmissionResult, DeliveryRoute
+from axis.delivery.ids import derive_delivery_id
+from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.status_rules import (
+    STOPPING_CHANGE_KINDS,
+    ChangeKind,
+    ChangeOutcome,
+    get_initial_outcome,
+)
+from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery
 from axis.envelope.values import OrganId
-from axis.ledger.entry import Entry, SealedEntry, Sealer
-from axis.ledger.events import ADDED, HOLDER, RECEIVER
-from axis.ledger.events import Event as Evidence
-from axis.store.requests import RequestRecord
+from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
+from axis.ledger.events import RECEIVER_ADDED, RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
+from axis.store.requests import ChangeRequestRecord
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,16 +33,16 @@ class ChangeResult:
     """A delivery affected by a document change, with its change request and ledger entry."""
 
     delivery: Delivery
-    request: RequestRecord
-    entry: SealedEntry
+    request: ChangeRequestRecord
+    entry: SealedLedgerEntry
 
 
 def request_change(
     delivery: Delivery,
     *,
-    kind: Kind,
+    kind: ChangeKind,
     by_package: UUID,
-    sealer: Sealer,
+    sealer: EntrySealer,
     now: datetime,
     office_id: str | None = None,
 ) -> ChangeResult:
@@ -47,8 +51,8 @@ def request_change(
     The caller must have locked the delivery. ``office_id`` names the office that receives and
     answers the request, if that is not the office that received the document.
     """
-    outcome = _outcome(kind, delivery)
-    request = RequestRecord(
+    outcome = _get_initial_outcome(kind, delivery)
+    request = ChangeRequestRecord(
         package_id=by_package,
         delivery_id=delivery.id,
         target_package_id=delivery.package_id,
@@ -57,13 +61,19 @@ def request_change(
         outcome=outcome,
         asked_at=now,
     )
-    if outcome is Outcome.STOPPED and kind in STOPS and delivery.state is not State.RECALLED:
-        moved = move(delivery, Event.RECALL, sealer=sealer, now=now, reason="recalled")
+    if (
+        outcome is ChangeOutcome.STOPPED
+        and kind in STOPPING_CHANGE_KINDS
+        and delivery.state is not DeliveryState.RECALLED
+    ):
+        moved = apply_event(
+            delivery, DeliveryEvent.RECALL, sealer=sealer, now=now, reason="recalled"
+        )
         assert moved.entry is not None  # noqa: S101  the delivery was not recalled before
         return ChangeResult(delivery=moved.delivery, request=request, entry=moved.entry)
     entry = sealer.seal(
-        Entry(
-            event=Evidence.CHANGE_REQUEST,
+        LedgerEntry(
+            event=LedgerEvent.CHANGE_REQUEST,
             at=now,
             package_id=delivery.package_id,
             delivery_id=delivery.id,
@@ -79,11 +89,11 @@ def request_change(
     )
 
 
-def with_holders(
-    admission: Admission,
-    concerned: Iterable[tuple[Kind, Delivery]],
+def add_holder_routes(
+    admission: AdmissionResult,
+    concerned: Iterable[tuple[ChangeKind, Delivery]],
     offices: Mapping[str, Collection[str]],
-) -> tuple[Admission, Mapping[str, str]]:
+) -> tuple[AdmissionResult, Mapping[str, str]]:
     """Route a change request to the offices that hold the document as well as its addressees.
 
     A document may have gone to another office than the one addressed: an operator redirected it, or
@@ -106,9 +116,12 @@ def with_holders(
     }
     request_offices |= {route.office_id: route.office_id for route in admission.routes}
     for kind, delivery in concerned:
-        if delivery.office_id in request_offices or _outcome(kind, delivery) is not Outcome.PENDING:
+        if (
+            delivery.office_id in request_offices
+            or _get_initial_outcome(kind, delivery) is not ChangeOutcome.PENDING
+        ):
             continue
-        routes[OrganId(delivery.address)] = route_to_holder(delivery)
+        routes[OrganId(delivery.address)] = build_route_to_holder(delivery)
         request_offices[delivery.office_id] = delivery.office_id
     # Each address has one delivery. If that delivery follows a document, the office that holds the
     # document answers instead of the office that the address resolves to.
@@ -118,30 +131,34 @@ def with_holders(
         for route in admission.routes
         if route.office_id not in reached
     }
-    request_offices = {office: substitutes.get(target, target) for office, target in request_offices.items()}
+    request_offices = {
+        office: substitutes.get(target, target) for office, target in request_offices.items()
+    }
     return replace(admission, routes=tuple(routes.values())), request_offices
 
 
-def routes_to_removed(
-    admission: Admission, concerned: Iterable[tuple[Kind, Delivery]], reached: Collection[str]
-) -> dict[str, Route]:
+def build_routes_to_removed(
+    admission: AdmissionResult,
+    concerned: Iterable[tuple[ChangeKind, Delivery]],
+    reached: Collection[str],
+) -> dict[str, DeliveryRoute]:
     """Return routes, by address, to offices that an update removes but does not reach.
 
-    ``admission`` and the offices in ``reached`` are the results of :func:`with_holders`.
+    ``admission`` and the offices in ``reached`` are the results of :func:`add_holder_routes`.
     """
     routed = {route.address for route in admission.routes}
     return {
-        delivery.address: route_to_holder(delivery)
+        delivery.address: build_route_to_holder(delivery)
         for kind, delivery in concerned
-        if kind is Kind.REMOVAL
+        if kind is ChangeKind.REMOVAL
         and delivery.office_id not in reached
         and delivery.address not in routed
     }
 
 
-def route_to_holder(delivery: Delivery) -> Route:
+def build_route_to_holder(delivery: Delivery) -> DeliveryRoute:
     """Return the route of a change request to the office that holds a delivery's document."""
-    return Route(
+    return DeliveryRoute(
         address=OrganId(delivery.address),
         office_id=delivery.office_id,
         served=None,
@@ -151,24 +168,24 @@ def route_to_holder(delivery: Delivery) -> Route:
     )
 
 
-def further_delivery(
-    sibling: Delivery, route: Route, position: int, sealer: Sealer, *, now: datetime
-) -> tuple[Delivery, SealedEntry]:
+def build_additional_delivery(
+    sibling: Delivery, route: DeliveryRoute, position: int, sealer: EntrySealer, *, now: datetime
+) -> tuple[Delivery, SealedLedgerEntry]:
     """Return an additional delivery of a package, copied from ``sibling``, and its ledger entry."""
     held = route.held_reason is not None
-    delivery_id = delivery_id_of(sibling.package_id, route.address)
+    delivery_id = derive_delivery_id(sibling.package_id, route.address)
     entry = sealer.seal(
-        Entry(
-            event=Evidence.CONSIGNMENT_HELD if held else Evidence.CONTENT_CONSIGNMENT,
+        LedgerEntry(
+            event=LedgerEvent.CONSIGNMENT_HELD if held else LedgerEvent.CONTENT_CONSIGNMENT,
             at=now,
             package_id=sibling.package_id,
             delivery_id=delivery_id,
-            prev=sealer.entry_id(Evidence.SUBMISSION_ACCEPTANCE, sibling.package_id),
+            prev=sealer.entry_id(LedgerEvent.SUBMISSION_ACCEPTANCE, sibling.package_id),
             recipient=route.address,
             served=route.served,
             system=route.system_id,
             reason=route.held_reason,
-            facts={RECEIVER: HOLDER if route.is_holder else ADDED},
+            facts={RECEIVER_FACT: RECEIVER_HOLDER if route.is_holder else RECEIVER_ADDED},
         )
     )
     delivery = replace(
@@ -178,7 +195,7 @@ def further_delivery(
         address=route.address,
         office_id=route.office_id,
         system_id=route.system_id,
-        state=State.HELD if held else State.ROUTED,
+        state=DeliveryState.HELD if held else DeliveryState.ROUTED,
         held_reason=route.held_reason,
         routed_at=now,
         last_entry=entry.entry_id,
@@ -193,6 +210,6 @@ def further_delivery(
     return delivery, entry
 
 
-def _outcome(kind: Kind, delivery: Delivery) -> Outcome:
+def _get_initial_outcome(kind: ChangeKind, delivery: Delivery) -> ChangeOutcome:
     fetched = delivery.fetched_at is not None
-    return initial_outcome(kind, delivery.state, delivery.status_code, fetched=fetched)
+    return get_initial_outcome(kind, delivery.state, delivery.status_code, fetched=fetched)

@@ -9,56 +9,72 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.admission.admit import Admission, Route, not_here
-from axis.delivery.changes import NOTHING, Known, Plan, named_in, plan_change, receivers_in
-from axis.delivery.states import State
-from axis.delivery.status_rules import STOPS, Kind, Outcome
+from axis.delivery.admission.admit import (
+    AdmissionResult,
+    DeliveryRoute,
+    build_no_local_recipient_error,
+)
+from axis.delivery.changes import (
+    EMPTY_CHANGE_PLAN,
+    ChangeContext,
+    ChangePlan,
+    list_referenced_documents,
+    list_referenced_receivers,
+    plan_change,
+)
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind, ChangeOutcome
 from axis.delivery.values import Delivery
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError
-from axis.ledger.entry import SealedEntry, Sealer
+from axis.ledger.entry import EntrySealer, SealedLedgerEntry
 from axis.services.packages.change_requests import (
     ChangeResult,
-    further_delivery,
+    add_holder_routes,
+    build_additional_delivery,
+    build_routes_to_removed,
     request_change,
-    routes_to_removed,
-    with_holders,
 )
-from axis.services.packages.records import write_accepted, write_refused
+from axis.services.packages.records import build_accepted_records, build_refused_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.addressed import (
-    add_update_without_original,
-    addressed_as_members,
-    addressed_under,
-    served_by_successors,
-    with_updates,
+    find_group_deliveries,
+    find_referenced_deliveries,
+    find_successor_deliveries,
+    include_update_deliveries,
+    insert_update_without_original,
 )
-from axis.store.deliveries import add_deliveries, deliveries_of, lock_deliveries, save_deliveries
-from axis.store.ledger import append
-from axis.store.packages import packages_by_id
-from axis.store.recording import Records
+from axis.store.deliveries import (
+    insert_deliveries,
+    list_package_deliveries,
+    lock_deliveries,
+    save_deliveries,
+)
+from axis.store.ledger import append_ledger_entries
+from axis.store.packages import find_packages
+from axis.store.recording import PackageRecords
 from axis.store.requests import (
-    add_early_recall,
-    add_requests,
-    early_recalls,
-    end_requests,
-    requests_among,
-    requests_to,
+    close_obsolete_requests,
+    insert_change_requests,
+    insert_early_recall,
+    list_change_requests,
+    list_early_recalls,
+    list_request_outcomes,
 )
-from axis.store.retention import packages_purged
+from axis.store.retention import filter_purged_packages
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Change:
+class DocumentChange:
     """The database records of a recall, update or replacement, and its effects.
 
     The records of the package are written before the effects.
     """
 
-    records: Records
+    records: PackageRecords
     asked: tuple[ChangeResult, ...] = ()
     added: tuple[Delivery, ...] = ()  #: deliveries of the original to newly added receivers
-    entries: tuple[SealedEntry, ...] = ()
+    entries: tuple[SealedLedgerEntry, ...] = ()
     waits_for: str | None = None  #: DocumentId of a recalled document that has not arrived yet
     #: DocumentId of an update's original that will never arrive
     missing_original: str | None = None
@@ -66,32 +82,38 @@ class Change:
     @property
     def stopped(self) -> set[UUID]:
         """The ids of deliveries that the change recalled before they were handed out."""
-        return {delivery.id for delivery in self._stopped()}
+        return {delivery.id for delivery in self._list_stopped_deliveries()}
 
-    def _stopped(self) -> list[Delivery]:
-        return [change.delivery for change in self.asked if change.delivery.state is State.RECALLED]
+    def _list_stopped_deliveries(self) -> list[Delivery]:
+        return [
+            change.delivery
+            for change in self.asked
+            if change.delivery.state is DeliveryState.RECALLED
+        ]
 
     def apply(self, connection: sa.Connection) -> None:
         """Write the effects of the change in the same transaction as its package records."""
         save_deliveries(connection, [result.delivery for result in self.asked])
-        add_requests(connection, [result.request for result in self.asked])
-        add_deliveries(connection, self.added)
-        end_requests(connection, self._stopped())
-        append(connection, [*(result.entry for result in self.asked), *self.entries])
+        insert_change_requests(connection, [result.request for result in self.asked])
+        insert_deliveries(connection, self.added)
+        close_obsolete_requests(connection, self._list_stopped_deliveries())
+        append_ledger_entries(connection, [*(result.entry for result in self.asked), *self.entries])
         if self.waits_for is not None:
-            add_early_recall(connection, self.records.package, self.waits_for)
+            insert_early_recall(connection, self.records.package, self.waits_for)
         if self.missing_original is not None:
-            add_update_without_original(connection, self.records.package.id, self.missing_original)
+            insert_update_without_original(
+                connection, self.records.package.id, self.missing_original
+            )
 
 
-def write_change(
+def build_change_records(
     connection: sa.Connection,
     judged: ValidatedPackage,
-    sealer: Sealer,
+    sealer: EntrySealer,
     *,
     papers: Collection[str],
     now: datetime,
-) -> Change:
+) -> DocumentChange:
     """Lock the deliveries affected by an admitted change package and return its effects."""
     admission = judged.admission
     assert admission is not None  # noqa: S101  only admitted packages are passed in
@@ -102,29 +124,35 @@ def write_change(
         plan = plan_change(
             envelope,
             senders=senders,
-            known=_known(connection, judged, admission, envelope, senders, papers),
+            known=_load_known_documents(connection, judged, admission, envelope, senders, papers),
             received_at=judged.notice.received_at,
             reachable=[route.address for route in admission.added],
         )
     except AxisError as error:
-        return Change(records=write_refused(judged, error.refusal, sealer, now=now))
+        return DocumentChange(records=build_refused_records(judged, error.refusal, sealer, now=now))
     locked = lock_deliveries(connection, {requested.target.delivery_id for requested in plan.asked})
     concerned = [(requested.kind, locked[requested.target.delivery_id]) for requested in plan.asked]
-    admission, request_offices = with_holders(admission, concerned, judged.offices)
+    admission, request_offices = add_holder_routes(admission, concerned, judged.offices)
     # The sender's axis cannot know that a removed office has not fetched the document, and waits
     # for a delivery of the update to it. That delivery is recorded, and stopped below.
-    withheld = routes_to_removed(admission, concerned, request_offices) if admission.from_peer else {}
+    withheld = (
+        build_routes_to_removed(admission, concerned, request_offices)
+        if admission.from_peer
+        else {}
+    )
     admission = replace(admission, routes=(*admission.routes, *withheld.values()))
     if not admission.routes:
-        refusal = not_here(envelope, judged.notice.system_id).refusal
-        return Change(records=write_refused(judged, refusal, sealer, now=now))
-    records = write_accepted(judged, admission, sealer, about=None, follows=None, now=now)
+        refusal = build_no_local_recipient_error(envelope, judged.notice.system_id).refusal
+        return DocumentChange(records=build_refused_records(judged, refusal, sealer, now=now))
+    records = build_accepted_records(judged, admission, sealer, about=None, follows=None, now=now)
     if plan.waits_for is not None:
-        return Change(records=records, waits_for=plan.waits_for)
-    if plan == NOTHING:
-        return Change(records=records)
+        return DocumentChange(records=records, waits_for=plan.waits_for)
+    if plan == EMPTY_CHANGE_PLAN:
+        return DocumentChange(records=records)
     concerned += [
-        (Kind.REMOVAL, delivery) for delivery in records.deliveries if delivery.address in withheld
+        (ChangeKind.REMOVAL, delivery)
+        for delivery in records.deliveries
+        if delivery.address in withheld
     ]
     requested = tuple(
         request_change(
@@ -137,14 +165,14 @@ def write_change(
         )
         for kind, delivery in concerned
     )
-    added, entries = _add(connection, plan, admission, sealer, now=now)
+    added, entries = _build_added_deliveries(connection, plan, admission, sealer, now=now)
     addressed = {delivery.address for delivery in records.deliveries}
     update_deliveries = [
-        _give_back(records, address, number, admission, sealer, now=now)
+        _build_update_delivery(records, address, number, admission, sealer, now=now)
         for number, address in enumerate(plan.back)
         if address not in addressed
     ]
-    return Change(
+    return DocumentChange(
         records=records,
         asked=requested,
         added=(*added, *(delivery for delivery, _ in update_deliveries)),
@@ -154,33 +182,42 @@ def write_change(
     )
 
 
-def _known(
+def _load_known_documents(
     connection: sa.Connection,
     validated: ValidatedPackage,
-    admission: Admission,
+    admission: AdmissionResult,
     envelope: DocumentEnvelope,
     senders: Collection[str],
     papers: Collection[str],
-) -> Known:
+) -> ChangeContext:
     """Look up the documents that a change may refer to, with their deliveries and requests."""
-    names = dict.fromkeys(named_in(envelope), senders)
-    deliveries = with_updates(connection, addressed_under(connection, names, papers=papers), names)
+    names = dict.fromkeys(list_referenced_documents(envelope), senders)
+    deliveries = include_update_deliveries(
+        connection, find_referenced_deliveries(connection, names, papers=papers), names
+    )
     all_deliveries = [delivery for group in deliveries.values() for delivery in group]
     packages = {delivery.package_id for delivery in all_deliveries}
-    requests = requests_to(connection, packages)
-    groups = {code for code in receivers_in(envelope) if not validated.offices.get(code)}
+    requests = list_request_outcomes(connection, packages)
+    groups = {
+        code for code in list_referenced_receivers(envelope) if not validated.offices.get(code)
+    }
     added: dict[str, str] = {route.address: route.office_id for route in admission.added}
-    return Known(
+    return ChangeContext(
         deliveries=deliveries,
-        taken_off={key for key, kind, _ in requests if kind is Kind.REMOVAL},
-        asked_back={delivery.delivery_id for delivery in all_deliveries if delivery.state is State.RECALLED}
+        taken_off={key for key, kind, _ in requests if kind is ChangeKind.REMOVAL},
+        asked_back={
+            delivery.delivery_id
+            for delivery in all_deliveries
+            if delivery.state is DeliveryState.RECALLED
+        }
         | {
             key
             for key, kind, outcome in requests
-            if kind in STOPS and outcome in {Outcome.PENDING, Outcome.AGREED}
+            if kind in STOPPING_CHANGE_KINDS
+            and outcome in {ChangeOutcome.PENDING, ChangeOutcome.AGREED}
         },
-        by_group=addressed_as_members(connection, packages, groups) if groups and packages else {},
-        purged=packages_purged(connection, packages) if envelope.added else (),
+        by_group=find_group_deliveries(connection, packages, groups) if groups and packages else {},
+        purged=filter_purged_packages(connection, packages) if envelope.added else (),
         offices={**{code: (office_id,) for code, office_id in added.items()}, **validated.offices},
         added=added,
         added_at_peers={
@@ -190,49 +227,53 @@ def _known(
     )
 
 
-def _add(
+def _build_added_deliveries(
     connection: sa.Connection,
-    plan: Plan,
-    admission: Admission,
-    sealer: Sealer,
+    plan: ChangePlan,
+    admission: AdmissionResult,
+    sealer: EntrySealer,
     *,
     now: datetime,
-) -> tuple[tuple[Delivery, ...], tuple[SealedEntry, ...]]:
+) -> tuple[tuple[Delivery, ...], tuple[SealedLedgerEntry, ...]]:
     """Return deliveries of the original document to the receivers that an update adds."""
     if not plan.added:
         return (), ()
-    routes: Mapping[str, Route] = {route.address: route for route in admission.added}
+    routes: Mapping[str, DeliveryRoute] = {route.address: route for route in admission.added}
     originals: dict[UUID, Sequence[Delivery]] = {}
     added, entries = [], []
     for number, (original, address) in enumerate(plan.added):
         siblings = originals.setdefault(
-            original.package_id, deliveries_of(connection, [original.package_id])
+            original.package_id, list_package_deliveries(connection, [original.package_id])
         )
         position = max(sibling.position for sibling in siblings) + 1 + number
         route = routes[address]
-        delivery, entry = further_delivery(siblings[0], route, position, sealer, now=now)
+        delivery, entry = build_additional_delivery(siblings[0], route, position, sealer, now=now)
         added.append(delivery)
         entries.append(entry)
     return tuple(added), tuple(entries)
 
 
-def _give_back(
-    records: Records,
+def _build_update_delivery(
+    records: PackageRecords,
     address: str,
     number: int,
-    admission: Admission,
-    sealer: Sealer,
+    admission: AdmissionResult,
+    sealer: EntrySealer,
     *,
     now: datetime,
-) -> tuple[Delivery, SealedEntry]:
+) -> tuple[Delivery, SealedLedgerEntry]:
     """Return a delivery of an update to a receiver that has no earlier version."""
     (route,) = [route for route in admission.added if route.address == address]
     position = max(sibling.position for sibling in records.deliveries) + 1 + number
-    return further_delivery(records.deliveries[0], route, position, sealer, now=now)
+    return build_additional_delivery(records.deliveries[0], route, position, sealer, now=now)
 
 
-def stop_recalled_before(
-    connection: sa.Connection, documents: Sequence[Records], sealer: Sealer, *, now: datetime
+def apply_early_recalls(
+    connection: sa.Connection,
+    documents: Sequence[PackageRecords],
+    sealer: EntrySealer,
+    *,
+    now: datetime,
 ) -> set[UUID]:
     """Apply recalls that arrived before their documents; return the ids of recalled deliveries.
 
@@ -242,26 +283,32 @@ def stop_recalled_before(
     """
     names = {document.package.document_id for document in documents if document.package.document_id}
     results: list[ChangeResult] = []
-    for recall in early_recalls(connection, names) if names else ():
+    for recall in list_early_recalls(connection, names) if names else ():
         matching = [document for document in documents if recall.is_about(document.package)]
-        before = {r.target_package_id for r in requests_among(connection, [recall.package_id])}
-        packages = [*packages_by_id(connection, before).values(), *(d.package for d in matching)]
+        before = {
+            r.target_package_id for r in list_change_requests(connection, [recall.package_id])
+        }
+        packages = [*find_packages(connection, before).values(), *(d.package for d in matching)]
         if len({(package.sign, package.subject) for package in packages}) != 1:
             continue
-        receivers = deliveries_of(connection, [recall.package_id])
+        receivers = list_package_deliveries(connection, [recall.package_id])
         addresses = {delivery.address for delivery in receivers}
         # The code of a closed office stands for that office, not for its successor's own copy.
-        inherited = served_by_successors(connection, recall.package_id)
+        inherited = find_successor_deliveries(connection, recall.package_id)
         offices = {delivery.office_id for delivery in receivers if delivery.id not in inherited}
         results += [
             request_change(
-                delivery, kind=Kind.RECALL, by_package=recall.package_id, sealer=sealer, now=now
+                delivery,
+                kind=ChangeKind.RECALL,
+                by_package=recall.package_id,
+                sealer=sealer,
+                now=now,
             )
             for document in matching
             for delivery in document.deliveries
             if delivery.address in addresses or delivery.office_id in offices
         ]
     save_deliveries(connection, [result.delivery for result in results])
-    add_requests(connection, [result.request for result in results])
-    append(connection, [result.entry for result in results])
+    insert_change_requests(connection, [result.request for result in results])
+    append_ledger_entries(connection, [result.entry for result in results])
     return {result.delivery.id for result in results}

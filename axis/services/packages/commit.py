@@ -17,60 +17,65 @@ from uuid import UUID
 import sqlalchemy as sa
 from sqlalchemy.exc import IntegrityError
 
-from axis.broker.notices import DeliveryNotice, Result
+from axis.broker.notices import DeliveryNotice, VerdictResult
 from axis.delivery.admission.admit import EDXML_TYPES
-from axis.delivery.changes import named_in
-from axis.delivery.states import OPEN
-from axis.delivery.transitions import INSTANT
+from axis.delivery.changes import list_referenced_documents
+from axis.delivery.states import OPEN_STATES
+from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.quarantine import quarantine_deliveries
-from axis.services.packages.changes import stop_recalled_before, write_change
-from axis.services.packages.records import write_accepted, write_refused
-from axis.services.packages.resubmission import recall_again, send_again
-from axis.services.packages.revision_order import hold_to_order
-from axis.services.packages.statuses import write_statuses
+from axis.services.packages.changes import apply_early_recalls, build_change_records
+from axis.services.packages.records import build_accepted_records, build_refused_records
+from axis.services.packages.resubmission import reapply_resent_recalls, reopen_resent_deliveries
+from axis.services.packages.revision_order import check_revision_order
+from axis.services.packages.statuses import build_status_batch
 from axis.services.packages.validation import ValidatedPackage
-from axis.store.alarms import raise_alarm
+from axis.store.alarms import save_alarm
 from axis.store.engine import transaction
-from axis.store.notifications import PendingNotification, pending_notifications
-from axis.store.packages import Verdict, lock_for_changes, lock_refused, verdicts_and_earlier
-from axis.store.recording import Records, save_batch
+from axis.store.notifications import PendingNotification, list_pending_notifications
+from axis.store.packages import (
+    StoredVerdict,
+    find_verdicts_and_predecessors,
+    lock_document_ids,
+    lock_refused_packages,
+)
+from axis.store.recording import PackageRecords, save_package_batch
 
 log = logging.getLogger(__name__)
 
 #: Maximum attempts to commit a batch while other relays record the same packages concurrently.
-TRIES = 5
+MAX_COMMIT_ATTEMPTS = 5
 
 #: Maximum number of deliveries for which a result is kept in memory; larger results are reread.
-TOLD: Final = 20
+MAX_CACHED_DELIVERIES: Final = 20
 
 #: Refusals that point to a fault of the axis, or to an attack on it, rather than to the package.
-ALARMING: Final = frozenset({"signature.verifiers-disagree", "examine.resource-limit"})
+ALARM_REFUSAL_CODES: Final = frozenset({"signature.verifiers-disagree", "examine.resource-limit"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Committed:
+class RecordedBatch:
     """The verdicts, delivery notices and results of a committed batch of packages."""
 
     verdicts: Mapping[UUID, bool]  #: whether each package is accepted, earlier verdicts included
     deliveries: Sequence[tuple[str, DeliveryNotice]]  #: system id and notice for its queue
     #: only for packages with few receivers
-    results: Mapping[UUID, Result] = field(default_factory=dict)
+    results: Mapping[UUID, VerdictResult] = field(default_factory=dict)
 
 
-def commit(
+def commit_batch(
     engine: sa.Engine,
     batch: Sequence[ValidatedPackage],
     *,
     redelivered: Collection[UUID],
-    sealer: Sealer,
+    sealer: EntrySealer,
     clock: Callable[[], datetime],
     types: TypeRegistry | None = None,
-) -> Committed:
+) -> RecordedBatch:
     """Record a batch of validated packages in one transaction.
 
     An accepted package stays accepted, whatever the new verdict is.
@@ -91,7 +96,7 @@ def commit(
     Raises:
         DatabaseUnavailableError: whether the commit took effect is unknown; repeat the call.
     """
-    for attempt in range(TRIES):
+    for attempt in range(MAX_COMMIT_ATTEMPTS):
         try:
             with transaction(engine) as connection:
                 now = clock()
@@ -100,24 +105,24 @@ def commit(
                 )
         except IntegrityError:
             # Another relay recorded the same package at the same moment.
-            if attempt == TRIES - 1:
+            if attempt == MAX_COMMIT_ATTEMPTS - 1:
                 raise
     raise AssertionError("not reached")
 
 
 @dataclass(slots=True)
-class _Recorded:
+class _BatchProgress:
     """The packages and deliveries that a batch transaction has recorded so far."""
 
     judged_again: Collection[UUID] = ()  #: packages that were refused before and sent again
-    saved: dict[UUID, Result] = field(default_factory=dict)
+    saved: dict[UUID, VerdictResult] = field(default_factory=dict)
     deliveries: list[Delivery] = field(default_factory=list)
     stopped: set[UUID] = field(default_factory=set)  #: recalled or quarantined by this batch
     reopened: list[UUID] = field(default_factory=list)  #: deliveries of earlier packages
     suspect: list[UUID] = field(default_factory=list)  #: new deliveries with harmful attachments
 
-    def save(self, connection: sa.Connection, batch: Sequence[Records]) -> None:
-        save_batch(connection, batch, judged_again=self.judged_again)
+    def save(self, connection: sa.Connection, batch: Sequence[PackageRecords]) -> None:
+        save_package_batch(connection, batch, judged_again=self.judged_again)
         self.saved |= {
             records.package.id: (records.package, records.deliveries) for records in batch
         }
@@ -126,9 +131,9 @@ class _Recorded:
             if any(attachment.quarantined for attachment in records.attachments):
                 self.suspect += [delivery.id for delivery in records.deliveries]
             else:
-                _warn_of_attachments(connection, records)
+                _raise_executable_alarms(connection, records)
 
-    def results(self) -> dict[UUID, Result]:
+    def get_results(self) -> dict[UUID, VerdictResult]:
         """Return the results that can be sent to senders without rereading the database."""
         changed = {
             delivery.package_id for delivery in self.deliveries if delivery.id in self.stopped
@@ -136,7 +141,7 @@ class _Recorded:
         return {
             package_id: result
             for package_id, result in self.saved.items()
-            if len(result[1]) <= TOLD and package_id not in changed
+            if len(result[1]) <= MAX_CACHED_DELIVERIES and package_id not in changed
         }
 
 
@@ -145,21 +150,21 @@ def _commit_once(
     batch: Sequence[ValidatedPackage],
     redelivered: Collection[UUID],
     *,
-    sealer: Sealer,
+    sealer: EntrySealer,
     types: TypeRegistry | None,
     now: datetime,
-) -> Committed:
+) -> RecordedBatch:
     validated = {package.notice.package_id: package for package in batch}
-    documents = _documents(validated.values())
-    if changed := _changed(validated.values()):
-        lock_for_changes(connection, changed | {name for name, _ in documents})
-    old, earlier = verdicts_and_earlier(connection, validated, documents)
-    revalidated = _judged_again(connection, validated, old)
+    documents = _get_document_keys(validated.values())
+    if changed := _get_changed_document_ids(validated.values()):
+        lock_document_ids(connection, changed | {name for name, _ in documents})
+    old, earlier = find_verdicts_and_predecessors(connection, validated, documents)
+    revalidated = _lock_resent_refusals(connection, validated, old)
     fresh = {key: package for key, package in validated.items() if key not in old} | revalidated
-    ordered = hold_to_order(connection, list(fresh.values()), types)
+    ordered = check_revision_order(connection, list(fresh.values()), types)
     validated |= ordered.batch
     new = [validated[key] for key in validated if key in fresh]
-    progress = _Recorded(judged_again=revalidated.keys())
+    progress = _BatchProgress(judged_again=revalidated.keys())
 
     # 1. Documents and refusals, in bulk. Mailboxes sort by time, so each package gets a distinct
     #    timestamp. An update thus never precedes its document, and statuses keep their order.
@@ -167,12 +172,16 @@ def _commit_once(
         package for package in new if not (_is_change(package) or _is_status(package))
     ]
     plain = [
-        _plain(package, sealer, now + INSTANT * (index + len(new) * ordered.later(package)))
+        _build_plain_records(
+            package,
+            sealer,
+            now + TIMESTAMP_STEP * (index + len(new) * ordered.count_earlier_revisions(package)),
+        )
         for index, package in enumerate(documents_and_refusals)
     ]
-    plain = _with_earlier(earlier, plain)
+    plain = _link_earlier_packages(earlier, plain)
     progress.save(connection, plain)
-    progress.stopped |= stop_recalled_before(connection, plain, sealer, now=now)
+    progress.stopped |= apply_early_recalls(connection, plain, sealer, now=now)
 
     # 2. Document changes, one by one. Each sees the effects of the previous change and of the
     #    documents that were resent before it.
@@ -184,23 +193,23 @@ def _commit_once(
         for key in accepted
         if validated[key].notice.received_at != old[key].received_at
     }
-    at = now + INSTANT * len(plain)
+    at = now + TIMESTAMP_STEP * len(plain)
     if changes:
         first = min(package.notice.received_at for package in changes)
         before = {key: p for key, p in resent.items() if p.notice.received_at < first}
-        progress.reopened += send_again(connection, before, sealer, now=at)
-        at += INSTANT * len(progress.reopened)
+        progress.reopened += reopen_resent_deliveries(connection, before, sealer, now=at)
+        at += TIMESTAMP_STEP * len(progress.reopened)
     for package in changes:
-        change = write_change(connection, package, sealer, papers=document_types, now=at)
+        change = build_change_records(connection, package, sealer, papers=document_types, now=at)
         progress.save(connection, [change.records])
         change.apply(connection)
         progress.stopped |= change.stopped
         progress.reopened += [delivery.id for delivery in change.added]
-        at += INSTANT
+        at += TIMESTAMP_STEP
 
     # 3. Statuses, in bulk again.
     reports = list(filter(_is_status, new))
-    statuses = write_statuses(connection, reports, sealer, types=types, now=at)
+    statuses = build_status_batch(connection, reports, sealer, types=types, now=at)
     progress.save(connection, statuses.records)
     statuses.apply(connection)
     progress.stopped |= statuses.stopped
@@ -211,9 +220,9 @@ def _commit_once(
     # 5. An accepted package that is resent goes to the receivers that do not have it. A resent
     #    recall applies to the documents that were resent before it.
     if resent:
-        at += INSTANT * len(reports)
-        progress.reopened += send_again(connection, resent, sealer, now=at)
-        progress.reopened += recall_again(connection, resent, sealer, now=at)
+        at += TIMESTAMP_STEP * len(reports)
+        progress.reopened += reopen_resent_deliveries(connection, resent, sealer, now=at)
+        progress.reopened += reapply_resent_recalls(connection, resent, sealer, now=at)
 
     # 6. Deliveries with harmful attachments are parked before any receiver can see them.
     if candidates := [*progress.suspect, *progress.reopened]:
@@ -222,21 +231,25 @@ def _commit_once(
     # 7. Redelivered packages: a crash may have come after the commit and before the queues were
     #    notified, so they are notified again.
     interrupted = [package_id for package_id in redelivered if package_id in accepted]
-    return Committed(
+    return RecordedBatch(
         verdicts={key: verdict.accepted for key, verdict in old.items()}
         | {key: package.accepted for key, (package, _) in progress.saved.items()},
-        results=progress.results(),
+        results=progress.get_results(),
         deliveries=[
-            (notification.delivery.system_id, notice_of(notification))
+            (notification.delivery.system_id, build_delivery_notice(notification))
             for notification in [
                 *(
-                    _pending(delivery, validated[delivery.package_id])
+                    _build_pending_notification(delivery, validated[delivery.package_id])
                     for delivery in progress.deliveries
-                    if delivery.state in OPEN and delivery.id not in progress.stopped
+                    if delivery.state in OPEN_STATES and delivery.id not in progress.stopped
                 ),
-                *(pending_notifications(connection, packages=interrupted) if interrupted else ()),
                 *(
-                    pending_notifications(connection, deliveries=progress.reopened)
+                    list_pending_notifications(connection, packages=interrupted)
+                    if interrupted
+                    else ()
+                ),
+                *(
+                    list_pending_notifications(connection, deliveries=progress.reopened)
                     if progress.reopened
                     else ()
                 ),
@@ -250,10 +263,10 @@ def _raise_alarms(
     connection: sa.Connection, batch: Sequence[ValidatedPackage], *, now: datetime
 ) -> None:
     for package in batch:
-        if package.refusal is None or package.refusal.code not in ALARMING:
+        if package.refusal is None or package.refusal.code not in ALARM_REFUSAL_CODES:
             continue
         subject = str(package.notice.package_id)
-        raise_alarm(connection, package.refusal, subject, at=now)
+        save_alarm(connection, package.refusal, subject, at=now)
         log.critical(
             "alarm",
             extra={
@@ -264,7 +277,7 @@ def _raise_alarms(
         )
 
 
-def _warn_of_attachments(connection: sa.Connection, records: Records) -> None:
+def _raise_executable_alarms(connection: sa.Connection, records: PackageRecords) -> None:
     """Raise an alarm if a package with an executable is delivered because quarantine is off."""
     package = records.package
     for attachment in records.attachments:
@@ -275,11 +288,13 @@ def _warn_of_attachments(connection: sa.Connection, records: Records) -> None:
                 document=package.sign or str(package.id),
                 sha256=attachment.sha256.hex(),
             )
-            raise_alarm(connection, warning.refusal, str(package.id), at=package.decided_at)
+            save_alarm(connection, warning.refusal, str(package.id), at=package.decided_at)
 
 
-def _judged_again(
-    connection: sa.Connection, validated: Mapping[UUID, ValidatedPackage], old: Mapping[UUID, Verdict]
+def _lock_resent_refusals(
+    connection: sa.Connection,
+    validated: Mapping[UUID, ValidatedPackage],
+    old: Mapping[UUID, StoredVerdict],
 ) -> dict[UUID, ValidatedPackage]:
     """Lock and return the refused packages that were resent after their refusal.
 
@@ -291,11 +306,11 @@ def _judged_again(
         for key, verdict in old.items()
         if not verdict.accepted and validated[key].notice.received_at != verdict.received_at
     ]
-    refusals = lock_refused(connection, resent) if resent else {}
+    refusals = lock_refused_packages(connection, resent) if resent else {}
     return {key: replace(validated[key], refused_before=code) for key, code in refusals.items()}
 
 
-def _documents(batch: Iterable[ValidatedPackage]) -> set[tuple[str, str]]:
+def _get_document_keys(batch: Iterable[ValidatedPackage]) -> set[tuple[str, str]]:
     """Return the DocumentId and sending office of each admitted document."""
     return {
         (package.admission.envelope.named or "", package.admission.sender_office)
@@ -304,7 +319,7 @@ def _documents(batch: Iterable[ValidatedPackage]) -> set[tuple[str, str]]:
     }
 
 
-def _changed(batch: Iterable[ValidatedPackage]) -> set[str]:
+def _get_changed_document_ids(batch: Iterable[ValidatedPackage]) -> set[str]:
     """Return the DocumentIds to which recalls, updates and replacements may refer."""
     return {
         name
@@ -312,13 +327,13 @@ def _changed(batch: Iterable[ValidatedPackage]) -> set[str]:
         if package.admission is not None
         and isinstance(envelope := package.admission.envelope, DocumentEnvelope)
         and envelope.is_change
-        for name in named_in(envelope)
+        for name in list_referenced_documents(envelope)
     }
 
 
-def _with_earlier(
-    documents: Mapping[tuple[str, str], UUID], records: Sequence[Records]
-) -> list[Records]:
+def _link_earlier_packages(
+    documents: Mapping[tuple[str, str], UUID], records: Sequence[PackageRecords]
+) -> list[PackageRecords]:
     """Link each new document to the sender's previous package with the same DocumentId."""
     earlier = dict(documents)
     linked = []
@@ -333,11 +348,15 @@ def _with_earlier(
     return linked
 
 
-def _plain(validated: ValidatedPackage, sealer: Sealer, now: datetime) -> Records:
+def _build_plain_records(
+    validated: ValidatedPackage, sealer: EntrySealer, now: datetime
+) -> PackageRecords:
     if validated.refusal is not None:
-        return write_refused(validated, validated.refusal, sealer, now=now)
+        return build_refused_records(validated, validated.refusal, sealer, now=now)
     assert validated.admission is not None  # noqa: S101  a package is refused or admitted
-    return write_accepted(validated, validated.admission, sealer, about=None, follows=None, now=now)
+    return build_accepted_records(
+        validated, validated.admission, sealer, about=None, follows=None, now=now
+    )
 
 
 def _is_change(validated: ValidatedPackage) -> bool:
@@ -348,7 +367,9 @@ def _is_status(validated: ValidatedPackage) -> bool:
     return validated.admission is not None and validated.admission.envelope.is_status
 
 
-def _pending(delivery: Delivery, validated: ValidatedPackage) -> PendingNotification:
+def _build_pending_notification(
+    delivery: Delivery, validated: ValidatedPackage
+) -> PendingNotification:
     return PendingNotification(
         delivery=delivery,
         digest=bytes.fromhex(validated.notice.digest),
@@ -357,7 +378,7 @@ def _pending(delivery: Delivery, validated: ValidatedPackage) -> PendingNotifica
     )
 
 
-def notice_of(notification: PendingNotification) -> DeliveryNotice:
+def build_delivery_notice(notification: PendingNotification) -> DeliveryNotice:
     """Return the notice that is published to the receiver's queue for a delivery."""
     delivery = notification.delivery
     return DeliveryNotice(

@@ -7,16 +7,16 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.admission.admit import Brought, Parts
-from axis.store.detached_attachments import parts_brought
+from axis.delivery.admission.admit import UploadedAttachmentInfo, UploadIndex
+from axis.store.detached_attachments import find_uploaded_attachments
 from axis.store.engine import transaction
-from axis.trust.inspection.inspect import Inspection
+from axis.trust.inspection.inspect import PackageInspection
 from axis.trust.values import VerifiedSignature
 
 
-def parts_for(
+def load_detached_attachments(
     engine: sa.Engine, inspections: Iterable[tuple[str, object]], *, now: datetime
-) -> Mapping[str, Parts]:
+) -> Mapping[str, UploadIndex]:
     """Return the uploaded detached attachments that packages refer to, by system.
 
     Most batches refer to none.
@@ -31,27 +31,27 @@ def parts_for(
     """
     wanted: dict[str, set[tuple[str, bytes]]] = {}
     for system_id, inspection in inspections:
-        for named_digest in wanted_by(inspection):
+        for named_digest in list_detached_digests(inspection):
             wanted.setdefault(system_id, set()).add(named_digest)
     if not wanted:
         return {}
-    parts_by_system: dict[str, Parts] = {}
+    parts_by_system: dict[str, UploadIndex] = {}
     with transaction(engine) as connection:
         for system_id, digests in wanted.items():
-            uploaded = parts_brought(connection, system_id, digests, now=now)
+            uploaded = find_uploaded_attachments(connection, system_id, digests, now=now)
             parts_by_system[system_id] = {
-                digest: Brought(sha256=part.digest, size_bytes=part.size_bytes)
+                digest: UploadedAttachmentInfo(sha256=part.digest, size_bytes=part.size_bytes)
                 for digest, part in uploaded.items()
             }
     return parts_by_system
 
 
-def wanted_by(inspection: object) -> list[tuple[str, bytes]]:
+def list_detached_digests(inspection: object) -> list[tuple[str, bytes]]:
     """Return the digest algorithm and digest of each detached attachment of a package.
 
     These are the attachments that the package signs but does not contain.
     """
-    if not isinstance(inspection, Inspection) or not isinstance(
+    if not isinstance(inspection, PackageInspection) or not isinstance(
         inspection.signature, VerifiedSignature
     ):
         return []

@@ -11,7 +11,7 @@ class IntakeBusyError(AxisError):
     code = "intake.busy"
 
 
-def set_aside_refusal(cause: str | None) -> Refusal | None:
+def build_set_aside_refusal(cause: str | None) -> Refusal | None:
     """Return the error shown to sender and operator for a package that was set aside.
 
     Args:

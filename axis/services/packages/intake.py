@@ -11,20 +11,20 @@ from typing import Final
 from uuid import UUID
 
 from axis.broker.notices import IntakeNotice, encode_notice
-from axis.broker.publisher import Publisher
-from axis.broker.topology import intake_queue
-from axis.delivery.ids import package_id_of
-from axis.services.packages.backpressure import Backpressure
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import get_intake_queue
+from axis.delivery.ids import derive_package_id
+from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.urgency import SCANNED_BYTES, PriorityScanner
-from axis.store.bodies import Bodies, StoredBody
+from axis.store.bodies import BodyStore, StoredBody
 
 #: Bodies up to this size (the majority) are assembled in memory and stored in one call. It must be
 #: at least the number of bytes that :class:`PriorityScanner` reads.
-SMALL: Final = 2 * SCANNED_BYTES
+MAX_BUFFERED_BYTES: Final = 2 * SCANNED_BYTES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Ticket:
+class SubmissionTicket:
     """An acknowledgement that a package was stored for validation; not a signed receipt."""
 
     package_id: UUID
@@ -33,20 +33,20 @@ class Ticket:
     notice: IntakeNotice | None = None  #: the intake notice, once it is published
 
 
-async def submit(
+async def submit_package(
     pieces: AsyncIterable[bytes],
     *,
     system_id: str,
     door: str,
     now: datetime,
-    bodies: Bodies,
-    publisher: Publisher,
+    bodies: BodyStore,
+    publisher: NoticePublisher,
     max_bytes: int,
     reply_to: str | None = None,
-    backpressure: Backpressure | None = None,
-    admit: Callable[[Ticket], Awaitable[None]] | None = None,
+    backpressure: IntakeBackpressure | None = None,
+    admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
     relayed: str | None = None,
-) -> Ticket:
+) -> SubmissionTicket:
     """Accept one package of an authenticated system for validation.
 
     A package over ``max_bytes`` is hashed completely but not kept; the relay records its refusal
@@ -67,11 +67,11 @@ async def submit(
 
     async def admit_body(body: StoredBody) -> None:
         if admit is not None:
-            await admit(_ticket(system_id, body))
+            await admit(_build_ticket(system_id, body))
 
-    body, stored = await _store(pieces, bodies, max_bytes, scanner, admit_body)
+    body, stored = await _store_body(pieces, bodies, max_bytes, scanner, admit_body)
     # 2. Publish. The package will now be validated, because RabbitMQ has the notice on disk.
-    ticket = _ticket(system_id, body)
+    ticket = _build_ticket(system_id, body)
     notice = IntakeNotice(
         package_id=ticket.package_id,
         system_id=system_id,
@@ -83,21 +83,21 @@ async def submit(
         relayed=relayed,
         stored=stored,
     )
-    await publisher.publish(encode_notice(notice), routing_key=intake_queue(scanner.lane))
+    await publisher.publish(encode_notice(notice), routing_key=get_intake_queue(scanner.lane))
     return replace(ticket, notice=notice)
 
 
-def _ticket(system_id: str, body: StoredBody) -> Ticket:
-    return Ticket(
-        package_id=package_id_of(system_id, body.digest),
+def _build_ticket(system_id: str, body: StoredBody) -> SubmissionTicket:
+    return SubmissionTicket(
+        package_id=derive_package_id(system_id, body.digest),
         digest=body.digest,
         size_bytes=body.size_bytes,
     )
 
 
-async def _store(
+async def _store_body(
     chunks: AsyncIterable[bytes],
-    bodies: Bodies,
+    bodies: BodyStore,
     max_bytes: int,
     scanner: PriorityScanner,
     admit: Callable[[StoredBody], Awaitable[None]],
@@ -111,7 +111,7 @@ async def _store(
         scanner.feed(chunk)
         buffered.append(chunk)
         size += len(chunk)
-        if size > SMALL:
+        if size > MAX_BUFFERED_BYTES:
             break
     else:
         if size <= max_bytes:
@@ -119,9 +119,9 @@ async def _store(
             digest = hashlib.sha256(whole).digest()
             await admit(StoredBody(digest=digest, size_bytes=size))
             return await asyncio.to_thread(bodies.put, whole), True
-    with await asyncio.to_thread(bodies.writer) as writer:
+    with await asyncio.to_thread(bodies.create_writer) as writer:
         is_too_large = False
-        async for chunk in _chained(buffered, source):  # the scanner has read enough
+        async for chunk in _chain_chunks(buffered, source):  # the scanner has read enough
             is_too_large = is_too_large or writer.size_bytes + len(chunk) > max_bytes
             if is_too_large:
                 writer.hash_only(chunk)
@@ -134,7 +134,7 @@ async def _store(
         return await asyncio.to_thread(writer.commit), True
 
 
-async def _chained(buffered: list[bytes], rest: AsyncIterable[bytes]) -> AsyncIterator[bytes]:
+async def _chain_chunks(buffered: list[bytes], rest: AsyncIterable[bytes]) -> AsyncIterator[bytes]:
     while buffered:
         yield buffered.pop(0)
     async for chunk in rest:

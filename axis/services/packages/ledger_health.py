@@ -15,21 +15,21 @@ from typing import Final, NamedTuple
 import sqlalchemy as sa
 
 from axis.ledger.errors import CosignersOverdueError
-from axis.services.ledger.witness_monitor import demand_cosigned
+from axis.services.ledger.witness_monitor import require_cosignatures
 from axis.settings import Settings
-from axis.store.checkpoints import last_checkpoint
+from axis.store.checkpoints import find_last_checkpoint
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.ledger import has_waiting, head_size, latest_log
+from axis.store.ledger import find_latest_log, find_log_size, has_inbox_entries
 
 _LOG: Final = logging.getLogger(__name__)
 
 
-def _now() -> datetime:
+def _get_current_time() -> datetime:
     return datetime.now(UTC)
 
 
-class _Signed(NamedTuple):
+class _SigningProgress(NamedTuple):
     """The extent to which the ledger is covered by a signed checkpoint."""
 
     log: int | None
@@ -45,7 +45,7 @@ class LedgerHealth:
         engine: sa.Engine,
         settings: Settings,
         *,
-        now: Callable[[], datetime] = _now,
+        now: Callable[[], datetime] = _get_current_time,
         elapsed: Callable[[], float] = time.monotonic,
     ) -> None:
         self._engine = engine
@@ -54,7 +54,7 @@ class LedgerHealth:
         self._elapsed = elapsed
         self._behind: tuple[int | None, int, float] | None = None
 
-    def reason_to_stop(self) -> str | None:
+    def find_stop_reason(self) -> str | None:
         """Return the reason why the intake must stop, or None.
 
         The reason is ``witnesses``, ``notary`` or ``database-away``.
@@ -68,11 +68,11 @@ class LedgerHealth:
         if not strict and notary.stop_after_s <= 0:
             return None
         try:
-            signed = self._read()
-            if notary.stop_after_s > 0 and self._behind_for(signed) > notary.stop_after_s:
+            signed = self._read_progress()
+            if notary.stop_after_s > 0 and self._measure_lag(signed) > notary.stop_after_s:
                 return "notary"
             if strict and signed.log is not None:
-                demand_cosigned(self._engine, self._settings, log=signed.log, now=self._now())
+                require_cosignatures(self._engine, self._settings, log=signed.log, now=self._now())
         except CosignersOverdueError as error:
             _LOG.warning("intake stopped", extra={"code": error.code})
             return "witnesses"
@@ -80,17 +80,17 @@ class LedgerHealth:
             return "database-away"  # the ledger's state cannot be determined
         return None
 
-    def _read(self) -> _Signed:
+    def _read_progress(self) -> _SigningProgress:
         with transaction(self._engine) as connection:
-            log = latest_log(connection)
+            log = find_latest_log(connection)
             if log is None:
-                return _Signed(None, 0, has_waiting(connection))
-            last = last_checkpoint(connection, log)
+                return _SigningProgress(None, 0, has_inbox_entries(connection))
+            last = find_last_checkpoint(connection, log)
             size = last.size if last else 0
-            head = head_size(connection, log) or 0
-            return _Signed(log, size, head > size or has_waiting(connection))
+            head = find_log_size(connection, log) or 0
+            return _SigningProgress(log, size, head > size or has_inbox_entries(connection))
 
-    def _behind_for(self, signed: _Signed) -> float:
+    def _measure_lag(self, signed: _SigningProgress) -> float:
         """Return for how many seconds entries have waited while nothing was signed."""
         if not signed.is_behind:
             self._behind = None

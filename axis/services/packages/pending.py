@@ -18,35 +18,35 @@ import aiormq
 import sqlalchemy as sa
 from aiormq.channel import Channel
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError
 from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
-from axis.broker.publisher import Publisher
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, declare_topology
 from axis.settings import AmqpSettings
 from axis.store.engine import transaction
 from axis.store.pending_packages import (
-    UnjudgedPackage,
-    forget_judged,
-    mark_published,
-    set_aside,
-    unjudged,
+    PendingPackage,
+    delete_validated_pending_rows,
+    list_pending_packages,
+    mark_notices_republished,
+    mark_packages_set_aside,
 )
 
 log = logging.getLogger(__name__)
 
 #: Cause recorded for packages that reached RabbitMQ's delivery limit because their workers died.
-KILLED: Final = "worker-ended"
+WORKER_ENDED_CAUSE: Final = "worker-ended"
 
 #: How often a package that was set aside is retried automatically, each time after a restart.
-TRIED_BY_ITSELF: Final = 5
+MAX_AUTOMATIC_RETRIES: Final = 5
 
 #: Number of rounds between checks of the parking queue when no package is due.
-LOOK_EVERY: Final = 12
+PARKED_CHECK_ROUNDS: Final = 12
 
 
 @dataclass(slots=True, kw_only=True)
-class Resubmission:
+class PackageResubmitter:
     """A job that republishes the intake notices of packages that have no verdict yet."""
 
     engine: sa.Engine
@@ -55,7 +55,7 @@ class Resubmission:
     _rounds: int = 0
     _unreadable: int = 0  #: messages in the parking queue that are not notices
 
-    async def round(self) -> int:
+    async def run_round(self) -> int:
         """Resubmit the pending packages that are due, and return their number.
 
         The first round also resubmits packages that were set aside, because the axis may have been
@@ -66,12 +66,12 @@ class Resubmission:
         """
         is_first, published = self._rounds == 0, 0
         now = self.clock()
-        is_due = any(package.is_due(now) for package in await asyncio.to_thread(self._read))
-        if is_first or is_due or self._rounds % LOOK_EVERY == 0:
-            async with self._channel("axis clock, packages") as channel:
+        is_due = any(package.is_due(now) for package in await asyncio.to_thread(self._load_pending))
+        if is_first or is_due or self._rounds % PARKED_CHECK_ROUNDS == 0:
+            async with self._open_channel("axis clock, packages") as channel:
                 await self.record_parked(channel)
                 queue = await channel.queue_declare(INTAKE_QUEUE, passive=True)
-                packages = await asyncio.to_thread(self._read)
+                packages = await asyncio.to_thread(self._load_pending)
                 published = await self.publish(
                     channel,
                     [
@@ -83,7 +83,7 @@ class Resubmission:
         self._rounds += 1
         return published
 
-    async def again(self, systems: Collection[str] | None) -> int:
+    async def resubmit_all(self, systems: Collection[str] | None) -> int:
         """Resubmit all pending packages of the given systems, and return their number.
 
         If ``systems`` is None, the packages of all systems are resubmitted.
@@ -92,20 +92,20 @@ class Resubmission:
             BusUnavailableError: RabbitMQ cannot be reached.
             DatabaseUnavailableError: the database cannot be reached.
         """
-        async with self._channel("axis requeue, packages") as channel:
+        async with self._open_channel("axis requeue, packages") as channel:
             await self.record_parked(channel)
-            return await self.publish(channel, await asyncio.to_thread(self._read, systems))
+            return await self.publish(channel, await asyncio.to_thread(self._load_pending, systems))
 
     @asynccontextmanager
-    async def _channel(self, name: str) -> AsyncIterator[Channel]:
-        async with connected(self.amqp.url, name=name) as connection:
+    async def _open_channel(self, name: str) -> AsyncIterator[Channel]:
+        async with open_connection(self.amqp.url, name=name) as connection:
             channel = await open_channel(connection, confirms=True)
             await declare_topology(channel)
             yield channel
 
-    async def publish(self, channel: Channel, packages: Sequence[UnjudgedPackage]) -> int:
+    async def publish(self, channel: Channel, packages: Sequence[PendingPackage]) -> int:
         """Publish packages to the intake queue again; return how many RabbitMQ confirmed."""
-        publisher = Publisher(
+        publisher = NoticePublisher(
             channel, window=self.amqp.publish_window, timeout_s=self.amqp.publish_timeout_s
         )
         results = await publisher.publish_all(
@@ -115,7 +115,7 @@ class Resubmission:
             package for package, error in zip(packages, results, strict=True) if error is None
         ]
         # A crash before this line causes the notices to be published again, which is harmless.
-        await asyncio.to_thread(self._mark, published)
+        await asyncio.to_thread(self._mark_published, published)
         return len(published)
 
     async def record_parked(self, channel: Channel) -> None:
@@ -144,9 +144,9 @@ class Resubmission:
                 packages.append(notice)
             elif isinstance(notice, DeliveryNotice):
                 log.warning("published again later", extra={"delivery": str(notice.delivery_id)})
-        await asyncio.to_thread(self._record, packages)
+        await asyncio.to_thread(self._record_set_aside, packages)
         # Published again, not requeued: RabbitMQ 4 drops messages that return here too often.
-        publisher = Publisher(channel, window=self.amqp.publish_window, timeout_s=10)
+        publisher = NoticePublisher(channel, window=self.amqp.publish_window, timeout_s=10)
         results = await publisher.publish_all(("", PARKED_QUEUE, body) for body in unreadable)
         if any(results):
             raise BusUnavailableError(reason="the parking queue takes nothing")
@@ -154,21 +154,23 @@ class Resubmission:
             await channel.basic_ack(tags[-1], multiple=True)
         self._unreadable = len(unreadable)
 
-    def _read(self, systems: Collection[str] | None = None) -> list[UnjudgedPackage]:
+    def _load_pending(self, systems: Collection[str] | None = None) -> list[PendingPackage]:
         with transaction(self.engine) as connection:
-            forget_judged(connection)
-            return unjudged(connection, systems=systems)
+            delete_validated_pending_rows(connection)
+            return list_pending_packages(connection, systems=systems)
 
-    def _mark(self, packages: Sequence[UnjudgedPackage]) -> None:
+    def _mark_published(self, packages: Sequence[PendingPackage]) -> None:
         with transaction(self.engine) as connection:
-            mark_published(connection, packages, at=self.clock())
+            mark_notices_republished(connection, packages, at=self.clock())
 
-    def _record(self, packages: Sequence[IntakeNotice]) -> None:
+    def _record_set_aside(self, packages: Sequence[IntakeNotice]) -> None:
         with transaction(self.engine) as connection:
-            set_aside(connection, [(notice, KILLED) for notice in packages], at=self.clock())
+            mark_packages_set_aside(
+                connection, [(notice, WORKER_ENDED_CAUSE) for notice in packages], at=self.clock()
+            )
 
 
-def _is_due_at_start(package: UnjudgedPackage, intake: aiormq.spec.Queue.DeclareOk) -> bool:
+def _is_due_at_start(package: PendingPackage, intake: aiormq.spec.Queue.DeclareOk) -> bool:
     if package.cause is not None:
-        return package.times_set_aside < TRIED_BY_ITSELF
+        return package.times_set_aside < MAX_AUTOMATIC_RETRIES
     return not intake.message_count

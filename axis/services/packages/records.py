@@ -6,34 +6,34 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.admission.admit import Admission, Route, document_type_of
-from axis.delivery.ids import delivery_id_of
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.delivery.statuses import Meaning
+from axis.delivery.admission.admit import AdmissionResult, DeliveryRoute, get_document_type
+from axis.delivery.ids import derive_delivery_id
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.delivery.statuses import StatusMatch
 from axis.delivery.values import Delivery, Package
-from axis.envelope.values import DocumentEnvelope, Envelope, Message, StatusEnvelope
+from axis.envelope.values import CustomMessage, DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import Refusal
-from axis.ledger.entry import Entry, SealedEntry, Sealer
-from axis.ledger.events import HOLDER, RECEIVER, Event, event_of_status
+from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
+from axis.ledger.events import RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent, get_event_for_status
 from axis.services.packages.validation import ValidatedPackage
-from axis.store.detached_attachments import PackagePart
+from axis.store.detached_attachments import PackageAttachmentRecord
 from axis.store.messages import MessageRecord
-from axis.store.recording import Records
+from axis.store.recording import PackageRecords
 
 #: Longest DocumentId of an accepted document; longer references cannot match anything.
-_LONGEST_ID: Final = 255
+_MAX_DOCUMENT_ID_LENGTH: Final = 255
 
 
-def write_accepted(
+def build_accepted_records(
     judged: ValidatedPackage,
-    admission: Admission,
-    sealer: Sealer,
+    admission: AdmissionResult,
+    sealer: EntrySealer,
     *,
-    about: Meaning | None,
+    about: StatusMatch | None,
     follows: UUID | None,
     now: datetime,
-) -> Records:
+) -> PackageRecords:
     """Return the database records of an accepted package.
 
     Args:
@@ -44,8 +44,8 @@ def write_accepted(
     digest = bytes.fromhex(notice.digest)
     document_id = envelope.named
     acceptance = sealer.seal(
-        Entry(
-            event=Event.SUBMISSION_ACCEPTANCE,
+        LedgerEntry(
+            event=LedgerEvent.SUBMISSION_ACCEPTANCE,
             at=now,
             package_id=notice.package_id,
             body_sha256=digest,
@@ -53,7 +53,7 @@ def write_accepted(
             system=notice.system_id,
             document=document_id,
             weak=admission.weak,
-            facts=_facts(judged, admission),
+            facts=_build_acceptance_facts(judged, admission),
             parts=(
                 *(attachment.sha256 for attachment in envelope.attachments),
                 *(part.sha256 for part in admission.parts),
@@ -63,17 +63,21 @@ def write_accepted(
     entries = [acceptance]
     deliveries = []
     for position, route in enumerate(admission.routes):
-        delivery_id = delivery_id_of(notice.package_id, route.address)
-        entry = _consignment(route, delivery_id, judged, sealer, acceptance.entry_id, now)
+        delivery_id = derive_delivery_id(notice.package_id, route.address)
+        entry = _seal_consignment_entry(
+            route, delivery_id, judged, sealer, acceptance.entry_id, now
+        )
         entries.append(entry)
         deliveries.append(
-            _delivery(route, delivery_id, position, admission.lane, entry.entry_id, judged, now)
+            _build_delivery(
+                route, delivery_id, position, admission.lane, entry.entry_id, judged, now
+            )
         )
     status_link: tuple[UUID, UUID] | None = None
     if about is not None and isinstance(envelope, StatusEnvelope):
         status = sealer.seal(
-            Entry(
-                event=event_of_status(envelope.status_code.value),
+            LedgerEntry(
+                event=get_event_for_status(envelope.status_code.value),
                 at=now,
                 package_id=about.package_id,
                 delivery_id=about.delivery_id,
@@ -87,13 +91,13 @@ def write_accepted(
         )
         entries.append(status)
         status_link = (about.delivery_id, status.entry_id)
-    return Records(
-        package=_accepted_package(judged, admission, document_id, about, now),
+    return PackageRecords(
+        package=_build_accepted_package(judged, admission, document_id, about, now),
         deliveries=tuple(deliveries),
         entries=tuple(entries),
         about=status_link,
         parts=tuple(
-            PackagePart(
+            PackageAttachmentRecord(
                 package_id=notice.package_id,
                 content_id=part.content_id,
                 position=part.position,
@@ -106,14 +110,20 @@ def write_accepted(
         ),
         attachments=admission.attachments,
         answers=frozenset(
-            answered_id for answered_id in envelope.answers if len(answered_id) <= _LONGEST_ID
+            answered_id
+            for answered_id in envelope.answers
+            if len(answered_id) <= _MAX_DOCUMENT_ID_LENGTH
         ),
-        message=_message(judged, admission),
-        stories=frozenset(case for case in envelope.stories if len(case[1]) <= _LONGEST_ID),
+        message=_build_message_record(judged, admission),
+        stories=frozenset(
+            case for case in envelope.stories if len(case[1]) <= _MAX_DOCUMENT_ID_LENGTH
+        ),
     )
 
 
-def _facts(validated: ValidatedPackage, admission: Admission) -> dict[str, str | int] | None:
+def _build_acceptance_facts(
+    validated: ValidatedPackage, admission: AdmissionResult
+) -> dict[str, str | int] | None:
     """Return the public facts of an acceptance entry in the ledger.
 
     They name the revocation lists that were used and the ledger entry of the sending axis.
@@ -126,9 +136,9 @@ def _facts(validated: ValidatedPackage, admission: Admission) -> dict[str, str |
     return facts or None
 
 
-def write_refused(
-    judged: ValidatedPackage, refusal: Refusal, sealer: Sealer, *, now: datetime
-) -> Records:
+def build_refused_records(
+    judged: ValidatedPackage, refusal: Refusal, sealer: EntrySealer, *, now: datetime
+) -> PackageRecords:
     """Return the records of a refused package, with the header fields that could be read.
 
     If the same bytes were refused before, a new ledger entry is written only if the reason differs.
@@ -138,8 +148,8 @@ def write_refused(
     written = refusal.facts.get("document_id")
     document_id = envelope.named if envelope else str(written) if written else None
     entry = sealer.seal(
-        Entry(
-            event=Event.SUBMISSION_REJECTION,
+        LedgerEntry(
+            event=LedgerEvent.SUBMISSION_REJECTION,
             at=now,
             package_id=notice.package_id,
             occurrence=notice.received_at.isoformat() if judged.refused_before else "",
@@ -166,22 +176,22 @@ def write_refused(
         sender=envelope.sender.organ_id if envelope else None,
     )
     entries = () if refusal.code == judged.refused_before else (entry,)
-    return Records(package=package, deliveries=(), entries=entries, about=None)
+    return PackageRecords(package=package, deliveries=(), entries=entries, about=None)
 
 
-def _consignment(
-    route: Route,
+def _seal_consignment_entry(
+    route: DeliveryRoute,
     delivery_id: UUID,
     validated: ValidatedPackage,
-    sealer: Sealer,
+    sealer: EntrySealer,
     acceptance: UUID,
     now: datetime,
-) -> SealedEntry:
+) -> SealedLedgerEntry:
     held = route.held_reason is not None
     group = {"group": route.group} if route.group else None
     return sealer.seal(
-        Entry(
-            event=Event.CONSIGNMENT_HELD if held else Event.CONTENT_CONSIGNMENT,
+        LedgerEntry(
+            event=LedgerEvent.CONSIGNMENT_HELD if held else LedgerEvent.CONTENT_CONSIGNMENT,
             at=now,
             package_id=validated.notice.package_id,
             delivery_id=delivery_id,
@@ -190,16 +200,16 @@ def _consignment(
             served=route.served,
             system=route.system_id,
             reason=route.held_reason,
-            facts={RECEIVER: HOLDER} if route.is_holder else group,
+            facts={RECEIVER_FACT: RECEIVER_HOLDER} if route.is_holder else group,
         )
     )
 
 
-def _delivery(
-    route: Route,
+def _build_delivery(
+    route: DeliveryRoute,
     delivery_id: UUID,
     position: int,
-    lane: Lane,
+    lane: PriorityLane,
     entry_id: UUID,
     validated: ValidatedPackage,
     now: datetime,
@@ -212,18 +222,18 @@ def _delivery(
         office_id=route.office_id,
         system_id=route.system_id,
         lane=lane,
-        state=State.ROUTED if route.held_reason is None else State.HELD,
+        state=DeliveryState.ROUTED if route.held_reason is None else DeliveryState.HELD,
         held_reason=route.held_reason,
         routed_at=now,
         last_entry=entry_id,
     )
 
 
-def _accepted_package(
+def _build_accepted_package(
     validated: ValidatedPackage,
-    admission: Admission,
+    admission: AdmissionResult,
     document_id: str,
-    about: Meaning | None,
+    about: StatusMatch | None,
     now: datetime,
 ) -> Package:
     notice, envelope = validated.notice, admission.envelope
@@ -248,21 +258,23 @@ def _accepted_package(
         about_delivery_id=about.delivery_id if about else None,
         business_type=document.business.doc_type.value if document else None,
         status_code=status.status_code.value if status else None,
-        priority=None if status else _priority(envelope),
+        priority=None if status else _get_priority(envelope),
         due_on=envelope.due_on,
         certificate=admission.certificate,
         weak=admission.weak,
-        document_type=document_type_of(envelope),
+        document_type=get_document_type(envelope),
     )
 
 
-def _priority(envelope: Envelope) -> int | None:
+def _get_priority(envelope: Envelope) -> int | None:
     return None if isinstance(envelope, StatusEnvelope) else envelope.priority
 
 
-def _message(validated: ValidatedPackage, admission: Admission) -> MessageRecord | None:
+def _build_message_record(
+    validated: ValidatedPackage, admission: AdmissionResult
+) -> MessageRecord | None:
     envelope = admission.envelope
-    if not isinstance(envelope, Message):
+    if not isinstance(envelope, CustomMessage):
         return None
     return MessageRecord(
         package_id=validated.notice.package_id,

@@ -8,31 +8,32 @@ from pathlib import Path
 from typing import Final
 
 from axis.delivery.values import Package
-from axis.directory.grace import signatories
+from axis.directory.grace import list_signing_offices
 from axis.directory.snapshot import Directory
-from axis.envelope.diagnosis import diagnose
-from axis.envelope.limits import Limits
-from axis.envelope.repair import Mended, Repair, is_repairable, mend
-from axis.errors import AxisError, Fault
-from axis.formats.spelling import tidy
-from axis.services.offices.queries import current_directory
+from axis.envelope import repair as envelope_repair
+from axis.envelope.diagnosis import diagnose_package
+from axis.envelope.limits import PackageLimits
+from axis.envelope.repair import PackageRepair, RepairedPackage, is_repairable
+from axis.errors import AxisError, FaultCategory
+from axis.formats.spelling import clean_up_text
+from axis.services.offices.queries import load_current_directory
 from axis.settings import Settings
 from axis.store.engine import open_engine
 
-__all__ = ["Mended", "known_directory", "mend_package", "possible_repairs"]
+__all__ = ["RepairedPackage", "find_local_directory", "list_possible_repairs", "repair_package"]
 
-_PREFIX: Final = "000.00.00."  #: former prefix of the codes of provinces and ministries
-_MOST_BYTES: Final = 8 * 1024 * 1024  #: no repairs are suggested for larger packages
+_LEGACY_CODE_PREFIX: Final = "000.00.00."  #: former prefix of the codes of provinces and ministries
+_MAX_REPAIR_BYTES: Final = 8 * 1024 * 1024  #: no repairs are suggested for larger packages
 
 
-def mend_package(
+def repair_package(
     body: bytes,
     directory: Directory | None,
     settings: Settings,
     *,
     now: datetime,
     reason: str | None = None,
-) -> Mended:
+) -> RepairedPackage:
     """Apply every safe repair to a refused package and return the result.
 
     The sender's code is replaced by that of its only successor once the old office may no longer
@@ -53,28 +54,30 @@ def mend_package(
     def current_code(code: str, is_sender: bool) -> str:
         if directory is None:
             return code
-        known = _known_code(directory, code)
+        known = _normalize_office_code(directory, code)
         if not is_sender:
             return known
         try:
-            signatories(directory, known, now, grace)
+            list_signing_offices(directory, known, now, grace)
         except AxisError as error:
             successor = str(error.facts.get("successor"))
             return successor if directory.find(successor, now) else known
         return known
 
-    limits = Limits(package_bytes=settings.limits.package_bytes)
-    return mend(body, current_code=current_code, reason=reason, limits=limits)
+    limits = PackageLimits(package_bytes=settings.limits.package_bytes)
+    return envelope_repair.repair_package(
+        body, current_code=current_code, reason=reason, limits=limits
+    )
 
 
-def possible_repairs(
+def list_possible_repairs(
     package: Package,
     read: Callable[[], bytes],
     directory: Directory,
     settings: Settings,
     *,
     now: datetime,
-) -> tuple[Repair, ...]:
+) -> tuple[PackageRepair, ...]:
     """Return the repairs that would remove all envelope errors from a refused package.
 
     The result is empty if no repairs achieve that or the package is large. ``read`` returns the
@@ -83,34 +86,39 @@ def possible_repairs(
     refusal = package.refusal
     if refusal is None or not is_repairable(refusal.code):
         return ()
-    if package.size_bytes > _MOST_BYTES:
+    if package.size_bytes > _MAX_REPAIR_BYTES:
         return ()
     try:
-        repaired = mend_package(read(), directory, settings, now=now)
+        repaired = repair_package(read(), directory, settings, now=now)
     except AxisError:
         return ()
-    limits = Limits(package_bytes=settings.limits.package_bytes)
-    return () if diagnose(repaired.body, limits) else repaired.repairs
+    limits = PackageLimits(package_bytes=settings.limits.package_bytes)
+    return () if diagnose_package(repaired.body, limits) else repaired.repairs
 
 
-def known_directory(settings: Settings) -> Directory | None:
+def find_local_directory(settings: Settings) -> Directory | None:
     """Return the directory of this installation; None on a machine that has none."""
     file = settings.database_url.partition("sqlite:///")[2]
     if file and not Path(file).exists():
         return None
     engine = open_engine(settings.database_url)
     try:
-        return current_directory(engine)
+        return load_current_directory(engine)
     except AxisError as error:
-        if error.fault is not Fault.OUTAGE:
+        if error.fault is not FaultCategory.OUTAGE:
             raise
         return None
     finally:
         engine.dispose()
 
 
-def _known_code(directory: Directory, code: str) -> str:
+def _normalize_office_code(directory: Directory, code: str) -> str:
     """Return an office code as the directory spells it, or unchanged if it is unknown."""
-    plain = tidy(code).upper()
-    spellings = (code, plain, plain.removeprefix(_PREFIX), f"{_PREFIX}{plain}")
-    return next((spelling for spelling in spellings if directory.holders(spelling)), code)
+    plain = clean_up_text(code).upper()
+    spellings = (
+        code,
+        plain,
+        plain.removeprefix(_LEGACY_CODE_PREFIX),
+        f"{_LEGACY_CODE_PREFIX}{plain}",
+    )
+    return next((spelling for spelling in spellings if directory.get_code_holders(spelling)), code)

@@ -14,26 +14,26 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.values import Delivery, Package
-from axis.envelope.diagnosis import diagnose
-from axis.envelope.limits import Limits
+from axis.envelope.diagnosis import diagnose_package
+from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
-from axis.services.packages.errors import set_aside_refusal
-from axis.services.packages.intake import Ticket
+from axis.services.packages.errors import build_set_aside_refusal
+from axis.services.packages.intake import SubmissionTicket
 from axis.store import notifications
-from axis.store.access import claim_key
-from axis.store.deliveries import deliveries_of
-from axis.store.engine import reading, transaction
-from axis.store.notifications import judged_packages
-from axis.store.packages import packages_by_id, packages_sent
-from axis.store.pending_packages import UnjudgedPackage, unjudged
-from axis.store.retention import is_purged
+from axis.store.access import claim_idempotency_key
+from axis.store.deliveries import list_package_deliveries
+from axis.store.engine import open_read_connection, transaction
+from axis.store.notifications import find_packages_with_deliveries
+from axis.store.packages import find_packages, select_sent_packages
+from axis.store.pending_packages import PendingPackage, list_pending_packages
+from axis.store.retention import is_body_purged
 
 #: Code prefixes of errors in the envelope itself. A package can have several such errors.
-_IN_ENVELOPE: Final = frozenset({"schema", "envelope", "attachment"})
+_ENVELOPE_ERROR_PREFIXES: Final = frozenset({"schema", "envelope", "attachment"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Verdict:
+class VerdictWithDeliveries:
     """The verdict on a package, and its deliveries."""
 
     package: Package
@@ -41,115 +41,122 @@ class Verdict:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class AwaitedVerdict:
+class PendingVerdict:
     """A submitted package that has no verdict yet."""
 
-    ticket: Ticket
+    ticket: SubmissionTicket
     refusal: Refusal | None  #: the failure that has prevented validation so far, if any
 
 
-def load_verdicts(engine: sa.Engine, package_ids: Collection[UUID]) -> Mapping[UUID, Verdict]:
+def load_verdicts(
+    engine: sa.Engine, package_ids: Collection[UUID]
+) -> Mapping[UUID, VerdictWithDeliveries]:
     """Return the verdicts and deliveries of the given packages, omitting pending packages."""
-    with reading(engine) as connection:
-        decided = judged_packages(connection, package_ids)
+    with open_read_connection(engine) as connection:
+        decided = find_packages_with_deliveries(connection, package_ids)
     return {
-        package_id: Verdict(package=package, deliveries=tuple(deliveries))
+        package_id: VerdictWithDeliveries(package=package, deliveries=tuple(deliveries))
         for package_id, (package, deliveries) in decided.items()
     }
 
 
-def find_verdict(engine: sa.Engine, package_id: UUID) -> Verdict | None:
+def find_verdict(engine: sa.Engine, package_id: UUID) -> VerdictWithDeliveries | None:
     """Return the verdict on a package, or None if it is missing or being revalidated."""
     verdict = load_verdicts(engine, [package_id]).get(package_id)
     if verdict is not None and verdict.package.refusal is not None:
         with transaction(engine) as connection:
-            if unjudged(connection, [package_id]):
+            if list_pending_packages(connection, [package_id]):
                 return None
     return verdict
 
 
-def find_awaited(engine: sa.Engine, package_id: UUID, system_id: str) -> AwaitedVerdict | None:
+def find_pending_verdict(
+    engine: sa.Engine, package_id: UUID, system_id: str
+) -> PendingVerdict | None:
     """Return a package of a system that is recorded as waiting for its verdict, or None.
 
     A package that was submitted a moment ago may not be recorded yet.
     """
     with transaction(engine) as connection:
-        awaited = unjudged(connection, [package_id], systems=[system_id])
+        awaited = list_pending_packages(connection, [package_id], systems=[system_id])
     for package in awaited:
         digest = bytes.fromhex(package.notice.digest)
         size_bytes = package.notice.size_bytes
-        return AwaitedVerdict(
-            ticket=Ticket(package_id=package_id, digest=digest, size_bytes=size_bytes),
-            refusal=set_aside_refusal(package.cause),
+        return PendingVerdict(
+            ticket=SubmissionTicket(package_id=package_id, digest=digest, size_bytes=size_bytes),
+            refusal=build_set_aside_refusal(package.cause),
         )
     return None
 
 
-def list_unjudged(engine: sa.Engine, system_id: str) -> list[UnjudgedPackage]:
+def list_undecided_packages(engine: sa.Engine, system_id: str) -> list[PendingPackage]:
     """Return the packages of a system that have never had a verdict, oldest first."""
     with transaction(engine) as connection:
-        packages = unjudged(connection, systems=[system_id])
-        decided = packages_by_id(connection, [package.notice.package_id for package in packages])
+        packages = list_pending_packages(connection, systems=[system_id])
+        decided = find_packages(connection, [package.notice.package_id for package in packages])
     return [package for package in packages if package.notice.package_id not in decided]
 
 
-def packages_between(engine: sa.Engine, system_id: str, first: UUID, last: UUID) -> set[UUID]:
+def find_package_ids_in_range(
+    engine: sa.Engine, system_id: str, first: UUID, last: UUID
+) -> set[UUID]:
     """Return the ids of a system's packages in an id range.
 
     If many packages match, the result is incomplete but still contains at least two.
     """
     with transaction(engine) as connection:
-        decided = notifications.packages_between(connection, system_id, first, last)
-        pending = unjudged(connection, systems=[system_id])
+        decided = notifications.select_package_ids_in_range(connection, system_id, first, last)
+        pending = list_pending_packages(connection, systems=[system_id])
     ids = [package.notice.package_id for package in pending]
     return {*decided, *(package_id for package_id in ids if first <= package_id <= last)}
 
 
-def sent_packages(
+def list_sent_verdicts(
     engine: sa.Engine,
     system_id: str,
     *,
     before: tuple[datetime, UUID] | None = None,
     only_open: bool = False,
     limit: int = 100,
-) -> list[Verdict]:
+) -> list[VerdictWithDeliveries]:
     """Return a page of the verdicts on a system's packages, newest first.
 
     ``only_open`` selects packages with open deliveries. ``before`` holds the ``decided_at`` and id
     of the last package on the previous page.
     """
     with transaction(engine) as connection:
-        packages = packages_sent(
+        packages = select_sent_packages(
             connection, system_id, before=before, only_open=only_open, limit=limit
         )
         deliveries: dict[UUID, list[Delivery]] = {package.id: [] for package in packages}
-        for delivery in deliveries_of(connection, list(deliveries)):
+        for delivery in list_package_deliveries(connection, list(deliveries)):
             deliveries[delivery.package_id].append(delivery)
     return [
-        Verdict(package=package, deliveries=tuple(deliveries[package.id])) for package in packages
+        VerdictWithDeliveries(package=package, deliveries=tuple(deliveries[package.id]))
+        for package in packages
     ]
 
 
-def check_body_kept(engine: sa.Engine, package_id: UUID) -> None:
+def check_body_retained(engine: sa.Engine, package_id: UUID) -> None:
     """Check that the body of a package was not deleted at the end of its retention period.
 
     Raises:
         AxisError: ``delivery.purged``: the body was deleted.
     """
     with transaction(engine) as connection:
-        if is_purged(connection, package_id):
+        if is_body_purged(connection, package_id):
             raise AxisError("delivery.purged", delivery_id=str(package_id))
 
 
-def claim_idempotency_key(
+def claim_submission_key(
     engine: sa.Engine, system_id: str, key: str, package_id: UUID, *, now: datetime
 ) -> UUID:
     """Claim an idempotency key for a package, and return the id of the package holding it."""
     with transaction(engine) as connection:
-        return claim_key(connection, system_id, key, package_id, at=now)
+        return claim_idempotency_key(connection, system_id, key, package_id, at=now)
 
 
-def all_errors(
+def list_envelope_errors(
     package: Package, read: Callable[[], bytes], *, package_bytes: int
 ) -> Sequence[Refusal]:
     """Return all errors in the envelope of a package, so that they can be corrected at once.
@@ -157,6 +164,9 @@ def all_errors(
     The list is empty if the package was accepted or refused for another reason. In that case
     ``read``, which returns the body of the package, is not called.
     """
-    if package.refusal is None or package.refusal.code.partition(".")[0] not in _IN_ENVELOPE:
+    if (
+        package.refusal is None
+        or package.refusal.code.partition(".")[0] not in _ENVELOPE_ERROR_PREFIXES
+    ):
         return []
-    return diagnose(read(), Limits(package_bytes=package_bytes))
+    return diagnose_package(read(), PackageLimits(package_bytes=package_bytes))

@@ -13,51 +13,59 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.values import Message
+from axis.envelope.values import CustomMessage
 from axis.errors import AxisError
 from axis.services.packages.validation import ValidatedPackage
-from axis.store.messages import Revision, Series, revisions_of
+from axis.store.messages import MessageRevision, RevisionSeries, list_revisions
 
 
 @dataclass(slots=True)
-class Ordered:
+class OrderedBatch:
     """A batch of packages in which out-of-order message revisions have been refused."""
 
     batch: Mapping[UUID, ValidatedPackage]
     after: dict[UUID, int] = field(default_factory=dict)  #: earlier revisions in the batch
 
-    def later(self, package: ValidatedPackage) -> int:
+    def count_earlier_revisions(self, package: ValidatedPackage) -> int:
         """Return how many earlier revisions of the same message are in the batch."""
         return self.after.get(package.notice.package_id, 0)
 
 
-def hold_to_order(
+def check_revision_order(
     connection: sa.Connection, batch: Sequence[ValidatedPackage], types: TypeRegistry | None
-) -> Ordered:
+) -> OrderedBatch:
     """Refuse out-of-order message revisions in a batch, and return its packages by id."""
     packages = {package.notice.package_id: package for package in batch}
-    ordered = [(package, series) for package in batch if (series := _series(package)) is not None]
+    ordered = [
+        (package, series)
+        for package in batch
+        if (series := _get_revision_series(package)) is not None
+    ]
     if not ordered or types is None:
-        return Ordered(packages)
-    known = revisions_of(connection, {series for _, series in ordered})
+        return OrderedBatch(packages)
+    known = list_revisions(connection, {series for _, series in ordered})
     after: dict[UUID, int] = {}
-    counts: dict[Series, int] = {}
+    counts: dict[RevisionSeries, int] = {}
     # Sort by revision, so that a revision may arrive before its predecessor in the same batch.
-    for package, series in sorted(ordered, key=lambda pair: _message(pair[0]).revision or 0):
-        message, package_id = _message(package), package.notice.package_id
+    for package, series in sorted(ordered, key=lambda pair: _get_message(pair[0]).revision or 0):
+        message, package_id = _get_message(package), package.notice.package_id
         accepted = known.setdefault(series, [])
         order = types.rules_of(message).order
         try:
-            _place(message, accepted, first=order.first if order else 1, itself=package_id)
+            _check_next_revision(
+                message, accepted, first=order.first if order else 1, itself=package_id
+            )
         except AxisError as error:
             packages[package_id] = replace(package, admission=None, refusal=error.refusal)
             continue
-        accepted.append(Revision(message.revision or 0, package_id, message.content_sha256))
+        accepted.append(MessageRevision(message.revision or 0, package_id, message.content_sha256))
         after[package_id] = counts[series] = counts.get(series, -1) + 1
-    return Ordered(packages, after)
+    return OrderedBatch(packages, after)
 
 
-def _place(message: Message, accepted: Sequence[Revision], *, first: int, itself: UUID) -> None:
+def _check_next_revision(
+    message: CustomMessage, accepted: Sequence[MessageRevision], *, first: int, itself: UUID
+) -> None:
     """Check that a message revision is the next in order or already belongs to this package.
 
     Raises:
@@ -85,8 +93,8 @@ def _place(message: Message, accepted: Sequence[Revision], *, first: int, itself
         raise AxisError("order.revision-early", revision=revision, key=key, expected=expected)
 
 
-def _series(validated: ValidatedPackage) -> Series | None:
-    if validated.admission is None or not isinstance(validated.admission.envelope, Message):
+def _get_revision_series(validated: ValidatedPackage) -> RevisionSeries | None:
+    if validated.admission is None or not isinstance(validated.admission.envelope, CustomMessage):
         return None
     message = validated.admission.envelope
     if message.order_key is None:
@@ -94,7 +102,7 @@ def _series(validated: ValidatedPackage) -> Series | None:
     return message.type, validated.admission.sender_office, message.order_key
 
 
-def _message(validated: ValidatedPackage) -> Message:
+def _get_message(validated: ValidatedPackage) -> CustomMessage:
     assert validated.admission is not None  # noqa: S101  only admitted messages have a series
-    assert isinstance(validated.admission.envelope, Message)  # noqa: S101
+    assert isinstance(validated.admission.envelope, CustomMessage)  # noqa: S101
     return validated.admission.envelope

@@ -8,29 +8,29 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.broker.connection import connected, open_channel
-from axis.broker.publisher import Publisher
+from axis.broker.connection import open_channel, open_connection
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_topology
 from axis.delivery.values import Package
 from axis.errors import AxisError
-from axis.services.packages.backpressure import Backpressure
-from axis.services.packages.intake import Ticket, submit
+from axis.services.packages.backpressure import IntakeBackpressure
+from axis.services.packages.intake import SubmissionTicket, submit_package
 from axis.services.packages.ledger_health import LedgerHealth
-from axis.services.packages.waiting import record_awaited, wait_for_verdicts
+from axis.services.packages.waiting import record_pending_packages, wait_for_verdicts
 from axis.settings import Settings
-from axis.store.bodies import open_bodies
+from axis.store.bodies import open_configured_body_store
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 
 
-def send(
+def send_packages(
     engine: sa.Engine,
     settings: Settings,
     packages: Sequence[tuple[str, AsyncIterable[bytes]]],
     *,
     timeout_s: float,
     clock: Callable[[], datetime],
-) -> list[tuple[Ticket, Package | None]]:
+) -> list[tuple[SubmissionTicket, Package | None]]:
     """Submit packages and return each ticket with its verdict, or with None on timeout.
 
     Args:
@@ -48,7 +48,7 @@ def send(
     since = clock()
     # 1. Store the bodies and publish the notices. For the effects of a crash, see
     #    :mod:`axis.services.packages.intake`.
-    tickets = asyncio.run(_submit(engine, settings, packages, clock))
+    tickets = asyncio.run(_submit_packages(engine, settings, packages, clock))
     # 2. Wait.
     ids = [ticket.package_id for ticket in tickets]
     verdicts = wait_for_verdicts(engine, ids, timeout_s=timeout_s, since=since)
@@ -57,11 +57,11 @@ def send(
         ticket.notice for ticket in tickets if ticket.package_id not in verdicts and ticket.notice
     ]
     if awaited:
-        record_awaited(engine, awaited)
+        record_pending_packages(engine, awaited)
     return [(ticket, verdicts.get(ticket.package_id)) for ticket in tickets]
 
 
-def system_of_sender(engine: sa.Engine, code: str, *, now: datetime) -> str:
+def get_sender_system_id(engine: sa.Engine, code: str, *, now: datetime) -> str:
     """Return the id of the system that sends on behalf of the office with the given code.
 
     Raises:
@@ -74,28 +74,28 @@ def system_of_sender(engine: sa.Engine, code: str, *, now: datetime) -> str:
     office = directory.find(code, now)
     if office is None:
         raise AxisError("sender.unknown-office", sender=code)
-    system = directory.system_of(office.office_id, now)
+    system = directory.get_office_system(office.office_id, now)
     if system is None:
         raise AxisError("sender.no-system", sender=code)
     return system.system_id
 
 
-async def _submit(
+async def _submit_packages(
     engine: sa.Engine,
     settings: Settings,
     packages: Sequence[tuple[str, AsyncIterable[bytes]]],
     clock: Callable[[], datetime],
-) -> list[Ticket]:
-    bodies = open_bodies(settings)
-    async with connected(settings.amqp.url, name="axis send") as connection:
+) -> list[SubmissionTicket]:
+    bodies = open_configured_body_store(settings)
+    async with open_connection(settings.amqp.url, name="axis send") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_topology(channel)
-        publisher = Publisher(channel, window=1, timeout_s=settings.amqp.publish_timeout_s)
-        backpressure = Backpressure(
+        publisher = NoticePublisher(channel, window=1, timeout_s=settings.amqp.publish_timeout_s)
+        backpressure = IntakeBackpressure(
             channel, bodies.root, settings.intake, ledger=LedgerHealth(engine, settings)
         )
         return [
-            await submit(
+            await submit_package(
                 chunks,
                 system_id=system_id,
                 door="command",

@@ -10,112 +10,127 @@ from uuid import UUID
 import sqlalchemy as sa
 from msgspec import structs
 
-from axis.delivery.admission.admit import EDXML_TYPES, Admission
-from axis.delivery.documents import Addressed, reached
-from axis.delivery.status_rules import ANSWERS, UNREGISTERED, Effect, Kind, Outcome, Request
-from axis.delivery.statuses import FROM_SENDER, Meaning, relate
-from axis.delivery.transitions import INSTANT
+from axis.delivery.admission.admit import EDXML_TYPES, AdmissionResult
+from axis.delivery.documents import DocumentDelivery, filter_by_receivers
+from axis.delivery.status_rules import (
+    ANSWER_STATUSES,
+    BEFORE_REGISTRATION_ERROR,
+    ChangeKind,
+    ChangeOutcome,
+    ChangeRequest,
+    StatusEffect,
+)
+from axis.delivery.statuses import SENDER_STATUSES, StatusMatch, match_status
+from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentId, StatusEnvelope
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.services.packages.change_requests import request_change, with_holders
-from axis.services.packages.records import write_accepted, write_refused
+from axis.ledger.entry import EntrySealer
+from axis.services.packages.change_requests import add_holder_routes, request_change
+from axis.services.packages.records import build_accepted_records, build_refused_records
 from axis.services.packages.validation import ValidatedPackage
-from axis.store.addressed import addressed_under, with_updates
+from axis.store.addressed import find_referenced_deliveries, include_update_deliveries
 from axis.store.deliveries import lock_deliveries, save_deliveries
-from axis.store.recording import Records
+from axis.store.recording import PackageRecords
 from axis.store.requests import (
-    RequestRecord,
-    add_requests,
-    answer_requests,
-    end_requests,
-    requests_among,
+    ChangeRequestRecord,
+    close_obsolete_requests,
+    insert_change_requests,
+    list_change_requests,
+    save_change_request_answers,
 )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answered:
+class AnsweredRequests:
     """The change requests that a status package answers, with their outcome."""
 
-    requests: tuple[Request, ...]
-    outcome: Outcome
+    requests: tuple[ChangeRequest, ...]
+    outcome: ChangeOutcome
     by_package: UUID
 
 
-class Statuses:
+class StatusBatch:
     """The status packages of one batch, and the state of the deliveries that they refer to."""
 
     def __init__(
         self,
         deliveries: dict[UUID, Delivery],
-        addressed: dict[str, list[Addressed]],
-        requests: list[RequestRecord],
+        addressed: dict[str, list[DocumentDelivery]],
+        requests: list[ChangeRequestRecord],
         *,
-        sealer: Sealer,
+        sealer: EntrySealer,
         types: TypeRegistry | None,
         now: datetime,
     ) -> None:
         self._types = types
-        self.records: list[Records] = []
+        self.records: list[PackageRecords] = []
         self.stopped: set[UUID] = set()
         self._early: list[ValidatedPackage] = []
         self._deliveries = deliveries
         self._before = dict(deliveries)
         self._addressed = addressed
         self._requests = requests
-        self._asked: list[RequestRecord] = []
-        self._answered: list[Answered] = []
+        self._new_requests: list[ChangeRequestRecord] = []
+        self._answered: list[AnsweredRequests] = []
         self._sealer = sealer
         self._now = now
 
-    def write_early(self) -> None:
+    def add_deferred_statuses(self) -> None:
         """Apply the statuses that arrived before the registration (03) in the same batch.
 
         Some systems report 03, 04 and 05 simultaneously on separate connections.
         """
         early, self._early = self._early, []
-        for validated in sorted(early, key=lambda package: _status_of(package).status_code.value):
-            self.write(validated, is_last=True)
+        for validated in sorted(
+            early, key=lambda package: _get_status_envelope(package).status_code.value
+        ):
+            self.add_status(validated, is_last=True)
 
-    def write(self, judged: ValidatedPackage, *, is_last: bool = False) -> None:
+    def add_status(self, judged: ValidatedPackage, *, is_last: bool = False) -> None:
         """Apply one status package on top of the earlier statuses of the batch."""
-        status, admission = _status_of(judged), judged.admission
+        status, admission = _get_status_envelope(judged), judged.admission
         if self.records:
-            self._now += INSTANT
+            self._now += TIMESTAMP_STEP
         assert admission is not None  # noqa: S101
         document_id = status.response_for.name
         try:
-            self._demand_used(status.status_code.value, document_id)
-            meaning = relate(
+            self._require_status_used(status.status_code.value, document_id)
+            meaning = match_status(
                 status_code=status.status_code.value,
                 document_id=document_id,
                 reporter=status.sender.organ_id,
                 reporter_office=admission.sender_office,
-                target=_target(judged),
-                deliveries=[self._now_of(d) for d in self._addressed.get(document_id, ())],
+                target=_resolve_target_address(judged),
+                deliveries=[
+                    self._with_current_state(d) for d in self._addressed.get(document_id, ())
+                ],
                 inherited=judged.inherited,
-                requests=self._asked_of(document_id, {admission.sender_office, *judged.inherited}),
+                requests=self._list_requests_to(
+                    document_id, {admission.sender_office, *judged.inherited}
+                ),
                 sign=status.response_for.code,
                 received_at=judged.notice.received_at,
             )
         except AxisError as error:
-            if error.code == UNREGISTERED and not is_last:
+            if error.code == BEFORE_REGISTRATION_ERROR and not is_last:
                 self._early.append(judged)
                 return
-            self.records.append(write_refused(judged, error.refusal, self._sealer, now=self._now))
+            self.records.append(
+                build_refused_records(judged, error.refusal, self._sealer, now=self._now)
+            )
             return
         about = self._deliveries[meaning.delivery_id]
         concerned = [
-            (Kind.TAKE_BACK, self._deliveries[target.delivery_id]) for target in meaning.asks
+            (ChangeKind.TAKE_BACK, self._deliveries[target.delivery_id]) for target in meaning.asks
         ]
         request_offices: Mapping[str, str] = {}
         if concerned:
-            admission, request_offices = with_holders(admission, concerned, judged.offices)
-        record = write_accepted(
+            admission, request_offices = add_holder_routes(admission, concerned, judged.offices)
+        record = build_accepted_records(
             judged,
-            _naming(admission, status, self._document_of(meaning, document_id)),
+            _set_document_id(admission, status, self._resolve_document_id(meaning, document_id)),
             self._sealer,
             about=meaning,
             follows=about.last_entry,
@@ -123,22 +138,22 @@ class Statuses:
         )
         if record.about is not None:
             about = replace(about, last_entry=record.about[1])
-        if meaning.effect is Effect.ADVANCE and meaning.request is None and not meaning.asks:
+        if meaning.effect is StatusEffect.ADVANCE and meaning.request is None and not meaning.asks:
             about = replace(about, status_code=status.status_code.value)
         self._deliveries[about.id] = about
-        if meaning.request is not None and meaning.effect is Effect.ADVANCE:
-            self._answer(judged, meaning, status.status_code.value)
-        record = self._ask_back(judged, meaning, record, request_offices)
+        if meaning.request is not None and meaning.effect is StatusEffect.ADVANCE:
+            self._answer_requests(judged, meaning, status.status_code.value)
+        record = self._request_take_back(judged, meaning, record, request_offices)
         self.records.append(record)
 
-    def _document_of(self, meaning: Meaning, name: str) -> DocumentId:
+    def _resolve_document_id(self, meaning: StatusMatch, name: str) -> DocumentId:
         """Return the DocumentId of the document that a status refers to by ``name``."""
         documents = self._addressed.get(name, ())
         return DocumentId(
             next((d.document_id for d in documents if d.package_id == meaning.package_id), name)
         )
 
-    def _demand_used(self, status_code: str, document_id: str) -> None:
+    def _require_status_used(self, status_code: str, document_id: str) -> None:
         """Check that the message type of the referenced document uses a status code.
 
         Raises:
@@ -161,10 +176,10 @@ class Statuses:
         """Write the changed deliveries and requests; the packages are written already."""
         changed = [d for key, d in self._deliveries.items() if d != self._before[key]]
         save_deliveries(connection, sorted(changed, key=lambda d: d.id))
-        add_requests(connection, self._asked)
-        end_requests(connection, [self._deliveries[key] for key in self.stopped])
+        insert_change_requests(connection, self._new_requests)
+        close_obsolete_requests(connection, [self._deliveries[key] for key in self.stopped])
         for answered in self._answered:
-            answer_requests(
+            save_change_request_answers(
                 connection,
                 answered.requests,
                 outcome=answered.outcome,
@@ -172,13 +187,13 @@ class Statuses:
                 by_package=answered.by_package,
             )
 
-    def _ask_back(
+    def _request_take_back(
         self,
         validated: ValidatedPackage,
-        meaning: Meaning,
-        record: Records,
+        meaning: StatusMatch,
+        record: PackageRecords,
         request_offices: Mapping[str, str],
-    ) -> Records:
+    ) -> PackageRecords:
         """Apply a take-back request (status 13) to the deliveries of a document.
 
         Deliveries that were not fetched are stopped. The other offices receive a change request.
@@ -188,48 +203,51 @@ class Statuses:
             delivery = self._deliveries[target.delivery_id]
             result = request_change(
                 delivery,
-                kind=Kind.TAKE_BACK,
+                kind=ChangeKind.TAKE_BACK,
                 by_package=validated.notice.package_id,
                 sealer=self._sealer,
                 now=self._now,
                 office_id=request_offices.get(delivery.office_id),
             )
             self._deliveries[target.delivery_id] = result.delivery
-            self._asked.append(result.request)
+            self._new_requests.append(result.request)
             self._requests.append(result.request)
             entries.append(result.entry)
-            if result.request.outcome is Outcome.STOPPED:
+            if result.request.outcome is ChangeOutcome.STOPPED:
                 self.stopped.add(target.delivery_id)
         return replace(record, entries=tuple(entries))
 
-    def _answer(self, validated: ValidatedPackage, meaning: Meaning, status_code: str) -> None:
+    def _answer_requests(
+        self, validated: ValidatedPackage, meaning: StatusMatch, status_code: str
+    ) -> None:
         assert meaning.request is not None  # noqa: S101
-        outcome = Outcome.AGREED if status_code == "15" else Outcome.REFUSED
+        outcome = ChangeOutcome.AGREED if status_code == "15" else ChangeOutcome.REFUSED
         matching = [
             known
             for known in self._requests
-            if known.office_id in _speaks_for(validated)
-            and known.outcome is Outcome.PENDING
+            if known.office_id in _get_represented_offices(validated)
+            and known.outcome is ChangeOutcome.PENDING
             and (
                 known.package_id == meaning.request.package_id
                 or (
                     known.target_package_id in meaning.document
-                    and known.request.goes_with(meaning.request)
+                    and known.request.is_answered_with(meaning.request)
                 )
             )
         ]
         self._requests = [
-            replace(known, outcome=outcome) if known in matching else known for known in self._requests
+            replace(known, outcome=outcome) if known in matching else known
+            for known in self._requests
         ]
         self._answered.append(
-            Answered(
+            AnsweredRequests(
                 requests=tuple(known.request for known in matching),
                 outcome=outcome,
                 by_package=validated.notice.package_id,
             )
         )
 
-    def _now_of(self, addressed: Addressed) -> Addressed:
+    def _with_current_state(self, addressed: DocumentDelivery) -> DocumentDelivery:
         known = self._deliveries.get(addressed.delivery_id)
         if known is None:
             return addressed
@@ -240,7 +258,7 @@ class Statuses:
             fetched=known.fetched_at is not None,
         )
 
-    def _asked_of(self, document_id: str, offices: Collection[str]) -> list[Request]:
+    def _list_requests_to(self, document_id: str, offices: Collection[str]) -> list[ChangeRequest]:
         packages = {delivery.package_id for delivery in self._addressed.get(document_id, ())}
         return [
             known.request
@@ -250,60 +268,71 @@ class Statuses:
         ]
 
 
-def write_statuses(
+def build_status_batch(
     connection: sa.Connection,
     judged: Sequence[ValidatedPackage],
-    sealer: Sealer,
+    sealer: EntrySealer,
     *,
     types: TypeRegistry | None,
     now: datetime,
-) -> Statuses:
+) -> StatusBatch:
     """Return the effects of the admitted status packages of a batch; nothing is written yet."""
-    addressed: dict[str, list[Addressed]] = {}
-    requests: list[RequestRecord] = []
+    addressed: dict[str, list[DocumentDelivery]] = {}
+    requests: list[ChangeRequestRecord] = []
     if judged:
         wanted: dict[str, set[str]] = {}
         for package in judged:
-            name = _status_of(package).response_for.name
-            wanted.setdefault(name, set()).update(_senders(package))
+            name = _get_status_envelope(package).response_for.name
+            wanted.setdefault(name, set()).update(_get_possible_senders(package))
         document_types = (types or EDXML_TYPES).roles.papers
         with_requests = {
-            _status_of(package).response_for.name
+            _get_status_envelope(package).response_for.name
             for package in judged
-            if _status_of(package).status_code.value in {*FROM_SENDER, *ANSWERS}
+            if _get_status_envelope(package).status_code.value
+            in {*SENDER_STATUSES, *ANSWER_STATUSES}
         }
-        found = addressed_under(connection, wanted, papers=document_types)
-        addressed = with_updates(connection, found, {name: wanted[name] for name in with_requests})
-        if any(_status_of(package).status_code.value in ANSWERS for package in judged):
+        found = find_referenced_deliveries(connection, wanted, papers=document_types)
+        addressed = include_update_deliveries(
+            connection, found, {name: wanted[name] for name in with_requests}
+        )
+        if any(
+            _get_status_envelope(package).status_code.value in ANSWER_STATUSES for package in judged
+        ):
             packages = {
                 delivery.package_id for deliveries in addressed.values() for delivery in deliveries
             }
-            requests = requests_among(connection, packages, lock=True)
-    deliveries = lock_deliveries(connection, _touched(judged, addressed, requests))
-    statuses = Statuses(deliveries, addressed, requests, sealer=sealer, types=types, now=now)
+            requests = list_change_requests(connection, packages, lock=True)
+    deliveries = lock_deliveries(connection, _list_affected_deliveries(judged, addressed, requests))
+    statuses = StatusBatch(deliveries, addressed, requests, sealer=sealer, types=types, now=now)
     for package in judged:
-        statuses.write(package)
-    statuses.write_early()
+        statuses.add_status(package)
+    statuses.add_deferred_statuses()
     return statuses
 
 
-def _touched(
+def _list_affected_deliveries(
     validated: Sequence[ValidatedPackage],
-    addressed: dict[str, list[Addressed]],
-    requests: Sequence[RequestRecord],
+    addressed: dict[str, list[DocumentDelivery]],
+    requests: Sequence[ChangeRequestRecord],
 ) -> set[UUID]:
     """Return every delivery that a status of the batch may change."""
     touched = {known.delivery_id for known in requests}
     for package in validated:
-        is_from_sender = _status_of(package).status_code.value in FROM_SENDER
+        is_from_sender = _get_status_envelope(package).status_code.value in SENDER_STATUSES
         # Match all offices that an address resolves to, including recoded and closed offices.
-        addresses = _target(package) if is_from_sender else {"": _speaks_for(package)}
-        named = addressed.get(_status_of(package).response_for.name, ())
-        touched |= {d.delivery_id for d in reached(named, addresses=addresses)}
+        addresses = (
+            _resolve_target_address(package)
+            if is_from_sender
+            else {"": _get_represented_offices(package)}
+        )
+        named = addressed.get(_get_status_envelope(package).response_for.name, ())
+        touched |= {d.delivery_id for d in filter_by_receivers(named, addresses=addresses)}
     return touched
 
 
-def _naming(admission: Admission, status: StatusEnvelope, document_id: DocumentId) -> Admission:
+def _set_document_id(
+    admission: AdmissionResult, status: StatusEnvelope, document_id: DocumentId
+) -> AdmissionResult:
     """Make a status record use the DocumentId that the document's sender assigned.
 
     A search then finds both the document and the status.
@@ -314,26 +343,26 @@ def _naming(admission: Admission, status: StatusEnvelope, document_id: DocumentI
     return replace(admission, envelope=structs.replace(status, response_for=named))
 
 
-def _speaks_for(validated: ValidatedPackage) -> frozenset[str]:
+def _get_represented_offices(validated: ValidatedPackage) -> frozenset[str]:
     """Return the reporting office and the closed offices whose documents it receives."""
     assert validated.admission is not None  # noqa: S101  only admitted packages are passed in
     return validated.inherited | {validated.admission.sender_office}
 
 
-def _target(validated: ValidatedPackage) -> dict[str, frozenset[str]]:
+def _resolve_target_address(validated: ValidatedPackage) -> dict[str, frozenset[str]]:
     """Map the address in a status's ResponseFor/OrganId to the offices it resolves to."""
-    (address,) = _status_of(validated).addresses
+    (address,) = _get_status_envelope(validated).addresses
     return {address: validated.offices.get(address, frozenset())}
 
 
-def _senders(validated: ValidatedPackage) -> frozenset[str]:
+def _get_possible_senders(validated: ValidatedPackage) -> frozenset[str]:
     """Return the offices that may have sent the document that a status refers to."""
-    is_from_sender = _status_of(validated).status_code.value in FROM_SENDER
-    (target,) = _target(validated).values()
-    return _speaks_for(validated) if is_from_sender else target
+    is_from_sender = _get_status_envelope(validated).status_code.value in SENDER_STATUSES
+    (target,) = _resolve_target_address(validated).values()
+    return _get_represented_offices(validated) if is_from_sender else target
 
 
-def _status_of(validated: ValidatedPackage) -> StatusEnvelope:
+def _get_status_envelope(validated: ValidatedPackage) -> StatusEnvelope:
     assert validated.admission is not None  # noqa: S101  only admitted packages are passed in
     assert isinstance(validated.admission.envelope, StatusEnvelope)  # noqa: S101
     return validated.admission.envelope

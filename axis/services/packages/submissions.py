@@ -17,23 +17,23 @@ from axis.broker.notices import IntakeNotice
 from axis.delivery.values import Package
 from axis.errors import AxisError
 from axis.ledger.entry import parse_leaf
-from axis.ledger.events import Event
+from axis.ledger.events import LedgerEvent
 from axis.services.ledger.receipts import ReceiptSource
-from axis.store import pending_packages as unjudged
-from axis.store.bodies import Bodies
-from axis.store.detached_attachments import parts_brought
-from axis.store.engine import reading, transaction
-from axis.store.ledger import entries_of
-from axis.store.packages import package_by_id, packages_by_id
+from axis.store import pending_packages
+from axis.store.bodies import BodyStore
+from axis.store.detached_attachments import find_uploaded_attachments
+from axis.store.engine import open_read_connection, transaction
+from axis.store.ledger import list_package_entries
+from axis.store.packages import find_package, find_packages
 
 
 def is_uploaded(
-    engine: sa.Engine, bodies: Bodies, system_id: str, digest: bytes, size: int, *, now: datetime
+    engine: sa.Engine, bodies: BodyStore, system_id: str, digest: bytes, size: int, *, now: datetime
 ) -> bool:
     """Return whether a system has uploaded a package body, and if so retain it for a while."""
     wanted = ("sha256", digest)
     with transaction(engine) as connection:
-        found = parts_brought(connection, system_id, [wanted], now=now).get(wanted)
+        found = find_uploaded_attachments(connection, system_id, [wanted], now=now).get(wanted)
     return found is not None and found.size_bytes == size and bodies.has(digest)
 
 
@@ -49,50 +49,53 @@ def read_verdicts(
     Args:
         engine: the database.
         package_ids: the packages whose senders are waiting.
-        owed: long-pending packages, each with the reply data that :func:`owed_answers` returns.
+        owed: long-pending packages, each with the reply data that :func:`list_outstanding_replies`
+            returns.
         answered: packages whose senders have received the verdict.
     """
     with transaction(engine) as connection:
-        packages = packages_by_id(connection, package_ids)
+        packages = find_packages(connection, package_ids)
         if owed:
             notices, answers = zip(*owed, strict=True)
-            unjudged.add_unjudged(connection, notices, answers)
+            pending_packages.insert_pending_packages(connection, notices, answers)
         if answered:
-            unjudged.forget(connection, answered)
+            pending_packages.delete_pending_packages(connection, answered)
     return packages
 
 
-def owed_answers(engine: sa.Engine) -> list[str]:
+def list_outstanding_replies(engine: sa.Engine) -> list[str]:
     """Return the stored data of the replies that are still owed to senders."""
     with transaction(engine) as connection:
-        return unjudged.owed_answers(connection)
+        return pending_packages.list_unsent_verdicts(connection)
 
 
-def read_receipts(source: ReceiptSource, package_ids: Collection[UUID]) -> Mapping[UUID, str]:
+def read_acceptance_receipts(
+    source: ReceiptSource, package_ids: Collection[UUID]
+) -> Mapping[UUID, str]:
     """Return the signed acceptance receipts of packages, omitting any not yet signed."""
-    with reading(source.engine) as connection:
-        entries = entries_of(connection, package_ids)
+    with open_read_connection(source.engine) as connection:
+        entries = list_package_entries(connection, package_ids)
     accepted = [
         entry
         for entry in entries
         if entry.leaf_index is not None
-        and parse_leaf(entry.leaf).event == Event.SUBMISSION_ACCEPTANCE.value
+        and parse_leaf(entry.leaf).event == LedgerEvent.SUBMISSION_ACCEPTANCE.value
     ]
     return {
         receipt.entry.package_id: str(receipt.proof)
-        for receipt in source.receipts(accepted)
+        for receipt in source.iter_receipts(accepted)
         if receipt.proof is not None
     }
 
 
-def read_receipt(source: ReceiptSource, package_id: UUID, system_id: str) -> str | None:
+def read_acceptance_receipt(source: ReceiptSource, package_id: UUID, system_id: str) -> str | None:
     """Return the receipt for the acceptance of a package; None if it has not been signed.
 
     Raises:
         AxisError: ``document.unknown``: this system sent no such package.
     """
-    with reading(source.engine) as connection:
-        package = package_by_id(connection, package_id)
+    with open_read_connection(source.engine) as connection:
+        package = find_package(connection, package_id)
     if package is None or package.system_id != system_id:
         raise AxisError("document.unknown", name=str(package_id))
-    return read_receipts(source, [package_id]).get(package_id)
+    return read_acceptance_receipts(source, [package_id]).get(package_id)

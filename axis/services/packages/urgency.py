@@ -10,13 +10,15 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from axis.delivery.lanes import Lane, lane_of
+from axis.delivery.lanes import PriorityLane, get_priority_lane
 
 #: Number of bytes scanned. Headers precede attachments, and the headers of urgent packages fit.
 SCANNED_BYTES: Final = 256 * 1024
 
-_PRIORITY: Final = re.compile(rb"<(?:[\w.-]{1,32}:)?Priority>\s{0,8}([0-4])\s{0,8}</")
-_CHANGE: Final = re.compile(rb"<(?:[\w.-]{1,32}:)?BussinessDocType>\s{0,8}[1-3]\s{0,8}</")
+_PRIORITY_PATTERN: Final = re.compile(rb"<(?:[\w.-]{1,32}:)?Priority>\s{0,8}([0-4])\s{0,8}</")
+_CHANGE_TYPE_PATTERN: Final = re.compile(
+    rb"<(?:[\w.-]{1,32}:)?BussinessDocType>\s{0,8}[1-3]\s{0,8}</"
+)
 
 
 class PriorityScanner:
@@ -34,12 +36,12 @@ class PriorityScanner:
     see = feed  #: deprecated alias
 
     @property
-    def lane(self) -> Lane:
+    def lane(self) -> PriorityLane:
         """The intake lane for the package's priority; the normal lane if it has no priority."""
-        priority = _PRIORITY.search(self._head)
-        if priority is None or _CHANGE.search(self._head):
-            return Lane.NORMAL
-        return lane_of(int(priority[1]))
+        priority = _PRIORITY_PATTERN.search(self._head)
+        if priority is None or _CHANGE_TYPE_PATTERN.search(self._head):
+            return PriorityLane.NORMAL
+        return get_priority_lane(int(priority[1]))
 
 
 Glimpse = PriorityScanner  #: deprecated alias

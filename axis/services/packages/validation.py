@@ -7,31 +7,31 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.admission.admit import NO_PARTS, Admission, Parts, admit
-from axis.delivery.admission.policy import OPEN, Policy
-from axis.delivery.changes import receivers_in
-from axis.directory.groups import NO_GROUPS, Groups
-from axis.directory.inheritance import inherited_codes, inherited_offices
+from axis.delivery.admission.admit import NO_UPLOADS, AdmissionResult, UploadIndex, admit_package
+from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
+from axis.delivery.changes import list_referenced_receivers
+from axis.directory.groups import NO_GROUPS, OfficeGroups
+from axis.directory.inheritance import find_inherited_offices, find_offices_for_code
 from axis.directory.snapshot import Directory
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import Limits
+from axis.envelope.limits import PackageLimits
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError, Refusal
-from axis.trust.inspection.inspect import Inspection
-from axis.trust.registry import Registry
+from axis.trust.inspection.inspect import PackageInspection
+from axis.trust.registry import CertificateRegistry
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Reference:
+class ReferenceData:
     """An immutable snapshot of the reference data that packages are validated against."""
 
     directory: Directory
-    registry: Registry
-    limits: Limits
+    registry: CertificateRegistry
+    limits: PackageLimits
     types: TypeRegistry = field(default_factory=TypeRegistry)
-    policy: Policy = OPEN
-    groups: Groups = NO_GROUPS
+    policy: SendingPolicy = ALLOW_ALL_POLICY
+    groups: OfficeGroups = NO_GROUPS
     grace: timedelta = timedelta(0)  #: how long a closed office may still sign
     blocked: frozenset[bytes] = frozenset()  #: SHA-256 of the files that an operator has blocked
     is_upgraded: bool = False  #: the installation was in use before it inspected attachments
@@ -42,8 +42,8 @@ class ValidatedPackage:
     """A validated package with its verdict, which is either an admission or a refusal."""
 
     notice: IntakeNotice
-    inspection: Inspection | None  #: None if the package could not be read
-    admission: Admission | None
+    inspection: PackageInspection | None  #: None if the package could not be read
+    admission: AdmissionResult | None
     refusal: Refusal | None
     refused_before: str | None = None  #: the earlier refusal code, if these bytes were refused
     #: For changes and statuses, the closed offices whose documents the sender receives.
@@ -52,25 +52,25 @@ class ValidatedPackage:
     offices: Mapping[str, frozenset[str]] = field(default_factory=dict)
 
 
-def judge(
+def validate_package(
     notice: IntakeNotice,
-    inspected: Inspection | Refusal | None,
-    reference: Reference,
+    inspected: PackageInspection | Refusal | None,
+    reference: ReferenceData,
     *,
     now: datetime,
-    parts: Parts = NO_PARTS,
+    parts: UploadIndex = NO_UPLOADS,
 ) -> ValidatedPackage:
     """Validate a package and return its verdict as of the time ``now``.
 
     Args:
         notice: the intake notice of the package.
-        inspected: the content of the package, or why it cannot be read; None if it was over the size
-            limit and was not kept.
+        inspected: the content of the package, or why it cannot be read; None if it was over the
+            size limit and was not kept.
         reference: the data to validate against.
         now: the time that validity periods are compared with.
         parts: attachments that the sending system uploaded separately and the package refers to.
     """
-    inspection: Inspection | None = None
+    inspection: PackageInspection | None = None
     try:
         if inspected is None:
             raise EnvelopeError(
@@ -81,7 +81,7 @@ def judge(
                 notice=notice, inspection=None, admission=None, refusal=inspected
             )
         inspection = inspected
-        admission = admit(
+        admission = admit_package(
             inspection,
             system_id=notice.system_id,
             directory=reference.directory,
@@ -103,9 +103,13 @@ def judge(
     envelope, directory = admission.envelope, reference.directory
     if not (envelope.is_change or envelope.is_status):
         return validated
-    codes = receivers_in(envelope) if isinstance(envelope, DocumentEnvelope) else envelope.addresses
+    codes = (
+        list_referenced_receivers(envelope)
+        if isinstance(envelope, DocumentEnvelope)
+        else envelope.addresses
+    )
     return replace(
         validated,
-        inherited=inherited_offices(directory, admission.sender_office, now),
-        offices={code: inherited_codes(directory, code, now) for code in codes},
+        inherited=find_inherited_offices(directory, admission.sender_office, now),
+        offices={code: find_offices_for_code(directory, code, now) for code in codes},
     )

@@ -13,10 +13,10 @@ import sqlalchemy as sa
 from axis.broker.notices import IntakeNotice
 from axis.delivery.values import Package
 from axis.store.engine import transaction
-from axis.store.packages import package_by_id
-from axis.store.pending_packages import add_unjudged
+from axis.store.packages import find_package
+from axis.store.pending_packages import insert_pending_packages
 
-_PAUSE_S: Final = 0.05
+_POLL_INTERVAL_S: Final = 0.05
 
 
 def wait_for_verdicts(
@@ -40,23 +40,23 @@ def wait_for_verdicts(
         with transaction(engine) as connection:
             for package_id in package_ids:
                 if package_id not in packages:
-                    package = package_by_id(connection, package_id)
-                    if package is not None and not may_change(package, since):
+                    package = find_package(connection, package_id)
+                    if package is not None and not is_stale_refusal(package, since):
                         packages[package_id] = package
         if len(packages) == len(set(package_ids)) or time.monotonic() >= until:
             break
-        time.sleep(_PAUSE_S)
+        time.sleep(_POLL_INTERVAL_S)
     if len(packages) == len(set(package_ids)):
         return packages
     with transaction(engine) as connection:
         rest = (
-            package_by_id(connection, package_id)
+            find_package(connection, package_id)
             for package_id in set(package_ids) - packages.keys()
         )
         return packages | {package.id: package for package in rest if package is not None}
 
 
-def record_awaited(engine: sa.Engine, notices: Iterable[IntakeNotice]) -> None:
+def record_pending_packages(engine: sa.Engine, notices: Iterable[IntakeNotice]) -> None:
     """Record packages as pending, because their senders are waiting for verdicts.
 
     The packages are then published to the relay again, even if RabbitMQ has lost its data.
@@ -65,9 +65,9 @@ def record_awaited(engine: sa.Engine, notices: Iterable[IntakeNotice]) -> None:
         DatabaseUnavailableError: nothing was recorded; the senders must send again.
     """
     with transaction(engine) as connection:
-        add_unjudged(connection, notices)
+        insert_pending_packages(connection, notices)
 
 
-def may_change(package: Package, since: datetime | None) -> bool:
+def is_stale_refusal(package: Package, since: datetime | None) -> bool:
     """Return whether a refusal predates the submission at ``since`` and may still change."""
     return since is not None and package.refusal is not None and package.decided_at < since

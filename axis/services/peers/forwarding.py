@@ -18,66 +18,65 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import Pace, delay
-from axis.delivery.causes import CAUSES
-from axis.delivery.errors import DeliveryOverError, DeliveryUnknownError, TransitionRefusedError
-from axis.delivery.states import OPEN, State, advance
-from axis.delivery.states import Event as Step
+from axis.delivery.backoff import RetryPolicy, compute_backoff
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.errors import DeliveryEndedError, DeliveryUnknownError, TransitionRefusedError
+from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState, get_next_state
 from axis.delivery.values import Delivery
 from axis.errors import AxisError
-from axis.ledger.entry import Entry, Sealer
-from axis.ledger.events import Event
-from axis.services.deliveries.mailbox import find_delivery, take_step
-from axis.store.bodies import Bodies
-from axis.store.bodies.threads import in_threads
-from axis.store.deliveries import delivery_for, save_deliveries
-from axis.store.detached_attachments import parts_of_packages
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
+from axis.store.bodies import BodyStore
+from axis.store.bodies.threads import enter_in_thread
+from axis.store.deliveries import lock_delivery_with_digest, save_deliveries
+from axis.store.detached_attachments import select_detached_attachments
 from axis.store.engine import transaction
-from axis.store.ledger import append, entry_by_id
+from axis.store.ledger import append_ledger_entries, find_entry_by_id
 from axis.store.peers import (
-    Bundle,
-    RefusedThere,
-    Relayed,
-    add_relayed,
-    begin_again,
-    bundles,
-    forget_relayed,
-    note_asked,
-    relayed_due,
-    save_refusal,
-    times_refused,
+    ForwardedDelivery,
+    ForwardingBundle,
+    PeerRefusalRecord,
+    count_peer_refusals,
+    delete_forwarded_deliveries,
+    list_bundles_to_forward,
+    list_deliveries_to_poll,
+    mark_delivery_polled,
+    mark_package_resent,
+    save_forwarded_deliveries,
+    save_peer_refusal,
 )
-from axis.store.requests import stop_requests
+from axis.store.requests import mark_requests_stopped
 
 log = logging.getLogger(__name__)
 
 #: Deliveries that are read at once.
-LIMIT: Final = 500
+BATCH_SIZE: Final = 500
 #: The retry intervals for a package that the peer does not accept at the moment.
-PACE: Final = Pace(first=timedelta(seconds=30), most=timedelta(hours=1))
-#: The delay before a delivery's status is first polled. Intervals grow up to ``ASK_MOST``.
-FIRST_ASK: Final = timedelta(seconds=2)
-ASK_MOST: Final = timedelta(minutes=5)
+FORWARD_RETRY_POLICY: Final = RetryPolicy(first=timedelta(seconds=30), most=timedelta(hours=1))
+#: The delay before a delivery's status is first polled. Intervals grow up to ``MAX_POLL_INTERVAL``.
+FIRST_POLL_DELAY: Final = timedelta(seconds=2)
+MAX_POLL_INTERVAL: Final = timedelta(minutes=5)
 
 #: Errors that mean that the delivery has meanwhile ended here or was redirected.
-_GONE: Final = (DeliveryOverError, DeliveryUnknownError, TransitionRefusedError)
+_STALE_DELIVERY_ERRORS: Final = (DeliveryEndedError, DeliveryUnknownError, TransitionRefusedError)
 
 #: The local step and the default cause for each final state at the peer.
-_ENDS: Final[Mapping[str, tuple[Step, str | None]]] = {
-    State.CONFIRMED: (Step.CONFIRM, None),
-    State.REFUSED: (Step.REFUSE, "refused-by-system"),
-    State.EXPIRED: (Step.EXPIRE, "expired"),
-    State.UNDELIVERABLE: (Step.GIVE_UP, "given-up"),
-    State.RECALLED: (Step.RECALL, "recalled"),
+_FINAL_STATE_STEPS: Final[Mapping[str, tuple[DeliveryEvent, str | None]]] = {
+    DeliveryState.CONFIRMED: (DeliveryEvent.CONFIRM, None),
+    DeliveryState.REFUSED: (DeliveryEvent.REFUSE, "refused-by-system"),
+    DeliveryState.EXPIRED: (DeliveryEvent.EXPIRE, "expired"),
+    DeliveryState.UNDELIVERABLE: (DeliveryEvent.GIVE_UP, "given-up"),
+    DeliveryState.RECALLED: (DeliveryEvent.RECALL, "recalled"),
 }
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Outgoing:
+class OutgoingPeerPackage:
     """A package that is being forwarded to a peer axis."""
 
     system_id: str  #: the other axis
-    bundle: Bundle  #: with the deliveries that may still be forwarded
+    bundle: ForwardingBundle  #: with the deliveries that may still be forwarded
     parts: Sequence[bytes]  #: digests of the separately uploaded attachments
     acceptance: UUID  #: our ledger entry for the acceptance of the package
     log: int  #: the year of the log that contains this entry
@@ -93,20 +92,27 @@ class PeerRefusal:
     absent: bool  #: the other axis itself stated that it does not have the package
 
 
-def body_file(bodies: Bodies, digest: bytes) -> AbstractAsyncContextManager[Path]:
+def open_body_as_file(bodies: BodyStore, digest: bytes) -> AbstractAsyncContextManager[Path]:
     """Return a context manager that provides the file path of a package or attachment."""
-    return in_threads(bodies.as_file(digest))
+    return enter_in_thread(bodies.as_file(digest))
 
 
-def waiting_packages(engine: sa.Engine, system_id: str, *, now: datetime) -> Sequence[Bundle]:
+def list_packages_to_forward(
+    engine: sa.Engine, system_id: str, *, now: datetime
+) -> Sequence[ForwardingBundle]:
     """Return the packages to forward to a peer axis, urgent first and then oldest first."""
     with transaction(engine) as connection:
-        return bundles(connection, system_id, now=now, limit=LIMIT)
+        return list_bundles_to_forward(connection, system_id, now=now, limit=BATCH_SIZE)
 
 
 def begin_forwarding(
-    engine: sa.Engine, sealer: Sealer, system_id: str, bundle: Bundle, *, now: datetime
-) -> Outgoing | None:
+    engine: sa.Engine,
+    sealer: EntrySealer,
+    system_id: str,
+    bundle: ForwardingBundle,
+    *,
+    now: datetime,
+) -> OutgoingPeerPackage | None:
     """Record that a package is being forwarded, or return None if no delivery is pending.
 
     From this point a recall cannot stop the delivery here, and must go to the office at the peer.
@@ -115,23 +121,27 @@ def begin_forwarding(
     with transaction(engine) as connection:
         for pending in bundle.deliveries:
             try:
-                delivery, digest = find_delivery(connection, pending.id, system_id)
-                advance(delivery.state, Step.FETCH)
-            except _GONE:
+                delivery, digest = lock_system_delivery(connection, pending.id, system_id)
+                get_next_state(delivery.state, DeliveryEvent.FETCH)
+            except _STALE_DELIVERY_ERRORS:
                 continue
             if delivery.id in bundle.withdrawn:
-                _recall(connection, delivery, sealer, now=now)
+                _recall_forwarded_delivery(connection, delivery, sealer, now=now)
                 continue
             fetched.append(
-                take_step(connection, delivery, Step.FETCH, sealer, now=now, digest=digest)
+                apply_delivery_step(
+                    connection, delivery, DeliveryEvent.FETCH, sealer, now=now, digest=digest
+                )
             )
         if not fetched:
             return None
-        begin_again(connection, bundle.package_id, system_id)
-        parts = parts_of_packages(connection, [bundle.package_id]).get(bundle.package_id, ())
-        acceptance = sealer.entry_id(Event.SUBMISSION_ACCEPTANCE, bundle.package_id)
-        logged = entry_by_id(connection, acceptance)
-    return Outgoing(
+        mark_package_resent(connection, bundle.package_id, system_id)
+        parts = select_detached_attachments(connection, [bundle.package_id]).get(
+            bundle.package_id, ()
+        )
+        acceptance = sealer.entry_id(LedgerEvent.SUBMISSION_ACCEPTANCE, bundle.package_id)
+        logged = find_entry_by_id(connection, acceptance)
+    return OutgoingPeerPackage(
         system_id=system_id,
         bundle=replace(bundle, deliveries=tuple(fetched)),
         parts=[part.digest for part in parts],
@@ -141,10 +151,10 @@ def begin_forwarding(
     )
 
 
-def record_acceptance(
+def record_peer_acceptance(
     engine: sa.Engine,
-    sealer: Sealer,
-    sent: Outgoing,
+    sealer: EntrySealer,
+    sent: OutgoingPeerPackage,
     package_id: UUID,
     entry: str,
     *,
@@ -155,12 +165,12 @@ def record_acceptance(
     with transaction(engine) as connection:
         for forwarded in sent.bundle.deliveries:
             try:
-                delivery, _ = find_delivery(connection, forwarded.id, sent.system_id)
+                delivery, _ = lock_system_delivery(connection, forwarded.id, sent.system_id)
             except DeliveryUnknownError:
                 continue  # redirected meanwhile
             sealed = sealer.seal(
-                Entry(
-                    event=Event.RELAY_ACCEPTANCE,
+                LedgerEntry(
+                    event=LedgerEvent.RELAY_ACCEPTANCE,
                     at=max(now, delivery.fetched_at or now),
                     package_id=delivery.package_id,
                     delivery_id=delivery.id,
@@ -172,39 +182,51 @@ def record_acceptance(
                     facts={"relayed": entry},
                 )
             )
-            append(connection, [sealed])
+            append_ledger_entries(connection, [sealed])
             save_deliveries(connection, [replace(delivery, last_entry=sealed.entry_id)])
             accepted.append(
-                Relayed(
+                ForwardedDelivery(
                     delivery_id=delivery.id,
                     system_id=sent.system_id,
                     package_id=package_id,
                     entry=entry,
                     accepted_at=now,
                     asked_at=now,
-                    ask_at=now + FIRST_ASK,
+                    ask_at=now + FIRST_POLL_DELAY,
                 )
             )
-        add_relayed(connection, accepted)
+        save_forwarded_deliveries(connection, accepted)
 
 
-def refuse(
-    engine: sa.Engine, sealer: Sealer, system_id: str, bundle: Bundle, why: str, *, now: datetime
+def record_peer_refusal(
+    engine: sa.Engine,
+    sealer: EntrySealer,
+    system_id: str,
+    bundle: ForwardingBundle,
+    why: str,
+    *,
+    now: datetime,
 ) -> None:
     """Mark the deliveries of a package as refused because the peer can never accept it."""
     with transaction(engine) as connection:
         for pending in bundle.deliveries:
             try:
-                delivery, _ = find_delivery(connection, pending.id, system_id)
+                delivery, _ = lock_system_delivery(connection, pending.id, system_id)
                 reason = "refused-by-system"
-                take_step(
-                    connection, delivery, Step.REFUSE, sealer, now=now, reason=reason, why=why
+                apply_delivery_step(
+                    connection,
+                    delivery,
+                    DeliveryEvent.REFUSE,
+                    sealer,
+                    now=now,
+                    reason=reason,
+                    why=why,
                 )
-            except _GONE:
+            except _STALE_DELIVERY_ERRORS:
                 continue
 
 
-def postpone(
+def postpone_forwarding(
     engine: sa.Engine, system_id: str, package_id: UUID, refusal: PeerRefusal, *, now: datetime
 ) -> None:
     """Record why a peer axis did not accept a package, and schedule a retry."""
@@ -213,9 +235,9 @@ def postpone(
         extra={"peer": system_id, "package": str(package_id), "code": refusal.code},
     )
     with transaction(engine) as connection:
-        times = times_refused(connection, package_id, system_id) + 1
-        wait = delay(times, PACE, chance=random.random())  # noqa: S311  not for security: spreads retries
-        refused = RefusedThere(
+        times = count_peer_refusals(connection, package_id, system_id) + 1
+        wait = compute_backoff(times, FORWARD_RETRY_POLICY, chance=random.random())  # noqa: S311  not for security: spreads retries
+        refused = PeerRefusalRecord(
             package_id=package_id,
             system_id=system_id,
             tries=times,
@@ -223,46 +245,54 @@ def postpone(
             again_at=now + wait,
             **asdict(refusal),
         )
-        save_refusal(connection, refused)
+        save_peer_refusal(connection, refused)
 
 
-def due_progress(
+def list_due_status_polls(
     engine: sa.Engine, system_id: str, *, now: datetime
-) -> Mapping[UUID, Sequence[Relayed]]:
+) -> Mapping[UUID, Sequence[ForwardedDelivery]]:
     """Return the forwarded deliveries due for a status poll, by the peer's package id."""
-    packages: dict[UUID, list[Relayed]] = {}
+    packages: dict[UUID, list[ForwardedDelivery]] = {}
     with transaction(engine) as connection:
-        for relayed in relayed_due(connection, system_id, now=now, limit=LIMIT):
+        for relayed in list_deliveries_to_poll(connection, system_id, now=now, limit=BATCH_SIZE):
             packages.setdefault(relayed.package_id, []).append(relayed)
     return packages
 
 
-def ask_later(engine: sa.Engine, deliveries: Iterable[Relayed], *, now: datetime) -> None:
+def reschedule_status_poll(
+    engine: sa.Engine, deliveries: Iterable[ForwardedDelivery], *, now: datetime
+) -> None:
     """Schedule another status poll for deliveries whose status the peer did not report."""
     with transaction(engine) as connection:
         for relayed in deliveries:
-            note_asked(connection, relayed.delivery_id, at=now, again=_again(relayed, now))
+            mark_delivery_polled(
+                connection, relayed.delivery_id, at=now, again=_compute_next_poll_time(relayed, now)
+            )
 
 
-def forward_again(
-    engine: sa.Engine, deliveries: Collection[Relayed], refusal: PeerRefusal, *, now: datetime
+def schedule_reforwarding(
+    engine: sa.Engine,
+    deliveries: Collection[ForwardedDelivery],
+    refusal: PeerRefusal,
+    *,
+    now: datetime,
 ) -> None:
     """Schedule deliveries to be forwarded again because the peer no longer has them."""
     packages = set()
     with transaction(engine) as connection:
         for relayed in deliveries:
-            found = delivery_for(connection, relayed.delivery_id, relayed.system_id)
+            found = lock_delivery_with_digest(connection, relayed.delivery_id, relayed.system_id)
             if found is not None:
                 packages.add((relayed.system_id, found[0].package_id))
-        forget_relayed(connection, [relayed.delivery_id for relayed in deliveries])
+        delete_forwarded_deliveries(connection, [relayed.delivery_id for relayed in deliveries])
     for system_id, package_id in packages:
-        postpone(engine, system_id, package_id, refusal, now=now)
+        postpone_forwarding(engine, system_id, package_id, refusal, now=now)
 
 
-def record_progress(
+def record_peer_progress(
     engine: sa.Engine,
-    sealer: Sealer,
-    deliveries: Iterable[Relayed],
+    sealer: EntrySealer,
+    deliveries: Iterable[ForwardedDelivery],
     there: Mapping[str, tuple[str, str | None]],
     *,
     now: datetime,
@@ -272,35 +302,35 @@ def record_progress(
     ``there`` maps each address to its state at the peer and the cause. Open deliveries to an
     address that is missing from it are forwarded again later.
     """
-    ended, absent = 0, dict[Relayed, str]()
+    ended, absent = 0, dict[ForwardedDelivery, str]()
     with transaction(engine) as connection:
         for relayed in deliveries:
-            found = delivery_for(connection, relayed.delivery_id, relayed.system_id)
+            found = lock_delivery_with_digest(connection, relayed.delivery_id, relayed.system_id)
             if found is None:  # it was redirected meanwhile
-                note_asked(connection, relayed.delivery_id, at=now, again=None)
+                mark_delivery_polled(connection, relayed.delivery_id, at=now, again=None)
                 continue
             delivery, digest = found
             state, cause = there.get(delivery.address, (None, None))
-            if state is None and delivery.state in OPEN:
+            if state is None and delivery.state in OPEN_STATES:
                 absent[relayed] = delivery.address
                 continue
             # Deliveries that ended here are queried too: the office may still confirm them.
-            is_over = state is None or state in _ENDS
+            is_over = state is None or state in _FINAL_STATE_STEPS
             if state is not None and is_over:
-                _end(connection, sealer, delivery, digest, state, cause, now)
-            again = None if is_over else _again(relayed, now)
-            note_asked(connection, relayed.delivery_id, at=now, again=again)
+                _apply_peer_final_state(connection, sealer, delivery, digest, state, cause, now)
+            again = None if is_over else _compute_next_poll_time(relayed, now)
+            mark_delivery_polled(connection, relayed.delivery_id, at=now, again=again)
             ended += is_over
     if absent:
         why = AxisError("peer.not-delivered-there", address=", ".join(absent.values())).refusal
         refusal = PeerRefusal(code=why.code, title=why.text(), hint=why.hint(), absent=True)
-        forward_again(engine, absent, refusal, now=now)
+        schedule_reforwarding(engine, absent, refusal, now=now)
     return ended
 
 
-def _end(
+def _apply_peer_final_state(
     connection: sa.Connection,
-    sealer: Sealer,
+    sealer: EntrySealer,
     delivery: Delivery,
     digest: bytes,
     state: str,
@@ -308,37 +338,41 @@ def _end(
     now: datetime,
 ) -> None:
     """End a local delivery with the final state that the peer reported."""
-    step, reason = _ENDS[state]
+    step, reason = _FINAL_STATE_STEPS[state]
     why = f"{state} there: {cause or '–'}" if reason else None
-    if reason and cause in CAUSES:
+    if reason and cause in DELIVERY_CAUSES:
         reason = cause
-    body = digest if step is Step.CONFIRM else None
+    body = digest if step is DeliveryEvent.CONFIRM else None
     # If it has ended here meanwhile (given up or expired), both final states stay recorded.
-    with suppress(DeliveryOverError, TransitionRefusedError):
-        if step is Step.RECALL:
-            _recall(connection, delivery, sealer, now=now)
+    with suppress(DeliveryEndedError, TransitionRefusedError):
+        if step is DeliveryEvent.RECALL:
+            _recall_forwarded_delivery(connection, delivery, sealer, now=now)
         else:
-            take_step(
+            apply_delivery_step(
                 connection, delivery, step, sealer, now=now, digest=body, reason=reason, why=why
             )
 
 
-def _recall(
-    connection: sa.Connection, delivery: Delivery, sealer: Sealer, *, now: datetime
+def _recall_forwarded_delivery(
+    connection: sa.Connection, delivery: Delivery, sealer: EntrySealer, *, now: datetime
 ) -> None:
     """Recall a delivery that only the peer link has fetched, without involving an office.
 
     The state table leads from fetched to recalled through the parked state.
 
     Raises:
-        DeliveryOverError, TransitionRefusedError: it has already ended in another way.
+        DeliveryEndedError, TransitionRefusedError: it has already ended in another way.
     """
-    parked = take_step(connection, delivery, Step.PARK, sealer, now=now, reason="recalled")
+    parked = apply_delivery_step(
+        connection, delivery, DeliveryEvent.PARK, sealer, now=now, reason="recalled"
+    )
     parked = replace(parked, fetched_at=None)
-    take_step(connection, parked, Step.RECALL, sealer, now=now, reason="recalled")
-    stop_requests(connection, delivery.id)
+    apply_delivery_step(
+        connection, parked, DeliveryEvent.RECALL, sealer, now=now, reason="recalled"
+    )
+    mark_requests_stopped(connection, delivery.id)
 
 
-def _again(relayed: Relayed, now: datetime) -> datetime:
+def _compute_next_poll_time(relayed: ForwardedDelivery, now: datetime) -> datetime:
     """Return the time of the next status poll for a forwarded delivery."""
-    return now + min(2 * (now - relayed.accepted_at), ASK_MOST)
+    return now + min(2 * (now - relayed.accepted_at), MAX_POLL_INTERVAL)

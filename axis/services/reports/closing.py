@@ -12,29 +12,35 @@ from typing import TypeVar
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.workdays import VIETNAM, Workdays
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
 from axis.errors import AxisError
-from axis.services.reports.daily import DayReport
-from axis.services.reports.figures import Report, Rows, deadlines, make_report, mornings
-from axis.services.reports.periods import Period
-from axis.store import reports as figures
+from axis.services.reports.daily import DailyReport
+from axis.services.reports.figures import (
+    AggregatedReportRows,
+    PeriodReport,
+    build_period_report,
+    compute_sending_deadlines,
+    list_delivery_deadlines,
+)
+from axis.services.reports.periods import ReportingPeriod
+from axis.store import reports
 from axis.store.attachments import count_signature_statuses
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.reports import ClosedReport, add_closed, closed_report
-from axis.structs import ready
+from axis.store.reports import ClosedReport, insert_closed_report, select_closed_report
+from axis.structs import prepare_struct_type
 
-R = TypeVar("R", Report, DayReport)
+ReportT = TypeVar("ReportT", PeriodReport, DailyReport)
 
 
-def take(
+def get_period_report(
     engine: sa.Engine,
-    period: Period,
+    period: ReportingPeriod,
     *,
     now: datetime,
     express: timedelta,
-    days: Workdays,
-) -> Report:
+    days: WorkdayCalendar,
+) -> PeriodReport:
     """Return the report of a week or month, computing it if the period is not closed yet.
 
     Raises:
@@ -45,19 +51,19 @@ def take(
         raise AxisError(
             "report.period-in-future", period=period.key, begins=f"{period.first:%d/%m/%Y}"
         )
-    stored = closed(engine, period.key, Report)
-    return stored or count(engine, period, now=now, express=express, days=days)
+    stored = find_closed_report(engine, period.key, PeriodReport)
+    return stored or compute_period_report(engine, period, now=now, express=express, days=days)
 
 
-def count(
+def compute_period_report(
     engine: sa.Engine,
-    period: Period,
+    period: ReportingPeriod,
     *,
     now: datetime,
     express: timedelta,
-    days: Workdays,
+    days: WorkdayCalendar,
     newest_directory: bool = False,
-) -> Report:
+) -> PeriodReport:
     """Compute the report of a period as of its closing time, or as of now if that is earlier.
 
     Args:
@@ -71,69 +77,84 @@ def count(
     as_of = min(now, period.closes_at(days))
     begin, end = period.begin, period.end
     with transaction(engine) as connection:
-        version = None if newest_directory else figures.version_at(connection, as_of)
+        version = None if newest_directory else reports.find_directory_version_at(connection, as_of)
         directory = load_directory(connection, version=version)
     with transaction(engine) as connection:
-        rows = Rows(
-            written=figures.written(
-                connection, begin=begin, end=end, as_of=as_of, mornings=mornings(period, days)
+        rows = AggregatedReportRows(
+            written=reports.count_sent_documents(
+                connection,
+                begin=begin,
+                end=end,
+                as_of=as_of,
+                mornings=compute_sending_deadlines(period, days),
             ),
-            sent=figures.sent(connection, begin=begin, end=end, as_of=as_of),
-            carried=figures.carried(
+            sent=reports.count_sent_deliveries(connection, begin=begin, end=end, as_of=as_of),
+            carried=reports.count_delivery_outcomes(
                 connection,
                 begin=begin,
                 end=end,
                 as_of=as_of,
                 express=express,
-                due=deadlines(period, days),
+                due=list_delivery_deadlines(period, days),
             ),
-            asked=figures.deadlines(connection, first=period.first, last=period.last, as_of=as_of),
-            answers=figures.answers(connection, first=period.first, last=period.last, as_of=as_of),
+            asked=reports.select_delivery_deadlines(
+                connection, first=period.first, last=period.last, as_of=as_of
+            ),
+            answers=reports.find_first_answer_times(
+                connection, first=period.first, last=period.last, as_of=as_of
+            ),
             pdf_files=count_signature_statuses(connection, begin=begin, end=min(end, as_of)),
         )
-    return make_report(rows, period, directory, as_of=as_of, now=now, days=days)
+    return build_period_report(rows, period, directory, as_of=as_of, now=now, days=days)
 
 
-def close(
-    engine: sa.Engine, period: Period, *, now: datetime, express: timedelta, days: Workdays
-) -> Report:
+def close_period(
+    engine: sa.Engine,
+    period: ReportingPeriod,
+    *,
+    now: datetime,
+    express: timedelta,
+    days: WorkdayCalendar,
+) -> PeriodReport:
     """Close a week or month by computing and storing its report, and return the report.
 
     Raises:
         AxisError: ``report.period-open``: the period is not due for closing yet.
         DatabaseUnavailableError: the report may not have been stored; a retry stores the same data.
     """
-    _refuse_open(period, now, days)
-    return keep(engine, count(engine, period, now=now, express=express, days=days))
+    _require_period_closed(period, now, days)
+    return store_first_revision(
+        engine, compute_period_report(engine, period, now=now, express=express, days=days)
+    )
 
 
-def closed(engine: sa.Engine, period: str, kind: type[R]) -> R | None:
+def find_closed_report(engine: sa.Engine, period: str, kind: type[ReportT]) -> ReportT | None:
     """Return the latest revision of the closed report of a period, or None."""
     with transaction(engine) as connection:
-        stored = closed_report(connection, period)
-    return msgspec.json.decode(stored.content, type=ready(kind)) if stored else None
+        stored = select_closed_report(connection, period)
+    return msgspec.json.decode(stored.content, type=prepare_struct_type(kind)) if stored else None
 
 
-def keep(engine: sa.Engine, report: R) -> R:
+def store_first_revision(engine: sa.Engine, report: ReportT) -> ReportT:
     """Store the first revision of a closed report, or return it if another process already has."""
     report.revision = 1
     with transaction(engine) as connection:
-        is_first = add_closed(connection, _kept(report))
-    stored = report if is_first else closed(engine, report.period, type(report))
+        is_first = insert_closed_report(connection, _to_closed_report(report))
+    stored = report if is_first else find_closed_report(engine, report.period, type(report))
     assert stored is not None  # noqa: S101  closed reports are never deleted
     return stored
 
 
-def correct(
+def correct_closed_report(
     engine: sa.Engine,
-    period: Period,
+    period: ReportingPeriod,
     *,
     now: datetime,
     express: timedelta,
     who: str,
     why: str,
-    days: Workdays,
-) -> Report:
+    days: WorkdayCalendar,
+) -> PeriodReport:
     """Recompute a closed report as a new revision, using the current directory and calendar.
 
     Later deliveries and answers are not included, because the report was correct without them.
@@ -141,45 +162,60 @@ def correct(
     Raises:
         AxisError: ``report.period-open``: the period is not closed.
     """
-    _refuse_open(period, now, days)
-    report = count(engine, period, now=now, express=express, days=days, newest_directory=True)
+    _require_period_closed(period, now, days)
+    report = compute_period_report(
+        engine, period, now=now, express=express, days=days, newest_directory=True
+    )
     report.why = why
     with transaction(engine) as connection:
-        stored = closed_report(connection, period.key)
+        stored = select_closed_report(connection, period.key)
         if stored is None:
             raise AxisError(
-                "report.period-open", period=period.key, closes=_local(period.closes_at(days))
+                "report.period-open",
+                period=period.key,
+                closes=_format_local_time(period.closes_at(days)),
             )
         report.revision = stored.revision + 1
-        add_closed(connection, _kept(report, who=who))
+        insert_closed_report(connection, _to_closed_report(report, who=who))
     return report
 
 
-def recount(
-    engine: sa.Engine, period: Period, *, now: datetime, express: timedelta, days: Workdays
-) -> tuple[Report, Report]:
+def preview_correction(
+    engine: sa.Engine,
+    period: ReportingPeriod,
+    *,
+    now: datetime,
+    express: timedelta,
+    days: WorkdayCalendar,
+) -> tuple[PeriodReport, PeriodReport]:
     """Return the closed report of a period and a preview of its correction.
 
     Raises:
         AxisError: ``report.period-open``: the period is not closed.
     """
-    _refuse_open(period, now, days)
-    before = closed(engine, period.key, Report)
+    _require_period_closed(period, now, days)
+    before = find_closed_report(engine, period.key, PeriodReport)
     if before is None:
         raise AxisError(
-            "report.period-open", period=period.key, closes=_local(period.closes_at(days))
+            "report.period-open",
+            period=period.key,
+            closes=_format_local_time(period.closes_at(days)),
         )
-    after = count(engine, period, now=now, express=express, days=days, newest_directory=True)
+    after = compute_period_report(
+        engine, period, now=now, express=express, days=days, newest_directory=True
+    )
     return before, after
 
 
-def _refuse_open(period: Period, now: datetime, days: Workdays) -> None:
+def _require_period_closed(period: ReportingPeriod, now: datetime, days: WorkdayCalendar) -> None:
     closes = period.closes_at(days)
     if now < closes:
-        raise AxisError("report.period-open", period=period.key, closes=_local(closes))
+        raise AxisError("report.period-open", period=period.key, closes=_format_local_time(closes))
 
 
-def _kept(report: Report | DayReport, *, who: str | None = None) -> ClosedReport:
+def _to_closed_report(
+    report: PeriodReport | DailyReport, *, who: str | None = None
+) -> ClosedReport:
     return ClosedReport(
         period=report.period,
         revision=report.revision,
@@ -190,5 +226,5 @@ def _kept(report: Report | DayReport, *, who: str | None = None) -> ClosedReport
     )
 
 
-def _local(at: datetime) -> str:
-    return f"{at.astimezone(VIETNAM):%H:%M %d/%m/%Y}"
+def _format_local_time(at: datetime) -> str:
+    return f"{at.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"

@@ -12,25 +12,25 @@ from typing import Final
 
 import msgspec
 
-from axis.delivery.causes import CAUSES
-from axis.delivery.states import FINAL, State
-from axis.services.reports.locations import Place
-from axis.services.reports.periods import Kind, period_of
-from axis.store.assignments import Assignment
-from axis.store.messages import Refused
-from axis.store.reports import Line
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.services.reports.locations import OfficeSnapshot
+from axis.services.reports.periods import PeriodKind, get_period_containing
+from axis.store.assignments import OfficeAssignment
+from axis.store.messages import RefusedPackageCount
+from axis.store.reports import ReportDeliveryRow
 
 #: The cause for delivered messages that are late because they were not answered.
-UNANSWERED: Final = "not-answered"
+UNANSWERED_CAUSE: Final = "not-answered"
 #: Withdrawn deliveries, which no longer have a deadline.
-_WITHDRAWN: Final = frozenset({State.RECALLED, State.REDIRECTED})
-NUMBERS: Final = (
+_WITHDRAWN_STATES: Final = frozenset({DeliveryState.RECALLED, DeliveryState.REDIRECTED})
+DAILY_COUNT_FIELDS: Final = (
     *("sent", "refused", "arose", "delivered", "ended", "left", "backlog"),
     *("due", "in_time", "late", "awaited"),
 )
 
 
-class Day(msgspec.Struct, kw_only=True):
+class DailyTally(msgspec.Struct, kw_only=True):
     """The daily message counts of an office, a level or a province."""
 
     sent: int = 0  #: deliveries of the packages that the office sent
@@ -49,15 +49,15 @@ class Day(msgspec.Struct, kw_only=True):
     #: open, refused or late messages by the party that must act
     owners: dict[str, int] = msgspec.field(default_factory=dict)
 
-    def add(self, other: Day) -> None:
+    def add(self, other: DailyTally) -> None:
         """Add the counts of another daily tally to this tally."""
-        for name in NUMBERS:
+        for name in DAILY_COUNT_FIELDS:
             setattr(self, name, getattr(self, name) + getattr(other, name))
         for counts, more in ((self.why, other.why), (self.owners, other.owners)):
             for name, number in more.items():
                 counts[name] = counts.get(name, 0) + number
 
-    def because(self, cause: str, owner: str, number: int = 1) -> None:
+    def add_cause(self, cause: str, owner: str, number: int = 1) -> None:
         """Count open messages under their cause and the party that must act."""
         self.why[cause] = self.why.get(cause, 0) + number
         self.owners[owner] = self.owners.get(owner, 0) + number
@@ -65,18 +65,18 @@ class Day(msgspec.Struct, kw_only=True):
     @property
     def is_empty(self) -> bool:
         """Whether all counts of the day are zero."""
-        return not any(getattr(self, name) for name in NUMBERS)
+        return not any(getattr(self, name) for name in DAILY_COUNT_FIELDS)
 
 
-class DayLine(msgspec.Struct, kw_only=True):
+class DailyReportLine(msgspec.Struct, kw_only=True):
     """The daily counts of one office for one message type."""
 
-    place: Place
+    place: OfficeSnapshot
     type: str
-    tally: Day
+    tally: DailyTally
 
 
-class DayReport(msgspec.Struct, kw_only=True):
+class DailyReport(msgspec.Struct, kw_only=True):
     """The daily report on all offices, which does not change once it is closed."""
 
     period: str
@@ -84,7 +84,7 @@ class DayReport(msgspec.Struct, kw_only=True):
     made_at: datetime
     closed: bool
     directory_version: int
-    lines: list[DayLine]
+    lines: list[DailyReportLine]
     #: name of each type: Vietnamese, English
     types: dict[str, tuple[str, str]] = msgspec.field(default_factory=dict)
     revision: int = 0
@@ -92,16 +92,16 @@ class DayReport(msgspec.Struct, kw_only=True):
 
 
 #: Daily tallies by office id and message type.
-Days = dict[tuple[str, str], Day]
+DailyTallies = dict[tuple[str, str], DailyTally]
 
 
-def count(
-    lines: Iterable[Line],
+def count_daily_deliveries(
+    lines: Iterable[ReportDeliveryRow],
     *,
     day: date,
     day_close: Collection[str],
     as_of: datetime | None = None,
-) -> Days:
+) -> DailyTallies:
     """Return the message counts of a day by office and message type.
 
     Args:
@@ -111,62 +111,64 @@ def count(
         as_of: the time of the counts, or None for after 17:00. Before 17:00 no delivery of the day
             is late.
     """
-    period = period_of(Kind.DAILY, day)
-    days: Days = {}
+    period = get_period_containing(PeriodKind.DAILY, day)
+    days: DailyTallies = {}
     for line in lines:
-        tally = _day_of(days, line.office_id, line.type)
-        is_final = line.state in FINAL
+        tally = _get_or_create_tally(days, line.office_id, line.type)
+        is_final = line.state in FINAL_STATES
         if period.begin <= line.routed_at < period.end:
-            done = line.state is State.CONFIRMED
+            done = line.state is DeliveryState.CONFIRMED
             tally.arose += 1
             tally.delivered += done
             tally.ended += is_final and not done
             tally.left += not is_final
-            if line.type in day_close and line.state not in _WITHDRAWN:
+            if line.type in day_close and line.state not in _WITHDRAWN_STATES:
                 tally.due += 1
                 tally.in_time += done
                 if as_of is not None and as_of < period.end:
                     tally.awaited += not done
                 else:
                     tally.late += not done
-            if line.state is not State.REDIRECTED:
-                _day_of(days, line.sender_office, line.type).sent += 1
+            if line.state is not DeliveryState.REDIRECTED:
+                _get_or_create_tally(days, line.sender_office, line.type).sent += 1
         elif not is_final:
             tally.backlog += 1
         if not is_final:
-            known = CAUSES.get(line.cause or "")
+            known = DELIVERY_CAUSES.get(line.cause or "")
             owner = known.owner.value if known else "receiver"
-            tally.because(line.cause or f"waits-{line.state.value}", owner)
+            tally.add_cause(line.cause or f"waits-{line.state.value}", owner)
     return days
 
 
-def add_due(days: Days, type_name: str, asked: Iterable[Assignment]) -> None:
+def add_due_requests(days: DailyTallies, type_name: str, asked: Iterable[OfficeAssignment]) -> None:
     """Count the requests due on this day, and whether they were answered in time."""
     for request in asked:
-        if request.due_at is None or request.state in _WITHDRAWN:
+        if request.due_at is None or request.state in _WITHDRAWN_STATES:
             continue
-        day = _day_of(days, request.office_id, type_name)
+        day = _get_or_create_tally(days, request.office_id, type_name)
         day.due += 1
         if request.answered_at is not None and request.answered_at <= request.due_at:
             day.in_time += 1
             continue
         day.late += 1
         if (
-            request.answered_at is None and request.state is State.CONFIRMED
+            request.answered_at is None and request.state is DeliveryState.CONFIRMED
         ):  # otherwise it is already counted as open
-            day.because(UNANSWERED, "receiver")
+            day.add_cause(UNANSWERED_CAUSE, "receiver")
 
 
-def add_refused(days: Days, refused: Iterable[Refused], offices: Mapping[str, str]) -> None:
+def add_refused_packages(
+    days: DailyTallies, refused: Iterable[RefusedPackageCount], offices: Mapping[str, str]
+) -> None:
     """Add refused packages to the daily counts of their senders.
 
     ``offices`` maps the known office codes to office ids.
     """
     for refusal in refused:
-        day = _day_of(days, offices.get(refusal.sender, refusal.sender), refusal.type)
+        day = _get_or_create_tally(days, offices.get(refusal.sender, refusal.sender), refusal.type)
         day.refused += refusal.packages
-        day.because(refusal.code, "sender", refusal.packages)
+        day.add_cause(refusal.code, "sender", refusal.packages)
 
 
-def _day_of(days: Days, office_id: str, type_name: str) -> Day:
-    return days.setdefault((office_id, type_name), Day())
+def _get_or_create_tally(days: DailyTallies, office_id: str, type_name: str) -> DailyTally:
+    return days.setdefault((office_id, type_name), DailyTally())

@@ -9,19 +9,26 @@ import sqlalchemy as sa
 from axis.directory.snapshot import Directory
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
-from axis.services.reports.closing import closed, keep
-from axis.services.reports.daily import DayLine, DayReport, Days, add_due, add_refused, count
-from axis.services.reports.locations import place_of
-from axis.services.reports.periods import Period
-from axis.store.assignments import due_between
+from axis.services.reports.closing import find_closed_report, store_first_revision
+from axis.services.reports.daily import (
+    DailyReport,
+    DailyReportLine,
+    DailyTallies,
+    add_due_requests,
+    add_refused_packages,
+    count_daily_deliveries,
+)
+from axis.services.reports.locations import get_office_snapshot
+from axis.services.reports.periods import ReportingPeriod
+from axis.store.assignments import list_due_assignments
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.messages import refused_in
-from axis.store.reports import lines, version_at
-from axis.store.types import load_types
+from axis.store.messages import count_refused_packages
+from axis.store.reports import find_directory_version_at, list_report_deliveries
+from axis.store.types import load_type_registry
 
 
-def take_day(engine: sa.Engine, period: Period, *, now: datetime) -> DayReport:
+def get_daily_report(engine: sa.Engine, period: ReportingPeriod, *, now: datetime) -> DailyReport:
     """Return the report of a day, computing it if the day is not closed yet.
 
     A computed report is as of 17:00, or as of ``now`` if that is earlier.
@@ -33,23 +40,27 @@ def take_day(engine: sa.Engine, period: Period, *, now: datetime) -> DayReport:
         raise AxisError(
             "report.period-in-future", period=period.key, begins=f"{period.begin:%H:%M %d/%m/%Y}"
         )
-    return closed(engine, period.key, DayReport) or _count(engine, period, now)
+    return find_closed_report(engine, period.key, DailyReport) or _compute_daily_report(
+        engine, period, now
+    )
 
 
-def close_day(engine: sa.Engine, period: Period, *, now: datetime) -> DayReport:
+def close_daily_report(engine: sa.Engine, period: ReportingPeriod, *, now: datetime) -> DailyReport:
     """Close a day after 17:00 by storing its report, and return the report."""
-    return keep(engine, _count(engine, period, now))
+    return store_first_revision(engine, _compute_daily_report(engine, period, now))
 
 
-def _count(engine: sa.Engine, period: Period, now: datetime) -> DayReport:
+def _compute_daily_report(engine: sa.Engine, period: ReportingPeriod, now: datetime) -> DailyReport:
     as_of = min(now, period.end)
     with transaction(engine) as connection:
-        directory = load_directory(connection, version=version_at(connection, as_of))
-        types = load_types(connection)
+        directory = load_directory(connection, version=find_directory_version_at(connection, as_of))
+        types = load_type_registry(connection)
     with transaction(engine) as connection:
-        days = _days(connection, period, types, directory, as_of)
+        days = _load_daily_tallies(connection, period, types, directory, as_of)
     day_lines = [
-        DayLine(place=place_of(directory, office_id, at=as_of), type=name, tally=day)
+        DailyReportLine(
+            place=get_office_snapshot(directory, office_id, at=as_of), type=name, tally=day
+        )
         for (office_id, name), day in days.items()
         # Deliveries from earlier days that ended during this day produce empty lines.
         if not day.is_empty
@@ -58,7 +69,7 @@ def _count(engine: sa.Engine, period: Period, now: datetime) -> DayReport:
         key=lambda line: (line.place.code, line.place.name, line.place.office_id, line.type)
     )
     type_names = {line.type: types.ruling(line.type).name for line in day_lines}
-    return DayReport(
+    return DailyReport(
         period=period.key,
         as_of=as_of,
         made_at=now,
@@ -69,19 +80,19 @@ def _count(engine: sa.Engine, period: Period, now: datetime) -> DayReport:
     )
 
 
-def _days(
+def _load_daily_tallies(
     connection: sa.Connection,
-    period: Period,
+    period: ReportingPeriod,
     types: TypeRegistry,
     directory: Directory,
     as_of: datetime,
-) -> Days:
+) -> DailyTallies:
     document_types = types.roles.papers
     type_rules = [types.ruling(name) for name in document_types]
     until = min(period.end, as_of + timedelta(microseconds=1))
     # 1. New deliveries, and open ones from earlier days.
-    days = count(
-        lines(
+    days = count_daily_deliveries(
+        list_report_deliveries(
             connection,
             since=period.begin,
             until=until,
@@ -91,21 +102,27 @@ def _days(
         ),
         day=period.first,
         day_close=[
-            rules.type for rules in type_rules if rules.deadline and rules.deadline.by == "day-close"
+            rules.type
+            for rules in type_rules
+            if rules.deadline and rules.deadline.by == "day-close"
         ],
         as_of=as_of,
     )
     # 2. Requests whose deadline on this day has passed.
     for rules in type_rules:
         if rules.deadline is not None and rules.deadline.by == "due":
-            due = due_between(connection, rules, since=period.begin, until=as_of, as_of=as_of)
-            add_due(days, rules.type, due)
+            due = list_due_assignments(
+                connection, rules, since=period.begin, until=as_of, as_of=as_of
+            )
+            add_due_requests(days, rules.type, due)
     # 3. Refused packages, which their sender must send again.
-    refused = refused_in(connection, document_types, since=period.begin, until=until, as_of=as_of)
+    refused = count_refused_packages(
+        connection, document_types, since=period.begin, until=until, as_of=as_of
+    )
     offices = {}
     for code in {refusal.sender for refusal in refused}:
         office = directory.find(code, as_of)
         if office is not None:
             offices[code] = office.office_id
-    add_refused(days, refused, offices)
+    add_refused_packages(days, refused, offices)
     return days

@@ -14,20 +14,25 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.states import FINAL, State
-from axis.delivery.workdays import VIETNAM, Workdays, due_at, is_sent_late
-from axis.services.reports.figures import signed_on
+from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.delivery.workdays import (
+    VIETNAM_TIMEZONE,
+    WorkdayCalendar,
+    compute_delivery_deadline,
+    is_sent_late,
+)
+from axis.services.reports.figures import parse_signing_date
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.reports import Line, lines
-from axis.store.types import roles
+from axis.store.reports import ReportDeliveryRow, list_report_deliveries
+from axis.store.types import select_type_roles
 
-_DAY: Final = re.compile(r",(\d{4}/\d{2}/\d{2}),")
-COMPLETED: Final = "06"
+_SIGNING_DATE_PATTERN: Final = re.compile(r",(\d{4}/\d{2}/\d{2}),")
+COMPLETED_STATUS: Final = "06"
 
 
 @dataclass(slots=True)
-class Kept:
+class DeadlineCompliance:
     """The deadline compliance counts of one office in a period."""
 
     sent: int = 0  #: deliveries that the office sent
@@ -40,9 +45,15 @@ class Kept:
     done: int = 0  #: of these, reported as completed (06)
 
 
-def deadlines_by_office(
-    engine: sa.Engine, *, first: date, last: date, now: datetime, express: timedelta, days: Workdays
-) -> list[tuple[str, str | None, Kept]]:
+def list_deadline_compliance(
+    engine: sa.Engine,
+    *,
+    first: date,
+    last: date,
+    now: datetime,
+    express: timedelta,
+    days: WorkdayCalendar,
+) -> list[tuple[str, str | None, DeadlineCompliance]]:
     """Return the code, name and deadline counts of each office, most late documents first.
 
     Args:
@@ -56,43 +67,47 @@ def deadlines_by_office(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    since = datetime(first.year, first.month, first.day, tzinfo=VIETNAM)
-    until = datetime(last.year, last.month, last.day, tzinfo=VIETNAM) + timedelta(days=1)
+    since = datetime(first.year, first.month, first.day, tzinfo=VIETNAM_TIMEZONE)
+    until = datetime(last.year, last.month, last.day, tzinfo=VIETNAM_TIMEZONE) + timedelta(days=1)
     with transaction(engine) as connection:
         directory = load_directory(connection)
-        deliveries = lines(connection, since=since, until=until, kinds=roles(connection).letters)
-        counts = measure(deliveries, now=now, express=express, days=days)
-    offices: list[tuple[str, str | None, Kept]] = []
+        deliveries = list_report_deliveries(
+            connection, since=since, until=until, kinds=select_type_roles(connection).letters
+        )
+        counts = measure_deadline_compliance(deliveries, now=now, express=express, days=days)
+    offices: list[tuple[str, str | None, DeadlineCompliance]] = []
     for office_id, compliance in counts.items():
-        office = directory.office(office_id, now)
-        offices.append((office.code, office.name, compliance) if office else (office_id, None, compliance))
+        office = directory.get_office(office_id, now)
+        offices.append(
+            (office.code, office.name, compliance) if office else (office_id, None, compliance)
+        )
     return sorted(offices, key=lambda row: (-row[2].open_late - row[2].sent_late, row[0]))
 
 
-def measure(
-    lines: Iterable[Line], *, now: datetime, express: timedelta, days: Workdays
-) -> dict[str, Kept]:
+def measure_deadline_compliance(
+    lines: Iterable[ReportDeliveryRow], *, now: datetime, express: timedelta, days: WorkdayCalendar
+) -> dict[str, DeadlineCompliance]:
     """Return the deadline compliance counts of each office, by office id."""
-    offices: dict[str, Kept] = {}
-    today = now.astimezone(VIETNAM).date()
+    offices: dict[str, DeadlineCompliance] = {}
+    today = now.astimezone(VIETNAM_TIMEZONE).date()
     for line in lines:
-        sender = offices.setdefault(line.sender_office, Kept())
+        sender = offices.setdefault(line.sender_office, DeadlineCompliance())
         sender.sent += 1
-        written = _DAY.search(line.document_id or "")
-        signed = signed_on(written[1]) if written else None
+        written = _SIGNING_DATE_PATTERN.search(line.document_id or "")
+        signed = parse_signing_date(written[1]) if written else None
         if signed is not None and is_sent_late(signed, line.received_at, days=days):
             sender.sent_late += 1
-        receiver = offices.setdefault(line.office_id, Kept())
+        receiver = offices.setdefault(line.office_id, DeadlineCompliance())
         receiver.came += 1
-        due = due_at(line.lane, line.routed_at, express=express, days=days)
-        if line.state is State.CONFIRMED and line.confirmed_at is not None:
+        due = compute_delivery_deadline(line.lane, line.routed_at, express=express, days=days)
+        if line.state is DeliveryState.CONFIRMED and line.confirmed_at is not None:
             if line.confirmed_at <= due:
                 receiver.in_time += 1
             else:
                 receiver.late += 1
-        elif line.state not in FINAL and now > due:
+        elif line.state not in FINAL_STATES and now > due:
             receiver.open_late += 1
         if line.due_on is not None and line.due_on < today:
             receiver.due += 1
-            receiver.done += line.status_code == COMPLETED
+            receiver.done += line.status_code == COMPLETED_STATUS
     return offices

@@ -5,7 +5,7 @@ from __future__ import annotations
 from axis.errors import AxisError
 
 
-class ScheduleWrongError(AxisError):
+class InvalidScheduleError(AxisError):
     """An entry of the report schedule in the settings is invalid."""
 
     code = "report.schedule-wrong"

@@ -13,44 +13,44 @@ from typing import Final
 
 import msgspec
 
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.delivery.workdays import VIETNAM, Workdays
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
 from axis.directory.snapshot import Directory
-from axis.services.reports.locations import Place, lineage, place_of
-from axis.services.reports.periods import Period
-from axis.services.reports.tally import Tally
-from axis.store.reports import Carried, DeadlineRow, Written
-from axis.trust.attachments import PENDING
-from axis.trust.values import Weakness
+from axis.services.reports.locations import OfficeSnapshot, find_lineage_ids, get_office_snapshot
+from axis.services.reports.periods import ReportingPeriod
+from axis.services.reports.tally import PeriodTally
+from axis.store.reports import DeadlineRow, DeliveryOutcomeCount, SentDocumentCount
+from axis.trust.attachments import PENDING_STATUS
+from axis.trust.values import SignatureWeakness
 
-_DAY: Final = re.compile(r"(\d{4})/(\d{2})/(\d{2})")
-_ONE: Final = timedelta(days=1)
+_SIGNING_DATE_PATTERN: Final = re.compile(r"(\d{4})/(\d{2})/(\d{2})")
+_ONE_DAY: Final = timedelta(days=1)
 #: Exceeds the longest run of days off, and the longest time that a package waits for its verdict.
-_LONGEST_REST: Final = timedelta(days=45)
+_SIGNING_LOOKBACK: Final = timedelta(days=45)
 #: Final states of deliveries, and the columns that count them.
-_ENDED: Final = {
-    State.RECALLED.value: "recalled",
-    State.REFUSED.value: "refused",
-    State.EXPIRED.value: "lapsed",
-    State.UNDELIVERABLE.value: "lapsed",
-    State.REDIRECTED.value: "redirected",
+_FINAL_STATE_COLUMNS: Final = {
+    DeliveryState.RECALLED.value: "recalled",
+    DeliveryState.REFUSED.value: "refused",
+    DeliveryState.EXPIRED.value: "lapsed",
+    DeliveryState.UNDELIVERABLE.value: "lapsed",
+    DeliveryState.REDIRECTED.value: "redirected",
 }
-_SIGNED: Final = {
+_SIGNATURE_COLUMNS: Final = {
     None: "strong",
-    Weakness.SHA1.value: "weak",
-    Weakness.UNSIGNED.value: "unsigned",
+    SignatureWeakness.SHA1.value: "weak",
+    SignatureWeakness.UNSIGNED.value: "unsigned",
 }
 
 
-class Line(msgspec.Struct, kw_only=True):
+class PeriodReportLine(msgspec.Struct, kw_only=True):
     """The statistics of one office in a weekly or monthly report."""
 
-    place: Place
-    tally: Tally
+    place: OfficeSnapshot
+    tally: PeriodTally
 
 
-class Report(msgspec.Struct, kw_only=True):
+class PeriodReport(msgspec.Struct, kw_only=True):
     """A weekly or monthly report on all offices, which does not change once it is closed."""
 
     period: str
@@ -58,26 +58,26 @@ class Report(msgspec.Struct, kw_only=True):
     made_at: datetime
     closed: bool  #: False: the period or its deadlines are not over yet
     directory_version: int
-    lines: list[Line]  #: offices with activity, ordered by code
+    lines: list[PeriodReportLine]  #: offices with activity, ordered by code
     revision: int = 0  #: 0: not closed; 1: first closing; from 2 on: corrections
     why: str | None = None  #: reason for the correction
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Rows:
+class AggregatedReportRows:
     """The aggregated rows of a period from the database."""
 
-    written: Iterable[Written]
+    written: Iterable[SentDocumentCount]
     sent: Mapping[str, int]
-    carried: Iterable[Carried]
+    carried: Iterable[DeliveryOutcomeCount]
     asked: Iterable[DeadlineRow]
     answers: Mapping[tuple[str, str], datetime]
     pdf_files: Iterable[tuple[str, str, int]] = ()  #: sending office, signature status, number
 
 
-def signed_on(text: str) -> date | None:
+def parse_signing_date(text: str) -> date | None:
     """Return the signing date from the second part of a DocumentId, or None."""
-    match = _DAY.fullmatch(text)
+    match = _SIGNING_DATE_PATTERN.fullmatch(text)
     if match is None:
         return None
     try:
@@ -86,32 +86,40 @@ def signed_on(text: str) -> date | None:
         return None
 
 
-def deadlines(period: Period, days: Workdays) -> list[tuple[datetime, datetime]]:
+def list_delivery_deadlines(
+    period: ReportingPeriod, days: WorkdayCalendar
+) -> list[tuple[datetime, datetime]]:
     """Return, for each day of a period, the end of the day and its delivery deadline."""
     limits, day = [], period.first
     while day <= period.last:
-        begin = datetime(day.year, day.month, day.day, tzinfo=VIETNAM)
-        limits.append((begin + _ONE, days.next_morning(day)))
-        day += _ONE
+        begin = datetime(day.year, day.month, day.day, tzinfo=VIETNAM_TIMEZONE)
+        limits.append((begin + _ONE_DAY, days.get_next_noon_deadline(day)))
+        day += _ONE_DAY
     return limits
 
 
-def mornings(period: Period, days: Workdays) -> dict[str, datetime]:
+def compute_sending_deadlines(
+    period: ReportingPeriod, days: WorkdayCalendar
+) -> dict[str, datetime]:
     """Return the sending deadline for each signing date that can be on time in a period.
 
     The keys are dates in the format of DocumentId. Documents with an earlier date are late, and
     documents with a later date are not.
     """
-    limits, day = {}, period.first - _LONGEST_REST
+    limits, day = {}, period.first - _SIGNING_LOOKBACK
     while day <= period.last:
-        limits[f"{day:%Y/%m/%d}"] = days.next_morning(day)
-        day += _ONE
+        limits[f"{day:%Y/%m/%d}"] = days.get_next_noon_deadline(day)
+        day += _ONE_DAY
     return limits
 
 
-def tally_up(
-    rows: Rows, period: Period, *, as_of: datetime, lineage_of: Callable[[str], set[str]]
-) -> dict[str, Tally]:
+def compute_office_tallies(
+    rows: AggregatedReportRows,
+    period: ReportingPeriod,
+    *,
+    as_of: datetime,
+    lineage_of: Callable[[str], set[str]],
+) -> dict[str, PeriodTally]:
     """Return the report counts of each office, by office id.
 
     Args:
@@ -120,20 +128,20 @@ def tally_up(
         as_of: the time at which the counts are valid.
         lineage_of: returns the ids of an office and its successors.
     """
-    offices: dict[str, Tally] = {}
+    offices: dict[str, PeriodTally] = {}
 
-    def of(office_id: str) -> Tally:
-        return offices.setdefault(office_id, Tally())
+    def of(office_id: str) -> PeriodTally:
+        return offices.setdefault(office_id, PeriodTally())
 
     for written in rows.written:
-        _count_written(of(written.office_id), written, period)
+        _count_sent_documents(of(written.office_id), written, period)
     for office_id, count in rows.sent.items():
         of(office_id).sends += count
     for office_id, status, count in rows.pdf_files:
-        column = "pdf_indeterminate" if status == PENDING else f"pdf_{status}"
+        column = "pdf_indeterminate" if status == PENDING_STATUS else f"pdf_{status}"
         setattr(of(office_id), column, getattr(of(office_id), column) + count)
     for group in rows.carried:
-        _count_carried(of(group.office_id), group)
+        _count_received_deliveries(of(group.office_id), group)
     for question in rows.asked:
         at = min(
             (
@@ -149,35 +157,37 @@ def tally_up(
             ),
             default=None,
         )
-        _count_asked(of(question.office_id), question, at, as_of)
+        _count_due_date_outcome(of(question.office_id), question, at, as_of)
     return offices
 
 
-def make_report(
-    rows: Rows,
-    period: Period,
+def build_period_report(
+    rows: AggregatedReportRows,
+    period: ReportingPeriod,
     directory: Directory,
     *,
     as_of: datetime,
     now: datetime,
-    days: Workdays,
-) -> Report:
+    days: WorkdayCalendar,
+) -> PeriodReport:
     """Return the report of a period from its aggregated rows."""
     lineages: dict[str, set[str]] = {}
 
     def lineage_of(office_id: str) -> set[str]:
         if office_id not in lineages:
-            lineages[office_id] = lineage(directory, office_id)
+            lineages[office_id] = find_lineage_ids(directory, office_id)
         return lineages[office_id]
 
-    tallies = tally_up(rows, period, as_of=as_of, lineage_of=lineage_of)
+    tallies = compute_office_tallies(rows, period, as_of=as_of, lineage_of=lineage_of)
     last_moment = min(period.end, as_of) - timedelta(microseconds=1)
     lines = [
-        Line(place=place_of(directory, office_id, at=last_moment), tally=tally)
+        PeriodReportLine(
+            place=get_office_snapshot(directory, office_id, at=last_moment), tally=tally
+        )
         for office_id, tally in tallies.items()
     ]
     lines.sort(key=lambda line: (line.place.code, line.place.name, line.place.office_id))
-    return Report(
+    return PeriodReport(
         period=period.key,
         as_of=as_of,
         made_at=now,
@@ -187,14 +197,16 @@ def make_report(
     )
 
 
-def _count_written(tally: Tally, written: Written, period: Period) -> None:
+def _count_sent_documents(
+    tally: PeriodTally, written: SentDocumentCount, period: ReportingPeriod
+) -> None:
     tally.documents += written.documents
     tally.changes += written.documents * written.changes
-    kind = _SIGNED.get(written.weak, "weak")
+    kind = _SIGNATURE_COLUMNS.get(written.weak, "weak")
     setattr(tally, kind, getattr(tally, kind) + written.documents)
     late = written.late
     if late is None:
-        signed = signed_on(written.signed)
+        signed = parse_signing_date(written.signed)
         if signed is None:
             tally.undated += written.documents
             return
@@ -205,28 +217,30 @@ def _count_written(tally: Tally, written: Written, period: Period) -> None:
         tally.sent_in_time += written.documents
 
 
-def _count_carried(tally: Tally, group: Carried) -> None:
-    column = _ENDED.get(group.outcome, group.outcome)
+def _count_received_deliveries(tally: PeriodTally, group: DeliveryOutcomeCount) -> None:
+    column = _FINAL_STATE_COLUMNS.get(group.outcome, group.outcome)
     setattr(tally, column, getattr(tally, column) + group.deliveries)
     if column == "redirected":
         return
     tally.came += group.deliveries
-    tally.express += group.deliveries * (group.lane == Lane.EXPRESS.value)
+    tally.express += group.deliveries * (group.lane == PriorityLane.EXPRESS.value)
     if group.bucket is not None:
         lane = tally.times.setdefault(group.lane, {})
         lane[group.bucket] = lane.get(group.bucket, 0) + group.deliveries
 
 
-def _count_asked(tally: Tally, question: DeadlineRow, at: datetime | None, as_of: datetime) -> None:
+def _count_due_date_outcome(
+    tally: PeriodTally, question: DeadlineRow, at: datetime | None, as_of: datetime
+) -> None:
     tally.asked += 1
     if at is not None:
-        if at.astimezone(VIETNAM).date() <= question.due_on:
+        if at.astimezone(VIETNAM_TIMEZONE).date() <= question.due_on:
             tally.answered_in_time += 1
         else:
             tally.answered_late += 1
     elif question.declined:
         tally.declined += 1
-    elif question.due_on >= as_of.astimezone(VIETNAM).date():
+    elif question.due_on >= as_of.astimezone(VIETNAM_TIMEZONE).date():
         tally.awaited += 1
     else:
         tally.unanswered += 1

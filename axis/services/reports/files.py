@@ -9,10 +9,10 @@ from typing import Final
 
 from axis.errors import AxisError
 
-_MODE: Final = 0o640
+_FILE_MODE: Final = 0o640
 
 
-def put_file(path: Path, content: bytes) -> None:
+def write_report_file(path: Path, content: bytes) -> None:
     """Write a temporary file and rename it, so that readers never see an incomplete file.
 
     Raises:
@@ -26,7 +26,7 @@ def put_file(path: Path, content: bytes) -> None:
                 file.write(content)
                 file.flush()
                 os.fsync(file.fileno())
-                os.fchmod(file.fileno(), _MODE)
+                os.fchmod(file.fileno(), _FILE_MODE)
                 Path(file.name).replace(path)
             except BaseException:
                 Path(file.name).unlink(missing_ok=True)

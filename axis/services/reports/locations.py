@@ -12,18 +12,26 @@ from typing import Final, TypeVar
 
 import msgspec
 
-from axis.delivery.workdays import VIETNAM
-from axis.directory.records import Record, code_at, in_force, name_at
+from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis.directory.records import OfficeRecord, find_valid_fact, get_code_at, get_name_at
 from axis.directory.snapshot import Directory
-from axis.directory.values import FOREVER, Level, ParentFact, StandingFact, State, micros, moment
+from axis.directory.values import (
+    MAX_TIMESTAMP,
+    OfficeLevel,
+    OfficeState,
+    ParentFact,
+    StandingFact,
+    from_micros,
+    to_micros,
+)
 
 #: Maximum number of ancestors. It ends the search if the data unexpectedly contains a cycle.
-_HIGHEST: Final = 12
+_MAX_ANCESTORS: Final = 12
 
-S = TypeVar("S", StandingFact, ParentFact)
+FactT = TypeVar("FactT", StandingFact, ParentFact)
 
 
-class Place(msgspec.Struct, frozen=True, kw_only=True):
+class OfficeSnapshot(msgspec.Struct, frozen=True, kw_only=True):
     """The code, name, level and province that an office had in a reporting period."""
 
     office_id: str
@@ -38,47 +46,47 @@ class Place(msgspec.Struct, frozen=True, kw_only=True):
     successors: tuple[str, ...] = msgspec.field(default=(), name="heirs")  #: office codes
 
 
-def place_of(directory: Directory, office_id: str, *, at: datetime) -> Place:
+def get_office_snapshot(directory: Directory, office_id: str, *, at: datetime) -> OfficeSnapshot:
     """Return the details of an office at a given time, or its last known details before then.
 
     For an unknown office, only the id is set.
     """
-    t = micros(at)
-    record = directory.record(office_id)
+    t = to_micros(at)
+    record = directory.get_record(office_id)
     if record is None:
-        return Place(office_id=office_id, code="", name=office_id, level="")
-    status = _last(record.standings, t)
-    end = status.end if status and status.end <= t else FOREVER
+        return OfficeSnapshot(office_id=office_id, code="", name=office_id, level="")
+    status = _find_latest_fact(record.standings, t)
+    end = status.end if status and status.end <= t else MAX_TIMESTAMP
     then = min(t, end - 1)
-    above = tuple(_above(directory, record, t))
+    above = tuple(_iter_ancestor_ids(directory, record, t))
     line = (
         record,
-        *(parent for parent_id in above if (parent := directory.record(parent_id)) is not None),
+        *(parent for parent_id in above if (parent := directory.get_record(parent_id)) is not None),
     )
     # Use the highest ancestor, because a province's departments are on the provincial level too.
-    provinces = [ancestor for ancestor in line if _level(ancestor, t) == Level.PROVINCIAL]
+    provinces = [ancestor for ancestor in line if _get_level(ancestor, t) == OfficeLevel.PROVINCIAL]
     province = provinces[-1] if provinces else None
     successor_ids = {
         fact.successor_id
         for fact in record.successions
         if fact.effective <= t and fact.successor_id not in (None, office_id)
     }
-    ended = moment(end)
-    return Place(
+    ended = from_micros(end)
+    return OfficeSnapshot(
         office_id=office_id,
-        code=code_at(record, then),
-        name=name_at(record, then),
-        level=_level(record, t),
+        code=get_code_at(record, then),
+        name=get_name_at(record, then),
+        level=_get_level(record, t),
         province_id=province.office_id if province else "",
-        province=code_at(province, _while_it_stood(province, t)) if province else "",
-        province_name=name_at(province, _while_it_stood(province, t)) if province else "",
+        province=get_code_at(province, _clamp_to_lifetime(province, t)) if province else "",
+        province_name=get_name_at(province, _clamp_to_lifetime(province, t)) if province else "",
         above=above,
-        ended_on=ended.astimezone(VIETNAM).date() if ended is not None else None,
+        ended_on=ended.astimezone(VIETNAM_TIMEZONE).date() if ended is not None else None,
         successors=tuple(
             sorted(
-                code_at(successor, t)
+                get_code_at(successor, t)
                 for successor_id in successor_ids
-                if (successor := directory.record(successor_id or "")) is not None
+                if (successor := directory.get_record(successor_id or "")) is not None
             )
         )
         if ended is not None
@@ -86,7 +94,7 @@ def place_of(directory: Directory, office_id: str, *, at: datetime) -> Place:
     )
 
 
-def lineage(directory: Directory, office_id: str) -> set[str]:
+def find_lineage_ids(directory: Directory, office_id: str) -> set[str]:
     """Return the ids of an office and all its successors, at any time."""
     offices, new = set[str](), {office_id}
     while new:
@@ -94,44 +102,44 @@ def lineage(directory: Directory, office_id: str) -> set[str]:
         new = {
             fact.successor_id
             for known_id in new
-            if (record := directory.record(known_id)) is not None
+            if (record := directory.get_record(known_id)) is not None
             for fact in record.successions
             if fact.successor_id is not None
         } - offices
     return offices
 
 
-def _above(directory: Directory, record: Record, t: int) -> Iterable[str]:
-    for _ in range(_HIGHEST):
-        parent = _last(record.parents, t)
-        parent_record = directory.record(parent.parent_id) if parent else None
+def _iter_ancestor_ids(directory: Directory, record: OfficeRecord, t: int) -> Iterable[str]:
+    for _ in range(_MAX_ANCESTORS):
+        parent = _find_latest_fact(record.parents, t)
+        parent_record = directory.get_record(parent.parent_id) if parent else None
         if parent_record is None:
             return
         yield parent_record.office_id
         record = parent_record
 
 
-def _level(record: Record, t: int) -> str:
-    status = _last(record.standings, t)
+def _get_level(record: OfficeRecord, t: int) -> str:
+    status = _find_latest_fact(record.standings, t)
     return str(status.level) if status else ""
 
 
-def _while_it_stood(record: Record, t: int) -> int:
-    status = _last(record.standings, t)
+def _clamp_to_lifetime(record: OfficeRecord, t: int) -> int:
+    status = _find_latest_fact(record.standings, t)
     return min(t, status.end - 1) if status else t
 
 
-def _last(facts: Iterable[S], t: int) -> S | None:
+def _find_latest_fact(facts: Iterable[FactT], t: int) -> FactT | None:
     """Return the directory fact in force at a time, or else the last earlier fact.
 
     Status facts with the state "closed" are ignored.
     """
-    live: list[S] = [
+    live: list[FactT] = [
         fact
         for fact in facts
-        if not (isinstance(fact, StandingFact) and fact.state == State.CLOSED)
+        if not (isinstance(fact, StandingFact) and fact.state == OfficeState.CLOSED)
     ]
-    fact = in_force(live, t)
+    fact = find_valid_fact(live, t)
     if fact is None:
         past = [fact for fact in live if fact.end <= t]
         fact = past[-1] if past else (live[0] if live else None)

@@ -7,13 +7,13 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from axis.delivery.causes import CAUSES
-from axis.errors import Fault, Lang, Refusal
-from axis.store.assignments import Assignment
-from axis.store.messages import Open
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.errors import FaultCategory, Lang, Refusal
+from axis.store.assignments import OfficeAssignment
+from axis.store.messages import UndeliveredMessage
 
 
-class Standing(StrEnum):
+class AnswerStatus(StrEnum):
     """The status of an office that must answer a request."""
 
     IN_TIME = "in-time"
@@ -23,23 +23,28 @@ class Standing(StrEnum):
 
 
 #: Causes for messages in progress that are neither held nor parked.
-_WAITS: Final = {
+_WAITING_CAUSE_TEXTS: Final = {
     "routed": ("its system has not taken it", "hệ thống nơi nhận chưa lấy về"),
     "fetched": ("its system has not confirmed it", "hệ thống nơi nhận chưa xác nhận"),
 }
 
 
-def row_of_open(message: Open, *, lang: Lang, name_of: Callable[[str], str]) -> dict[str, object]:
+def build_open_message_row(
+    message: UndeliveredMessage, *, lang: Lang, name_of: Callable[[str], str]
+) -> dict[str, object]:
     """Return the table row of an open message, with its cause and the party that must act."""
     which = 1 if lang == "vi" else 0
-    cause = CAUSES.get(message.cause or "")
+    cause = DELIVERY_CAUSES.get(message.cause or "")
     if message.state == "refused":
-        refusal = Refusal(code=message.cause or "", fault=Fault.INPUT, facts=message.facts)
+        refusal = Refusal(code=message.cause or "", fault=FaultCategory.INPUT, facts=message.facts)
         why, owner = refusal.text(lang), "sender"
     elif cause is not None:
         why, owner = (cause.vi if which else cause.en), cause.owner.value
     else:
-        why, owner = _WAITS.get(message.state, (message.state,) * 2)[which], "receiver"
+        why, owner = (
+            _WAITING_CAUSE_TEXTS.get(message.state, (message.state,) * 2)[which],
+            "receiver",
+        )
     return {
         "type": message.type,
         "number": message.number,
@@ -56,32 +61,34 @@ def row_of_open(message: Open, *, lang: Lang, name_of: Callable[[str], str]) -> 
     }
 
 
-def standing(request: Assignment, *, now: datetime) -> Standing:
+def get_answer_status(request: OfficeAssignment, *, now: datetime) -> AnswerStatus:
     """Return the status of an office that must answer a request."""
     if request.answered_at is not None:
         late = request.due_at is not None and request.answered_at > request.due_at
-        return Standing.LATE if late else Standing.IN_TIME
+        return AnswerStatus.LATE if late else AnswerStatus.IN_TIME
     return (
-        Standing.MISSING if request.due_at is not None and now > request.due_at else Standing.WAITS
+        AnswerStatus.MISSING
+        if request.due_at is not None and now > request.due_at
+        else AnswerStatus.WAITS
     )
 
 
-def league(
-    asked: Iterable[Assignment], *, now: datetime
-) -> list[tuple[int | None, Assignment, Standing]]:
+def rank_offices_by_answer(
+    asked: Iterable[OfficeAssignment], *, now: datetime
+) -> list[tuple[int | None, OfficeAssignment, AnswerStatus]]:
     """Rank the offices that received a request, earliest answer first.
 
     Each item is a tuple of rank (or None), request and status. Offices without an answer come last,
     ordered by code, with overdue offices before the others.
     """
-    statuses = [(request, standing(request, now=now)) for request in asked]
+    statuses = [(request, get_answer_status(request, now=now)) for request in asked]
     answered = sorted(
         [pair for pair in statuses if pair[0].answered_at is not None],
-        key=lambda pair: (pair[1] is Standing.LATE, pair[0].answered_at, pair[0].address),
+        key=lambda pair: (pair[1] is AnswerStatus.LATE, pair[0].answered_at, pair[0].address),
     )
     unanswered = sorted(
         [pair for pair in statuses if pair[0].answered_at is None],
-        key=lambda pair: (pair[1] is Standing.WAITS, pair[0].address),
+        key=lambda pair: (pair[1] is AnswerStatus.WAITS, pair[0].address),
     )
     return [
         *((rank, *pair) for rank, pair in enumerate(answered, 1)),

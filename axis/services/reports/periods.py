@@ -11,19 +11,19 @@ from datetime import date, datetime, time, timedelta
 from enum import StrEnum
 from typing import Final
 
-from axis.delivery.workdays import VIETNAM, Workdays
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
 from axis.errors import AxisError
 
-CLOSE: Final = time(17)  #: the time at which daily reports are closed
-_DAY: Final = re.compile(r"\d{4}-\d{2}-\d{2}")
-_WEEK: Final = re.compile(r"\d{4}-W\d{2}")
-_MONTH: Final = re.compile(r"\d{4}-\d{2}")
-_ONE: Final = timedelta(days=1)
+DAILY_CLOSING_TIME: Final = time(17)  #: the time at which daily reports are closed
+_DAY_PATTERN: Final = re.compile(r"\d{4}-\d{2}-\d{2}")
+_WEEK_PATTERN: Final = re.compile(r"\d{4}-W\d{2}")
+_MONTH_PATTERN: Final = re.compile(r"\d{4}-\d{2}")
+_ONE_DAY: Final = timedelta(days=1)
 #: Allowed years: nothing was sent earlier, and date arithmetic cannot overflow.
-_YEARS: Final = range(1990, 9990)
+_VALID_YEARS: Final = range(1990, 9990)
 
 
-class Kind(StrEnum):
+class PeriodKind(StrEnum):
     """The length of a reporting period: a day, a week or a month."""
 
     DAILY = "daily"
@@ -32,24 +32,28 @@ class Kind(StrEnum):
 
 
 #: The notation of each kind of period.
-WRITTEN: Final = {Kind.DAILY: "YYYY-MM-DD", Kind.WEEKLY: "YYYY-Www", Kind.MONTHLY: "YYYY-MM"}
+PERIOD_FORMATS: Final = {
+    PeriodKind.DAILY: "YYYY-MM-DD",
+    PeriodKind.WEEKLY: "YYYY-Www",
+    PeriodKind.MONTHLY: "YYYY-MM",
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Period:
+class ReportingPeriod:
     """A reporting period of consecutive days."""
 
-    kind: Kind
+    kind: PeriodKind
     first: date
     last: date  #: included
 
     @property
     def key(self) -> str:
         """The period identifier, such as ``2026-11-20``, ``2026-W46`` or ``2026-10``."""
-        if self.kind is Kind.WEEKLY:
+        if self.kind is PeriodKind.WEEKLY:
             year, week, _ = self.first.isocalendar()
             return f"{year}-W{week:02}"
-        return f"{self.first:%Y-%m}" if self.kind is Kind.MONTHLY else f"{self.first}"
+        return f"{self.first:%Y-%m}" if self.kind is PeriodKind.MONTHLY else f"{self.first}"
 
     @property
     def begin(self) -> datetime:
@@ -57,45 +61,47 @@ class Period:
 
         Every message thus belongs to exactly one day. Messages after 17:00 belong to the next day.
         """
-        if self.kind is Kind.DAILY:
-            return datetime.combine(self.first - _ONE, CLOSE, VIETNAM)
-        return datetime.combine(self.first, time(), VIETNAM)
+        if self.kind is PeriodKind.DAILY:
+            return datetime.combine(self.first - _ONE_DAY, DAILY_CLOSING_TIME, VIETNAM_TIMEZONE)
+        return datetime.combine(self.first, time(), VIETNAM_TIMEZONE)
 
     @property
     def end(self) -> datetime:
         """The start time of the next period, which is 17:00 for a daily report."""
-        if self.kind is Kind.DAILY:
-            return datetime.combine(self.last, CLOSE, VIETNAM)
-        return datetime.combine(self.last + _ONE, time(), VIETNAM)
+        if self.kind is PeriodKind.DAILY:
+            return datetime.combine(self.last, DAILY_CLOSING_TIME, VIETNAM_TIMEZONE)
+        return datetime.combine(self.last + _ONE_DAY, time(), VIETNAM_TIMEZONE)
 
-    def closes_at(self, days: Workdays) -> datetime:
+    def closes_at(self, days: WorkdayCalendar) -> datetime:
         """Return the closing time of the period: 17:00 for a day, else noon of the next workday.
 
         By then, every normal delivery of the week or month has been confirmed in time, or is late.
         """
-        return self.end if self.kind is Kind.DAILY else days.next_morning(self.last)
+        return self.end if self.kind is PeriodKind.DAILY else days.get_next_noon_deadline(self.last)
 
-    def next(self) -> Period:
+    def next(self) -> ReportingPeriod:
         """Return the following reporting period."""
-        return period_of(self.kind, self.last + _ONE)
+        return get_period_containing(self.kind, self.last + _ONE_DAY)
 
-    def before(self) -> Period:
+    def previous(self) -> ReportingPeriod:
         """Return the preceding reporting period."""
-        return period_of(self.kind, self.first - _ONE)
+        return get_period_containing(self.kind, self.first - _ONE_DAY)
 
 
-def period_of(kind: Kind, day: date) -> Period:
+def get_period_containing(kind: PeriodKind, day: date) -> ReportingPeriod:
     """Return the reporting period of the given kind that contains a day."""
-    if kind is Kind.DAILY:
-        return Period(kind=kind, first=day, last=day)
-    if kind is Kind.WEEKLY:
+    if kind is PeriodKind.DAILY:
+        return ReportingPeriod(kind=kind, first=day, last=day)
+    if kind is PeriodKind.WEEKLY:
         monday = day - timedelta(days=day.weekday())
-        return Period(kind=kind, first=monday, last=monday + timedelta(days=6))
+        return ReportingPeriod(kind=kind, first=monday, last=monday + timedelta(days=6))
     first = day.replace(day=1)
-    return Period(kind=kind, first=first, last=(first + timedelta(days=31)).replace(day=1) - _ONE)
+    return ReportingPeriod(
+        kind=kind, first=first, last=(first + timedelta(days=31)).replace(day=1) - _ONE_DAY
+    )
 
 
-def parse_period(kind: Kind, text: str) -> Period:
+def parse_period(kind: PeriodKind, text: str) -> ReportingPeriod:
     """Parse a reporting period such as ``2026-11-20``, ``2026-W46`` or ``2026-10``.
 
     Raises:
@@ -103,28 +109,32 @@ def parse_period(kind: Kind, text: str) -> Period:
             period does not exist.
     """
     try:
-        if kind is Kind.DAILY:
-            if not _DAY.fullmatch(text):
+        if kind is PeriodKind.DAILY:
+            if not _DAY_PATTERN.fullmatch(text):
                 raise ValueError
             day = date.fromisoformat(text)
-        elif kind is Kind.WEEKLY:
-            if not _WEEK.fullmatch(text):
+        elif kind is PeriodKind.WEEKLY:
+            if not _WEEK_PATTERN.fullmatch(text):
                 raise ValueError
             day = date.fromisocalendar(int(text[:4]), int(text[6:]), 1)
         else:
-            if not _MONTH.fullmatch(text):
+            if not _MONTH_PATTERN.fullmatch(text):
                 raise ValueError
             day = date(int(text[:4]), int(text[5:]), 1)
-        if day.year not in _YEARS:
+        if day.year not in _VALID_YEARS:
             raise ValueError
     except ValueError as error:
-        raise AxisError("report.period-unreadable", got=text, wanted=WRITTEN[kind]) from error
-    return period_of(kind, day)
+        raise AxisError(
+            "report.period-unreadable", got=text, wanted=PERIOD_FORMATS[kind]
+        ) from error
+    return get_period_containing(kind, day)
 
 
-def last_closed(kind: Kind, now: datetime, days: Workdays) -> Period:
+def get_last_closable_period(
+    kind: PeriodKind, now: datetime, days: WorkdayCalendar
+) -> ReportingPeriod:
     """Return the latest reporting period that can be closed at ``now``."""
-    period = period_of(kind, now.astimezone(VIETNAM).date())
+    period = get_period_containing(kind, now.astimezone(VIETNAM_TIMEZONE).date())
     while period.closes_at(days) > now:
-        period = period.before()
+        period = period.previous()
     return period

@@ -10,12 +10,12 @@ from typing import Any, Final
 
 import msgspec
 
-from axis.formats.writing import add_bars, new_workbook, write_csv, write_sheet
-from axis.services.reports.pdf import write_pdf
-from axis.services.reports.sheets import Cell, Row, Sheet, shown
+from axis.formats.writing import add_bar_chart, create_workbook, write_csv, write_sheet
+from axis.services.reports.pdf import render_report_pdf
+from axis.services.reports.sheets import ReportCell, ReportRow, ReportSheet, format_cell
 
 
-class Form(StrEnum):
+class ReportFormat(StrEnum):
     """The file format of a report."""
 
     JSON = "json"
@@ -25,46 +25,46 @@ class Form(StrEnum):
     XLSX = "xlsx"
 
 
-def write(sheet: Sheet, form: Form) -> bytes:
+def render_report(sheet: ReportSheet, form: ReportFormat) -> bytes:
     """Render a report in the given file format.
 
     Raises:
         AxisError: ``report.too-long-for-pdf``: the report is too long for a PDF.
     """
-    return _WRITERS[form](sheet)
+    return _RENDERERS[form](sheet)
 
 
-def objects_of(sheet: Sheet) -> list[dict[str, Any]]:
+def sheet_to_dicts(sheet: ReportSheet) -> list[dict[str, Any]]:
     """Return each report row, except the total, as a dictionary with stable keys."""
     return [{**sheet.facts, **row.values, **row.facts} for row in sheet.rows]
 
 
-def _json(sheet: Sheet) -> bytes:
-    return b"".join(msgspec.json.encode(row) + b"\n" for row in objects_of(sheet))
+def _render_json(sheet: ReportSheet) -> bytes:
+    return b"".join(msgspec.json.encode(row) + b"\n" for row in sheet_to_dicts(sheet))
 
 
-def _csv(sheet: Sheet) -> bytes:
+def _render_csv(sheet: ReportSheet) -> bytes:
     """Render a report as UTF-8 CSV with a byte order mark.
 
     Spreadsheet programs need the mark to read Vietnamese text correctly.
     """
     text = io.StringIO(newline="")
     titles = [column.title(sheet.lang) for column in (*sheet.labels, *sheet.columns)]
-    write_csv(text, [titles, *(_cells(sheet, row) for row in (*sheet.rows, sheet.total))])
+    write_csv(text, [titles, *(_get_row_cells(sheet, row) for row in (*sheet.rows, sheet.total))])
     return text.getvalue().encode("utf-8-sig", "replace")
 
 
-def _xlsx(sheet: Sheet) -> bytes:
+def _render_xlsx(sheet: ReportSheet) -> bytes:
     """Render a report as an XLSX workbook with a data sheet and a sheet of column meanings."""
     file = io.BytesIO()
     vi = sheet.lang == "vi"
-    with new_workbook(file) as book:
+    with create_workbook(file) as book:
         book.set_properties({"title": sheet.title, "created": sheet.as_of.replace(tzinfo=None)})
         write_sheet(
             book,
             "Số liệu" if vi else "Figures",
             [column.title(sheet.lang) for column in (*sheet.labels, *sheet.columns)],
-            [_cells(sheet, row) for row in (*sheet.rows, sheet.total)],
+            [_get_row_cells(sheet, row) for row in (*sheet.rows, sheet.total)],
             above=(sheet.title, *sheet.under, *sheet.notes),
             fixed=len(sheet.labels),
             has_total=True,
@@ -77,22 +77,22 @@ def _xlsx(sheet: Sheet) -> bytes:
             [(column.title(sheet.lang), column.about(sheet.lang)) for column in sheet.columns],
         )
         if sheet.chart.bars:
-            add_bars(
+            add_bar_chart(
                 book, page, name, sheet.chart.title, sheet.chart.bars, below=len(sheet.columns)
             )
     return file.getvalue()
 
 
-def _html(sheet: Sheet) -> bytes:
+def _render_html(sheet: ReportSheet) -> bytes:
     """Render a report as an HTML page without scripts or external resources."""
-    page: str = _template().render(
-        sheet=sheet, shown=lambda column, value: shown(column, value, sheet.lang)
+    page: str = _load_template().render(
+        sheet=sheet, shown=lambda column, value: format_cell(column, value, sheet.lang)
     )
     return page.encode("utf-8", "replace")
 
 
 @cache
-def _template() -> Any:
+def _load_template() -> Any:
     from jinja2 import Environment, PackageLoader, StrictUndefined
 
     return Environment(
@@ -100,15 +100,15 @@ def _template() -> Any:
     ).get_template("report.html")
 
 
-def _cells(sheet: Sheet, row: Row) -> list[Cell]:
-    labels: list[Cell] = [row.labels.get(column.key, "") for column in sheet.labels]
+def _get_row_cells(sheet: ReportSheet, row: ReportRow) -> list[ReportCell]:
+    labels: list[ReportCell] = [row.labels.get(column.key, "") for column in sheet.labels]
     return labels + [row.values.get(column.key) for column in sheet.columns]
 
 
-_WRITERS: Final[Mapping[Form, Callable[[Sheet], bytes]]] = {
-    Form.JSON: _json,
-    Form.CSV: _csv,
-    Form.HTML: _html,
-    Form.PDF: write_pdf,
-    Form.XLSX: _xlsx,
+_RENDERERS: Final[Mapping[ReportFormat, Callable[[ReportSheet], bytes]]] = {
+    ReportFormat.JSON: _render_json,
+    ReportFormat.CSV: _render_csv,
+    ReportFormat.HTML: _render_html,
+    ReportFormat.PDF: render_report_pdf,
+    ReportFormat.XLSX: _render_xlsx,
 }

@@ -11,14 +11,14 @@ from typing import Protocol, TypeVar
 import sqlalchemy as sa
 
 from axis.directory.snapshot import Directory
-from axis.directory.values import Level
+from axis.directory.values import OfficeLevel
 from axis.errors import AxisError
-from axis.services.reports.locations import Place, place_of
+from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 
 
-class By(StrEnum):
+class ReportGrouping(StrEnum):
     """The attribute by which the rows of a report are grouped."""
 
     OFFICE = "office"
@@ -27,28 +27,28 @@ class By(StrEnum):
     TYPE = "type"  #: by message type; for daily reports only, whose rows have one type each
 
 
-class HasPlace(Protocol):
+class OfficeReportLine(Protocol):
     """A report line that belongs to an office."""
 
     @property
-    def place(self) -> Place:
+    def place(self) -> OfficeSnapshot:
         """The office that the report line belongs to."""
 
 
-L = TypeVar("L", bound=HasPlace)
+LineT = TypeVar("LineT", bound=OfficeReportLine)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Scope:
+class ReportScope:
     """The offices included in a report; by default all."""
 
     office_id: str = ""
     province_id: str = ""
     level: str = ""
     name: str = ""  #: name for titles and file names
-    place: Place | None = None  #: set if the scope is a single office
+    place: OfficeSnapshot | None = None  #: set if the scope is a single office
 
-    def has(self, place: Place) -> bool:
+    def includes(self, place: OfficeSnapshot) -> bool:
         """Return whether an office is included in the report scope."""
         if self.office_id:
             return place.office_id == self.office_id
@@ -57,30 +57,30 @@ class Scope:
         return not self.level or place.level == self.level
 
 
-def find_scope(
+def load_report_scope(
     engine: sa.Engine, *, at: datetime, office: str = "", province: str = "", level: str = ""
-) -> Scope:
+) -> ReportScope:
     """Return the report scope for an office, province or level, using the current directory.
 
     Raises:
-        AxisError: see :func:`scope_of`.
+        AxisError: see :func:`resolve_report_scope`.
         DatabaseUnavailableError: the database cannot be reached.
     """
     directory = None
     if office or province:
         with transaction(engine) as connection:
             directory = load_directory(connection)
-    return scope_of(directory, at=at, office=office, province=province, level=level)
+    return resolve_report_scope(directory, at=at, office=office, province=province, level=level)
 
 
-def scope_of(
+def resolve_report_scope(
     directory: Directory | None,
     *,
     at: datetime,
     office: str = "",
     province: str = "",
     level: str = "",
-) -> Scope:
+) -> ReportScope:
     """Return the report scope for an office, a province or a level.
 
     Args:
@@ -95,42 +95,44 @@ def scope_of(
         AxisError: ``report.not-a-province``: the office with this code is not a province.
     """
     if directory is None or not (office or province):
-        return Scope(level=level, name=level)
+        return ReportScope(level=level, name=level)
     code = office or province
     office_found = directory.find(code, at)
-    holders = directory.holders(code) or directory.holders(code.strip().upper())
+    holders = directory.get_code_holders(code) or directory.get_code_holders(code.strip().upper())
     office_id = (
         office_found.office_id if office_found else (holders[-1].office_id if holders else None)
     )
     if office_id is None:
         raise AxisError("report.office-unknown", office=code)
-    place = place_of(directory, office_id, at=at)
+    place = get_office_snapshot(directory, office_id, at=at)
     if office:
-        return Scope(office_id=office_id, name=place.code or code, place=place)
+        return ReportScope(office_id=office_id, name=place.code or code, place=place)
     if place.province_id != place.office_id:
         raise AxisError(
             "report.not-a-province", office=code, name=place.name, level=place.level or "–"
         )
-    return Scope(province_id=place.province_id, name=place.code or code, place=place)
+    return ReportScope(province_id=place.province_id, name=place.code or code, place=place)
 
 
-def key_of(by: By) -> Callable[[Place], tuple[str, ...]]:
+def get_grouping_key(by: ReportGrouping) -> Callable[[OfficeSnapshot], tuple[str, ...]]:
     """Return the key function for grouping offices, which also defines the order of the groups."""
-    if by is By.LEVEL:
-        order = {level.value: str(number) for number, level in enumerate(Level)}
+    if by is ReportGrouping.LEVEL:
+        order = {level.value: str(number) for number, level in enumerate(OfficeLevel)}
         return lambda place: (order.get(place.level, "9"), place.level)
-    if by is By.TYPE:
+    if by is ReportGrouping.TYPE:
         return lambda place: ()
-    if by is By.PROVINCE:
+    if by is ReportGrouping.PROVINCE:
         return lambda place: (place.province, place.province_name, place.province_id)
     return lambda place: (place.code, place.name, place.office_id)
 
 
-def grouped(lines: Iterable[L], scope: Scope, by: By) -> list[tuple[Place, list[L]]]:
+def group_report_lines(
+    lines: Iterable[LineT], scope: ReportScope, by: ReportGrouping
+) -> list[tuple[OfficeSnapshot, list[LineT]]]:
     """Group the report lines in a scope, and pair each group with its first office."""
-    key = key_of(by)
-    groups: dict[tuple[str, ...], list[L]] = {}
+    key = get_grouping_key(by)
+    groups: dict[tuple[str, ...], list[LineT]] = {}
     for line in lines:
-        if scope.has(line.place):
+        if scope.includes(line.place):
             groups.setdefault(key(line.place), []).append(line)
     return [(groups[group][0].place, groups[group]) for group in sorted(groups)]

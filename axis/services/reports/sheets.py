@@ -7,47 +7,52 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime
 from typing import Final
 
-from axis.delivery.causes import CAUSES
-from axis.delivery.lanes import Lane
-from axis.delivery.workdays import VIETNAM
-from axis.errors import Fault, Lang, Refusal
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis.errors import FaultCategory, Lang, Refusal
 from axis.services.reports.columns import (
-    DAY,
-    LABELS,
-    LEVELS,
-    PARTS,
-    RECEIVING,
-    TIMES,
-    TYPE,
-    Column,
-    Part,
+    COLUMN_GROUPS,
+    DAILY_COLUMNS,
+    DELIVERY_TIME_COLUMNS,
+    LABEL_COLUMNS,
+    LEVEL_NAMES,
+    MESSAGE_TYPE_COLUMN,
+    RECEIVED_COLUMNS,
+    ColumnGroup,
+    ReportColumn,
 )
-from axis.services.reports.daily import NUMBERS, UNANSWERED, Day, DayReport
-from axis.services.reports.figures import Report
-from axis.services.reports.locations import Place
-from axis.services.reports.periods import Kind, Period
-from axis.services.reports.scope import By, Scope, grouped
-from axis.services.reports.tally import SHARES, Tally
+from axis.services.reports.daily import (
+    DAILY_COUNT_FIELDS,
+    UNANSWERED_CAUSE,
+    DailyReport,
+    DailyTally,
+)
+from axis.services.reports.figures import PeriodReport
+from axis.services.reports.locations import OfficeSnapshot
+from axis.services.reports.periods import PeriodKind, ReportingPeriod
+from axis.services.reports.scope import ReportGrouping, ReportScope, group_report_lines
+from axis.services.reports.tally import REPORTED_PERCENTILES, PeriodTally
 
-Cell = str | int | float | None
+ReportCell = str | int | float | None
 
-_NAMES: Final = {
-    Kind.DAILY: ("Báo cáo ngày", "Daily report"),
-    Kind.WEEKLY: ("Báo cáo tuần", "Weekly report"),
-    Kind.MONTHLY: ("Báo cáo tháng", "Monthly report"),
+_REPORT_TITLES: Final = {
+    PeriodKind.DAILY: ("Báo cáo ngày", "Daily report"),
+    PeriodKind.WEEKLY: ("Báo cáo tuần", "Weekly report"),
+    PeriodKind.MONTHLY: ("Báo cáo tháng", "Monthly report"),
 }
-_TOTAL: Final = ("Tổng cộng", "Total")
+_TOTAL_LABEL: Final = ("Tổng cộng", "Total")
 #: Texts for offices without a province, in both languages.
-_NO_PROVINCE: Final = ("Trung ương", "Central")
-_TIMES: Final = frozenset(column.key for column in TIMES.columns)
-_WAITS: Final = {
+_NO_PROVINCE_LABEL: Final = ("Trung ương", "Central")
+_DURATION_COLUMNS: Final = frozenset(column.key for column in DELIVERY_TIME_COLUMNS.columns)
+_WAITING_CAUSE_TEXTS: Final = {
     "waits-routed": ("chờ hệ thống nhận", "waits for its system"),
     "waits-fetched": ("đã lấy, chưa xác nhận", "fetched, not confirmed"),
     "waits-held": ("đang giữ", "held"),
     "waits-parked": ("đang để riêng", "set aside"),
-    UNANSWERED: ("đã nhận, chưa trả lời", "has it, not answered"),
+    UNANSWERED_CAUSE: ("đã nhận, chưa trả lời", "has it, not answered"),
 }
-_OWNERS: Final = {
+_OWNER_LABELS: Final = {
     "axis": ("trục", "axis"),
     "operator": ("vận hành", "operator"),
     "receiver": ("nơi nhận", "receiver"),
@@ -57,16 +62,16 @@ _OWNERS: Final = {
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Row:
+class ReportRow:
     """A data row or the total row of a report table."""
 
     labels: dict[str, str]
-    values: dict[str, Cell]
+    values: dict[str, ReportCell]
     facts: dict[str, object] = field(default_factory=dict)  #: machine-readable values
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Chart:
+class ReportChart:
     """A bar chart in a report, with a title and labelled values."""
 
     title: str = ""
@@ -74,7 +79,7 @@ class Chart:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Sheet:
+class ReportSheet:
     """A report as tables, ready to be written to a file."""
 
     lang: Lang
@@ -82,97 +87,124 @@ class Sheet:
     under: list[str]  #: lines below the title: period, scope and date of the data
     facts: dict[str, str | int | bool]  #: the same values in machine-readable form
     as_of: datetime
-    labels: Sequence[Column]
-    parts: Sequence[Part]
-    rows: list[Row]
-    total: Row
+    labels: Sequence[ReportColumn]
+    parts: Sequence[ColumnGroup]
+    rows: list[ReportRow]
+    total: ReportRow
     notes: list[str] = field(default_factory=list)
-    chart: Chart = field(default_factory=Chart)
+    chart: ReportChart = field(default_factory=ReportChart)
 
     @property
-    def columns(self) -> list[Column]:
+    def columns(self) -> list[ReportColumn]:
         """All data columns of the report, without the label columns."""
         return [column for part in self.parts for column in part.columns]
 
 
-def sheet_of(report: Report, period: Period, *, scope: Scope, by: By, lang: Lang) -> Sheet:
+def build_period_sheet(
+    report: PeriodReport,
+    period: ReportingPeriod,
+    *,
+    scope: ReportScope,
+    by: ReportGrouping,
+    lang: Lang,
+) -> ReportSheet:
     """Convert a weekly or monthly report to tables."""
     groups = [
-        (place, Tally.sum(line.tally for line in lines))
-        for place, lines in grouped(report.lines, scope, by)
+        (place, PeriodTally.sum(line.tally for line in lines))
+        for place, lines in group_report_lines(report.lines, scope, by)
     ]
     if scope.office_id and not groups and scope.place is not None:
-        groups = [(scope.place, Tally())]
-    total = values_of(Tally.sum(tally for _, tally in groups))
-    sheet = _sheet(
+        groups = [(scope.place, PeriodTally())]
+    total = get_tally_values(PeriodTally.sum(tally for _, tally in groups))
+    sheet = _build_sheet(
         report,
         period,
         [
-            Row(labels=_labels(place, by, lang), values=values_of(tally), facts=_facts(place, by))
+            ReportRow(
+                labels=_build_row_labels(place, by, lang),
+                values=get_tally_values(tally),
+                facts=_build_row_facts(place, by),
+            )
             for place, tally in groups
         ],
         total,
         scope=scope,
         by=by,
         lang=lang,
-        parts=PARTS,
+        parts=COLUMN_GROUPS,
     )
     bars = [
         (column.title(lang), count)
-        for column in RECEIVING.columns[2:]  # skip the total and its urgent subset
+        for column in RECEIVED_COLUMNS.columns[2:]  # skip the total and its urgent subset
         if isinstance(count := total[column.key], int) and count
     ]
     title = "Lượt đến theo kết quả" if lang == "vi" else "Deliveries by their outcome"
-    return replace(sheet, chart=Chart(title=title, bars=bars))
+    return replace(sheet, chart=ReportChart(title=title, bars=bars))
 
 
-def day_sheet_of(report: DayReport, period: Period, *, scope: Scope, by: By, lang: Lang) -> Sheet:
+def build_daily_sheet(
+    report: DailyReport,
+    period: ReportingPeriod,
+    *,
+    scope: ReportScope,
+    by: ReportGrouping,
+    lang: Lang,
+) -> ReportSheet:
     """Convert a daily report to a table, with one row per group and message type."""
-    rows, total, by_type = [], Day(), dict[str, Day]()
-    for place, lines in grouped(report.lines, scope, by):
-        days: dict[str, Day] = {}
+    rows, total, by_type = [], DailyTally(), dict[str, DailyTally]()
+    for place, lines in group_report_lines(report.lines, scope, by):
+        days: dict[str, DailyTally] = {}
         for line in lines:
-            days.setdefault(line.type, Day()).add(line.tally)
+            days.setdefault(line.type, DailyTally()).add(line.tally)
         for name, day in sorted(days.items()):
             total.add(day)
-            by_type.setdefault(name, Day()).add(day)
-            labels = _labels(place, by, lang) | {TYPE.key: type_name(report, name, lang)}
-            facts = _facts(place, by) | {"type": name, "why": day.why, "owners": day.owners}
-            rows.append(Row(labels=labels, values=_values_of_day(day, lang), facts=facts))
-    sheet = _sheet(
+            by_type.setdefault(name, DailyTally()).add(day)
+            labels = _build_row_labels(place, by, lang) | {
+                MESSAGE_TYPE_COLUMN.key: get_report_type_name(report, name, lang)
+            }
+            facts = _build_row_facts(place, by) | {
+                "type": name,
+                "why": day.why,
+                "owners": day.owners,
+            }
+            rows.append(ReportRow(labels=labels, values=_get_daily_values(day, lang), facts=facts))
+    sheet = _build_sheet(
         report,
         period,
         rows,
-        _values_of_day(total, lang),
+        _get_daily_values(total, lang),
         scope=scope,
         by=by,
         lang=lang,
-        parts=(_without_awaited(DAY) if report.closed else DAY,),
+        parts=(_drop_not_due_column(DAILY_COLUMNS) if report.closed else DAILY_COLUMNS,),
     )
-    sums = [_in_short(type_name(report, name, lang), day, lang) for name, day in by_type.items()]
-    under = sheet.under if by is By.TYPE else [*sheet.under, *sorted(sums)]
+    sums = [
+        _summarize_day(get_report_type_name(report, name, lang), day, lang)
+        for name, day in by_type.items()
+    ]
+    under = sheet.under if by is ReportGrouping.TYPE else [*sheet.under, *sorted(sums)]
     causes = sorted(total.why.items(), key=lambda item: (-item[1], item[0]))
-    chart = Chart(
+    chart = ReportChart(
         title="Chưa xong, theo lý do" if lang == "vi" else "Not done, by cause",
-        bars=[(cause_text(name, lang), count) for name, count in causes],
+        bars=[(describe_open_cause(name, lang), count) for name, count in causes],
     )
-    return replace(sheet, labels=(*sheet.labels, TYPE), under=under, chart=chart)
+    return replace(sheet, labels=(*sheet.labels, MESSAGE_TYPE_COLUMN), under=under, chart=chart)
 
 
-def _without_awaited(part: Part) -> Part:
+def _drop_not_due_column(part: ColumnGroup) -> ColumnGroup:
     """Return a column group without the "not due yet" column, for a closed report."""
     return replace(
         part, columns=tuple(column for column in part.columns if column.key != "awaited")
     )
 
 
-def type_name(report: DayReport, name: str, lang: Lang) -> str:
+def get_report_type_name(report: DailyReport, name: str, lang: Lang) -> str:
     """Return the name that a message type had when the day was counted."""
     known = report.types.get(name)
-    return _sayer(lang)(known) if known else name
+    return _make_translator(lang)(known) if known else name
 
 
-def _in_short(name: str, day: Day, lang: Lang) -> str:
+def _summarize_day(name: str, day: DailyTally, lang: Lang) -> str:
     left = day.left + day.backlog
     if lang == "vi":
         awaited = f", chưa đến hạn {day.awaited}" if day.awaited else ""
@@ -187,21 +219,21 @@ def _in_short(name: str, day: Day, lang: Lang) -> str:
     )
 
 
-def values_of(tally: Tally) -> dict[str, Cell]:
+def get_tally_values(tally: PeriodTally) -> dict[str, ReportCell]:
     """Return the values of a tally by column key."""
-    values: dict[str, Cell] = {
-        column.key: None if part is TIMES else getattr(tally, column.key)
-        for part in PARTS
+    values: dict[str, ReportCell] = {
+        column.key: None if part is DELIVERY_TIME_COLUMNS else getattr(tally, column.key)
+        for part in COLUMN_GROUPS
         for column in part.columns
     }
-    for lane in (Lane.NORMAL, Lane.EXPRESS):
-        for share in SHARES:
-            took = tally.took(lane.value, share)
+    for lane in (PriorityLane.NORMAL, PriorityLane.EXPRESS):
+        for share in REPORTED_PERCENTILES:
+            took = tally.get_percentile(lane.value, share)
             values[f"{lane.value}_{share}"] = None if took is None else round(took, 1)
     return values
 
 
-def span(seconds: float | None, lang: Lang) -> str:
+def format_report_duration(seconds: float | None, lang: Lang) -> str:
     """Format a duration for display, such as ``2 giờ 05 phút``."""
     if seconds is None:
         return "–"
@@ -217,24 +249,26 @@ def span(seconds: float | None, lang: Lang) -> str:
     return f"{minutes} {'phút' if vi else 'min'}"
 
 
-def shown(column: Column, value: Cell, lang: Lang) -> str:
+def format_cell(column: ReportColumn, value: ReportCell, lang: Lang) -> str:
     """Format a cell value for display, with thousands separators or as a duration."""
-    if column.key in _TIMES:
-        return span(value if isinstance(value, int | float) else None, lang)
+    if column.key in _DURATION_COLUMNS:
+        return format_report_duration(value if isinstance(value, int | float) else None, lang)
     if isinstance(value, int):
         return f"{value:,}".replace(",", "." if lang == "vi" else ",")
     return "" if value is None else str(value)
 
 
-def _heading(report: Report | DayReport, period: Period, scope: Scope, lang: Lang) -> list[str]:
+def _build_subtitle_lines(
+    report: PeriodReport | DailyReport, period: ReportingPeriod, scope: ReportScope, lang: Lang
+) -> list[str]:
     """Return the subtitle lines of a report: its dates, its scope and whether it is final."""
-    translate = _sayer(lang)
-    lines = [_days(period, lang)]
+    translate = _make_translator(lang)
+    lines = [_format_date_range(period, lang)]
     if scope.place is not None:
         lines.append(f"{scope.place.code} {scope.place.name}".strip())
     elif scope.level:
-        lines.append(translate(LEVELS[scope.level]))
-    as_of = f"{report.as_of.astimezone(VIETNAM):%H:%M %d/%m/%Y}"
+        lines.append(translate(LEVEL_NAMES[scope.level]))
+    as_of = f"{report.as_of.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"
     final = (
         f"Số liệu tính đến {as_of}, giờ Việt Nam.",
         f"Figures as of {as_of}, time of Vietnam.",
@@ -246,33 +280,35 @@ def _heading(report: Report | DayReport, period: Period, scope: Scope, lang: Lan
     lines.append(translate(final if report.closed else provisional))
     if report.revision > 1:
         number, why = report.revision - 1, report.why
-        lines.append(translate((f"Bản đính chính số {number}: {why}", f"Correction {number}: {why}")))
+        lines.append(
+            translate((f"Bản đính chính số {number}: {why}", f"Correction {number}: {why}"))
+        )
     return lines
 
 
-def _sheet(
-    report: Report | DayReport,
-    period: Period,
-    rows: list[Row],
-    total: dict[str, Cell],
+def _build_sheet(
+    report: PeriodReport | DailyReport,
+    period: ReportingPeriod,
+    rows: list[ReportRow],
+    total: dict[str, ReportCell],
     *,
-    scope: Scope,
-    by: By,
+    scope: ReportScope,
+    by: ReportGrouping,
     lang: Lang,
-    parts: Sequence[Part],
-) -> Sheet:
-    translate = _sayer(lang)
+    parts: Sequence[ColumnGroup],
+) -> ReportSheet:
+    translate = _make_translator(lang)
     notes = []
     if not any(row.values.get(key) for row in rows for key in row.values):
         notes.append(
             translate(("Không có văn bản nào trong kỳ.", "There was no document in this period."))
         )
-    first = (*LABELS[by.value], TYPE)[0].key
+    first = (*LABEL_COLUMNS[by.value], MESSAGE_TYPE_COLUMN)[0].key
     as_of_utc = report.as_of.astimezone(UTC).isoformat(timespec="milliseconds")
-    return Sheet(
+    return ReportSheet(
         lang=lang,
-        title=f"{translate(_NAMES[period.kind])} {_named(period)}",
-        under=_heading(report, period, scope, lang),
+        title=f"{translate(_REPORT_TITLES[period.kind])} {_format_period_name(period)}",
+        under=_build_subtitle_lines(report, period, scope, lang),
         facts={
             "period": period.key,
             "as_of": as_of_utc.replace("+00:00", "Z"),
@@ -280,40 +316,40 @@ def _sheet(
             "revision": report.revision,
         },
         as_of=report.as_of,
-        labels=LABELS[by.value],
+        labels=LABEL_COLUMNS[by.value],
         parts=parts,
         rows=rows,
-        total=Row(labels={first: translate(_TOTAL)}, values=total),
+        total=ReportRow(labels={first: translate(_TOTAL_LABEL)}, values=total),
         notes=notes,
     )
 
 
-def _labels(place: Place, by: By, lang: Lang) -> dict[str, str]:
-    translate = _sayer(lang)
-    if by is By.TYPE:
+def _build_row_labels(place: OfficeSnapshot, by: ReportGrouping, lang: Lang) -> dict[str, str]:
+    translate = _make_translator(lang)
+    if by is ReportGrouping.TYPE:
         return {}
-    level = translate(LEVELS.get(place.level, LEVELS[""]))
-    if by is By.LEVEL:
+    level = translate(LEVEL_NAMES.get(place.level, LEVEL_NAMES[""]))
+    if by is ReportGrouping.LEVEL:
         return {"level": level}
-    if by is By.PROVINCE:
+    if by is ReportGrouping.PROVINCE:
         if not place.province_id:
-            return {"code": "", "name": translate(_NO_PROVINCE)}
+            return {"code": "", "name": translate(_NO_PROVINCE_LABEL)}
         return {"code": place.province, "name": place.province_name}
     return {
         "code": place.code,
         "name": place.name,
         "level": level,
         "province": place.province_name,
-        "remark": _remark(place, lang),
+        "remark": _format_closure_remark(place, lang),
     }
 
 
-def _facts(place: Place, by: By) -> dict[str, object]:
-    if by is By.TYPE:
+def _build_row_facts(place: OfficeSnapshot, by: ReportGrouping) -> dict[str, object]:
+    if by is ReportGrouping.TYPE:
         return {}
-    if by is By.LEVEL:
+    if by is ReportGrouping.LEVEL:
         return {"level": place.level}
-    if by is By.PROVINCE:
+    if by is ReportGrouping.PROVINCE:
         return {"code": place.province, "province": place.province_name or "–"}
     return {
         "code": place.code,
@@ -325,7 +361,7 @@ def _facts(place: Place, by: By) -> dict[str, object]:
     }
 
 
-def _remark(place: Place, lang: Lang) -> str:
+def _format_closure_remark(place: OfficeSnapshot, lang: Lang) -> str:
     if place.ended_on is None:
         return ""
     day = f"{place.ended_on:%d/%m/%Y}"
@@ -335,50 +371,50 @@ def _remark(place: Place, lang: Lang) -> str:
     return f"ended {day}" + (f"; goes on as {successors}" if successors else "")
 
 
-def cause_text(name: str, lang: Lang) -> str:
+def describe_open_cause(name: str, lang: Lang) -> str:
     """Return the text that explains why a message is still open or was refused."""
-    translate = _sayer(lang)
-    known = CAUSES.get(name)
+    translate = _make_translator(lang)
+    known = DELIVERY_CAUSES.get(name)
     if known:
-        return known.of(lang)
-    if name in _WAITS:
-        return translate(_WAITS[name])
-    reason = Refusal(code=name, fault=Fault.INPUT).title(lang)
+        return known.get_text(lang)
+    if name in _WAITING_CAUSE_TEXTS:
+        return translate(_WAITING_CAUSE_TEXTS[name])
+    reason = Refusal(code=name, fault=FaultCategory.INPUT).title(lang)
     return translate((f"trục từ chối: {reason}", f"the axis refused it: {reason}"))
 
 
-def _values_of_day(day: Day, lang: Lang) -> dict[str, Cell]:
-    translate = _sayer(lang)
+def _get_daily_values(day: DailyTally, lang: Lang) -> dict[str, ReportCell]:
+    translate = _make_translator(lang)
 
     def owner(name: str) -> str:
-        return translate(_OWNERS.get(name, (name, name)))
+        return translate(_OWNER_LABELS.get(name, (name, name)))
 
-    numbers: dict[str, Cell] = {name: getattr(day, name) for name in NUMBERS}
+    numbers: dict[str, ReportCell] = {name: getattr(day, name) for name in DAILY_COUNT_FIELDS}
     return numbers | {
-        "why": _counts(day.why, lambda name: cause_text(name, lang)),
-        "owners": _counts(day.owners, owner),
+        "why": _format_counts(day.why, lambda name: describe_open_cause(name, lang)),
+        "owners": _format_counts(day.owners, owner),
     }
 
 
-def _counts(counts: dict[str, int], name: Callable[[str], str]) -> str:
+def _format_counts(counts: dict[str, int], name: Callable[[str], str]) -> str:
     return ", ".join(f"{name(key)}: {count}" for key, count in sorted(counts.items()))
 
 
-def _named(period: Period) -> str:
-    return _day(period.first) if period.kind is Kind.DAILY else period.key
+def _format_period_name(period: ReportingPeriod) -> str:
+    return _format_date(period.first) if period.kind is PeriodKind.DAILY else period.key
 
 
-def _days(period: Period, lang: Lang) -> str:
-    first, last = _day(period.first), _day(period.last)
-    if period.kind is Kind.DAILY:
-        before = _day(period.begin.date())
+def _format_date_range(period: ReportingPeriod, lang: Lang) -> str:
+    first, last = _format_date(period.first), _format_date(period.last)
+    if period.kind is PeriodKind.DAILY:
+        before = _format_date(period.begin.date())
         return f"17:00 {before} – 17:00 {first}"
     return f"Từ {first} đến {last}" if lang == "vi" else f"From {first} to {last}"
 
 
-def _day(day: date) -> str:
+def _format_date(day: date) -> str:
     return f"{day:%d/%m/%Y}"
 
 
-def _sayer(lang: Lang) -> Callable[[tuple[str, str]], str]:
+def _make_translator(lang: Lang) -> Callable[[tuple[str, str]], str]:
     return lambda pair: pair[0] if lang == "vi" else pair[1]

@@ -7,13 +7,13 @@ from datetime import datetime
 import sqlalchemy as sa
 
 from axis.store.engine import transaction
-from axis.store.trust import WeakCount, count_weak_signatures, list_signature_policies
-from axis.trust.registry import SystemPolicy
+from axis.store.trust import WeakSignatureCount, count_weak_signatures, select_signature_policies
+from axis.trust.registry import SystemSignaturePolicy
 
 
-def weak_signatures(
+def list_weak_signature_usage(
     engine: sa.Engine, *, since: datetime, until: datetime
-) -> list[tuple[str, WeakCount | None, SystemPolicy | None]]:
+) -> list[tuple[str, WeakSignatureCount | None, SystemSignaturePolicy | None]]:
     """Return each system's count of weakly signed packages, with its signature policy.
 
     Systems with a count come first, followed by the other systems that may sign weakly. Systems
@@ -24,7 +24,7 @@ def weak_signatures(
     """
     with transaction(engine) as connection:
         counts = count_weak_signatures(connection, since=since, until=until)
-        policies = {policy.system_id: policy for policy in list_signature_policies(connection)}
+        policies = {policy.system_id: policy for policy in select_signature_policies(connection)}
     counted = {count.system_id for count in counts}
     unused = [key for key in policies if key not in counted and until < policies[key].until]
     return [

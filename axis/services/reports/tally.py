@@ -13,13 +13,13 @@ from typing import Final, Self
 
 import msgspec
 
-from axis.store.statistics import percentile
+from axis.store.statistics import estimate_percentile
 
 #: The reported percentiles of delivery times.
-SHARES: Final[Mapping[str, float]] = {"p50": 0.5, "p90": 0.9, "p99": 0.99}
+REPORTED_PERCENTILES: Final[Mapping[str, float]] = {"p50": 0.5, "p90": 0.9, "p99": 0.99}
 
 
-class Tally(msgspec.Struct, kw_only=True):
+class PeriodTally(msgspec.Struct, kw_only=True):
     """The weekly or monthly report counts of one or more offices.
 
     ``columns.py`` explains each field.
@@ -57,9 +57,9 @@ class Tally(msgspec.Struct, kw_only=True):
     #: lane → bucket of :mod:`axis.store.statistics` → confirmed deliveries
     times: dict[str, dict[int, int]] = msgspec.field(default_factory=dict)
 
-    def add(self, other: Tally) -> None:
+    def add(self, other: PeriodTally) -> None:
         """Add the counts of another tally to this tally."""
-        for name in COUNTS:
+        for name in TALLY_COUNT_FIELDS:
             setattr(self, name, getattr(self, name) + getattr(other, name))
         for lane, buckets in other.times.items():
             lane_times = self.times.setdefault(lane, {})
@@ -67,17 +67,17 @@ class Tally(msgspec.Struct, kw_only=True):
                 lane_times[bucket] = lane_times.get(bucket, 0) + count
 
     @classmethod
-    def sum(cls, tallies: Iterable[Tally]) -> Self:
+    def sum(cls, tallies: Iterable[PeriodTally]) -> Self:
         """Return the sum of several tallies."""
         total = cls()
         for tally in tallies:
             total.add(tally)
         return total
 
-    def took(self, lane: str, share: str) -> float | None:
+    def get_percentile(self, lane: str, share: str) -> float | None:
         """Return the ``p50``, ``p90`` or ``p99`` of a lane's delivery times, in seconds."""
-        return percentile(self.times.get(lane, {}), SHARES[share])
+        return estimate_percentile(self.times.get(lane, {}), REPORTED_PERCENTILES[share])
 
 
 #: The numeric fields, in order.
-COUNTS: Final = tuple(name for name in Tally.__struct_fields__ if name != "times")
+TALLY_COUNT_FIELDS: Final = tuple(name for name in PeriodTally.__struct_fields__ if name != "times")

@@ -9,7 +9,7 @@ from axis.settings import RetentionSettings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Retention:
+class RetentionRule:
     """The retention period for one kind of package."""
 
     name: str
@@ -18,7 +18,9 @@ class Retention:
     days: int  #: 0: kept for ever
 
 
-def classes(settings: RetentionSettings, keeps: Mapping[str, str]) -> tuple[Retention, ...]:
+def build_retention_rules(
+    settings: RetentionSettings, keeps: Mapping[str, str]
+) -> tuple[RetentionRule, ...]:
     """Return the retention rules, which together cover every package.
 
     Args:
@@ -28,11 +30,11 @@ def classes(settings: RetentionSettings, keeps: Mapping[str, str]) -> tuple[Rete
     days = {"documents": settings.documents_days, "statuses": settings.statuses_days}
     return (
         *(
-            Retention(name=name, kind=kind, accepted=True, days=days[name])
+            RetentionRule(name=name, kind=kind, accepted=True, days=days[name])
             for kind, name in keeps.items()
         ),
         *(
-            Retention(name="refused", kind=kind, accepted=False, days=settings.refused_days)
+            RetentionRule(name="refused", kind=kind, accepted=False, days=settings.refused_days)
             for kind in (*keeps, None)
         ),
     )

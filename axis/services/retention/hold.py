@@ -10,16 +10,16 @@ import sqlalchemy as sa
 
 from axis.delivery.values import Package
 from axis.errors import AxisError
-from axis.ledger.entry import Entry, Sealer
-from axis.ledger.events import Event
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
 from axis.store.engine import transaction
-from axis.store.ledger import append
-from axis.store.packages import package_by_id, packages_named
-from axis.store.retention import holds_on, lift_hold, set_hold
+from axis.store.ledger import append_ledger_entries
+from axis.store.packages import find_package, find_packages_by_reference
+from axis.store.retention import find_legal_holds, insert_legal_hold, mark_legal_hold_lifted
 
 
-def hold(
-    engine: sa.Engine, sealer: Sealer, name: str, *, who: str, why: str, now: datetime
+def place_legal_hold(
+    engine: sa.Engine, sealer: EntrySealer, name: str, *, who: str, why: str, now: datetime
 ) -> list[UUID]:
     """Place a legal hold on all packages that match a name; return the newly held ids.
 
@@ -30,17 +30,19 @@ def hold(
         AxisError: ``document.unknown``: there is no such package.
     """
     with transaction(engine) as connection:
-        packages = _named(connection, name)
-        held = holds_on(connection, [package.id for package in packages])
+        packages = _find_packages(connection, name)
+        held = find_legal_holds(connection, [package.id for package in packages])
         fresh = [package.id for package in packages if package.id not in held]
         for package_id in fresh:
-            set_hold(connection, hold_id=uuid4(), package_id=package_id, at=now, by=who, why=why)
-        _record_holds(connection, sealer, Event.LEGAL_HOLD, fresh, who=who, why=why, now=now)
+            insert_legal_hold(
+                connection, hold_id=uuid4(), package_id=package_id, at=now, by=who, why=why
+            )
+        _record_holds(connection, sealer, LedgerEvent.LEGAL_HOLD, fresh, who=who, why=why, now=now)
     return fresh
 
 
-def lift(
-    engine: sa.Engine, sealer: Sealer, name: str, *, who: str, why: str, now: datetime
+def lift_legal_hold(
+    engine: sa.Engine, sealer: EntrySealer, name: str, *, who: str, why: str, now: datetime
 ) -> list[UUID]:
     """Lift the legal holds on all packages that match a name; return the released ids.
 
@@ -48,19 +50,21 @@ def lift(
         AxisError: ``document.unknown``: there is no such package.
     """
     with transaction(engine) as connection:
-        held = holds_on(connection, [package.id for package in _named(connection, name)])
+        held = find_legal_holds(
+            connection, [package.id for package in _find_packages(connection, name)]
+        )
         for hold_id in held.values():
-            lift_hold(connection, hold_id, at=now, by=who)
+            mark_legal_hold_lifted(connection, hold_id, at=now, by=who)
         _record_holds(
-            connection, sealer, Event.LEGAL_HOLD_LIFTED, list(held), who=who, why=why, now=now
+            connection, sealer, LedgerEvent.LEGAL_HOLD_LIFTED, list(held), who=who, why=why, now=now
         )
     return list(held)
 
 
 def _record_holds(
     connection: sa.Connection,
-    sealer: Sealer,
-    event: Event,
+    sealer: EntrySealer,
+    event: LedgerEvent,
     packages: Sequence[UUID],
     *,
     who: str,
@@ -68,11 +72,11 @@ def _record_holds(
     now: datetime,
 ) -> None:
     """Add a ledger entry about a hold for each package."""
-    append(
+    append_ledger_entries(
         connection,
         [
             sealer.seal(
-                Entry(
+                LedgerEntry(
                     event=event,
                     at=now,
                     package_id=package_id,
@@ -86,12 +90,12 @@ def _record_holds(
     )
 
 
-def _named(connection: sa.Connection, name: str) -> list[Package]:
+def _find_packages(connection: sa.Connection, name: str) -> list[Package]:
     try:
-        package = package_by_id(connection, UUID(name))
+        package = find_package(connection, UUID(name))
     except ValueError:
         package = None
-    packages = [package] if package else packages_named(connection, name)
+    packages = [package] if package else find_packages_by_reference(connection, name)
     if not packages:
         raise AxisError("document.unknown", name=name)
     return packages

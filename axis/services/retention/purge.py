@@ -17,28 +17,28 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.ledger.entry import Entry, Sealer
-from axis.ledger.events import Event
-from axis.services.retention.classes import Retention, classes
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.services.retention.classes import RetentionRule, build_retention_rules
 from axis.settings import RetentionSettings
-from axis.store.bodies import Bodies
-from axis.store.bodies.store import remove_unneeded
+from axis.store.bodies import BodyStore
+from axis.store.bodies.store import remove_unreferenced_body
 from axis.store.engine import transaction
-from axis.store.ledger import append
+from axis.store.ledger import append_ledger_entries
 from axis.store.retention import (
-    count_purgeable,
-    left_to_remove,
-    mark_removed,
-    purgeable,
-    record_purge,
+    count_purgeable_bodies,
+    list_pending_removals,
+    list_purgeable_bodies,
+    mark_bodies_purged,
+    mark_bodies_removed,
 )
-from axis.store.types import load_types
+from axis.store.types import load_type_registry
 
-CHUNK: Final = 200
+PURGE_CHUNK_SIZE: Final = 200
 
 
 @dataclass(slots=True)
-class Purged:
+class PurgeResult:
     """The numbers of bodies recorded, deleted and kept by a purge."""
 
     recorded: int = 0
@@ -47,18 +47,18 @@ class Purged:
     size_bytes: int = 0  #: total size of the recorded bodies
 
 
-def count_expired(
+def count_expired_bodies(
     engine: sa.Engine, settings: RetentionSettings, *, now: datetime
-) -> tuple[tuple[Retention, ...], int, int]:
+) -> tuple[tuple[RetentionRule, ...], int, int]:
     """Return the retention rules and the number and total size of the expired bodies.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        retentions = classes(settings, load_types(connection).keeps())
+        retentions = build_retention_rules(settings, load_type_registry(connection).keeps())
         expired = [
-            count_purgeable(
+            count_purgeable_bodies(
                 connection,
                 kind=retention.kind,
                 accepted=retention.accepted,
@@ -70,52 +70,59 @@ def count_expired(
     return retentions, sum(count for count, _ in expired), sum(size for _, size in expired)
 
 
-def purge(
+def purge_expired_bodies(
     engine: sa.Engine,
-    bodies: Bodies,
-    sealer: Sealer,
-    retentions: tuple[Retention, ...],
+    bodies: BodyStore,
+    sealer: EntrySealer,
+    retentions: tuple[RetentionRule, ...],
     *,
     now: datetime,
     wall: Callable[[], float] = time.time,
-    progress: Callable[[Purged], None] = lambda _done: None,
-) -> Purged:
+    progress: Callable[[PurgeResult], None] = lambda _done: None,
+) -> PurgeResult:
     """Complete any interrupted purge, then purge all bodies whose retention period has ended.
 
-    ``progress`` is called after each chunk of at most ``CHUNK`` bodies.
+    ``progress`` is called after each chunk of at most ``PURGE_CHUNK_SIZE`` bodies.
 
     Raises:
         DatabaseUnavailableError: finished chunks are kept; call it again for the rest.
     """
-    result = Purged()
-    _remove(engine, bodies, result, now=now, wall=wall, progress=progress)
+    result = PurgeResult()
+    _delete_purged_files(engine, bodies, result, now=now, wall=wall, progress=progress)
     for retention in retentions:
         if retention.days:
-            while _record(engine, sealer, retention, result, now=now) == CHUNK:
+            while (
+                _record_purge_chunk(engine, sealer, retention, result, now=now) == PURGE_CHUNK_SIZE
+            ):
                 progress(result)
-    _remove(engine, bodies, result, now=now, wall=wall, progress=progress)
+    _delete_purged_files(engine, bodies, result, now=now, wall=wall, progress=progress)
     return result
 
 
-def _record(
-    engine: sa.Engine, sealer: Sealer, retention: Retention, result: Purged, *, now: datetime
+def _record_purge_chunk(
+    engine: sa.Engine,
+    sealer: EntrySealer,
+    retention: RetentionRule,
+    result: PurgeResult,
+    *,
+    now: datetime,
 ) -> int:
     # 1. Record the purge. After a crash the files still exist, and the next run deletes them.
     with transaction(engine) as connection:
-        bodies = purgeable(
+        bodies = list_purgeable_bodies(
             connection,
             kind=retention.kind,
             accepted=retention.accepted,
             before=now - timedelta(days=retention.days),
-            limit=CHUNK,
+            limit=PURGE_CHUNK_SIZE,
         )
-        record_purge(connection, bodies, retention=retention.name, at=now)
-        append(
+        mark_bodies_purged(connection, bodies, retention=retention.name, at=now)
+        append_ledger_entries(
             connection,
             [
                 sealer.seal(
-                    Entry(
-                        event=Event.BODY_PURGE,
+                    LedgerEntry(
+                        event=LedgerEvent.BODY_PURGE,
                         at=now,
                         package_id=body.package_id,
                         body_sha256=body.digest,
@@ -130,19 +137,19 @@ def _record(
     return len(bodies)
 
 
-def _remove(
+def _delete_purged_files(
     engine: sa.Engine,
-    bodies: Bodies,
-    result: Purged,
+    bodies: BodyStore,
+    result: PurgeResult,
     *,
     now: datetime,
     wall: Callable[[], float],
-    progress: Callable[[Purged], None],
+    progress: Callable[[PurgeResult], None],
 ) -> None:
     last: UUID | None = None
     while True:
         with transaction(engine) as connection:
-            recorded = left_to_remove(connection, after=last, limit=CHUNK)
+            recorded = list_pending_removals(connection, after=last, limit=PURGE_CHUNK_SIZE)
         if not recorded:
             return
         last = recorded[-1][0]
@@ -152,12 +159,12 @@ def _remove(
             if needed:
                 removed_ids.append(package_id)  # another package has the same bytes, so they stay
                 result.kept += 1
-            elif remove_unneeded(bodies, digest, wall):
+            elif remove_unreferenced_body(bodies, digest, wall):
                 removed_ids.append(package_id)
                 result.removed += 1
             else:
                 result.kept += 1
         # 3. Record that the files are deleted.
         with transaction(engine) as connection:
-            mark_removed(connection, removed_ids, at=now)
+            mark_bodies_removed(connection, removed_ids, at=now)
         progress(result)

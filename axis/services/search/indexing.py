@@ -12,21 +12,21 @@ import sqlalchemy as sa
 
 from axis.store.engine import transaction
 from axis.store.search import (
-    Indexed,
-    newest_indexed,
-    offices_of,
-    packages_not_indexed,
-    redirected_packages,
-    save_indexed,
-    words_of,
+    SearchIndexEntry,
+    extract_search_words,
+    find_last_indexed_time,
+    find_receiving_offices,
+    list_redirected_packages,
+    list_unindexed_packages,
+    save_search_index_entries,
 )
 
 #: Packages per transaction.
-LOT: Final = 1000
+INDEX_BATCH_SIZE: Final = 1000
 #: A relay's transaction may commit packages that are this old.
-OVERLAP: Final = timedelta(minutes=10)
+INDEX_OVERLAP: Final = timedelta(minutes=10)
 #: Maximum offices indexed per document. Beyond this limit, a document is found by its words only.
-MOST_OFFICES: Final = 20_000
+MAX_INDEXED_OFFICES: Final = 20_000
 
 
 def has_new_documents(engine: sa.Engine, *, since: datetime) -> bool:
@@ -36,17 +36,17 @@ def has_new_documents(engine: sa.Engine, *, since: datetime) -> bool:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        return bool(packages_not_indexed(connection, since=since, limit=1))
+        return bool(list_unindexed_packages(connection, since=since, limit=1))
 
 
-class Filler:
+class SearchIndexer:
     """A job that adds new packages to the search index and tracks its progress."""
 
     def __init__(self, engine: sa.Engine) -> None:
         self._engine = engine
-        self._looked: datetime | None = None
+        self._last_scan_at: datetime | None = None
 
-    def round(self, now: datetime, *, most: int = 20) -> int:
+    def run_round(self, now: datetime, *, most: int = 20) -> int:
         """Index up to ``most`` batches of new packages, and return the number of packages.
 
         Raises:
@@ -54,40 +54,44 @@ class Filler:
         """
         done = 0
         for _ in range(most):
-            written, more = self._index_lot(now)
+            written, more = self._index_batch(now)
             done += written
             if not more:
                 break
         return done
 
-    def _index_lot(self, now: datetime) -> tuple[int, bool]:
+    def _index_batch(self, now: datetime) -> tuple[int, bool]:
         with transaction(self._engine) as connection:
-            newest = newest_indexed(connection)
-            known = [timestamp for timestamp in (newest, self._looked) if timestamp is not None]
-            since = max(known) - OVERLAP if known else None
-            rows = packages_not_indexed(connection, since=since, limit=LOT)
-            more = len(rows) == LOT
+            newest = find_last_indexed_time(connection)
+            known = [
+                timestamp for timestamp in (newest, self._last_scan_at) if timestamp is not None
+            ]
+            since = max(known) - INDEX_OVERLAP if known else None
+            rows = list_unindexed_packages(connection, since=since, limit=INDEX_BATCH_SIZE)
+            more = len(rows) == INDEX_BATCH_SIZE
             if not more:
-                rows += redirected_packages(connection, since=now - OVERLAP)
+                rows += list_redirected_packages(connection, since=now - INDEX_OVERLAP)
             unique = {row.id: row for row in rows}
-            offices = offices_of(connection, list(unique)) if unique else {}
-            save_indexed(
+            offices = find_receiving_offices(connection, list(unique)) if unique else {}
+            save_search_index_entries(
                 connection,
                 [
-                    Indexed(
+                    SearchIndexEntry(
                         package_id=row.id,
                         at=row.decided_at,
-                        words=words_of(row.subject, row.sign),
-                        offices=_offices(row.sender_office, offices.get(row.id, set())),
+                        words=extract_search_words(row.subject, row.sign),
+                        offices=_list_indexed_offices(
+                            row.sender_office, offices.get(row.id, set())
+                        ),
                     )
                     for row in unique.values()
                 ],
             )
         if not more:
-            self._looked = now
+            self._last_scan_at = now
         return len(rows), more
 
 
-def _offices(sender: str | None, recipients: set[str]) -> tuple[str, ...]:
-    ordered = sorted(recipients)[:MOST_OFFICES]
+def _list_indexed_offices(sender: str | None, recipients: set[str]) -> tuple[str, ...]:
+    ordered = sorted(recipients)[:MAX_INDEXED_OFFICES]
     return tuple(dict.fromkeys([*([sender] if sender else []), *ordered]))

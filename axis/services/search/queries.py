@@ -11,55 +11,65 @@ from uuid import UUID
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
-from axis.delivery.progress import Sum, sum_up
-from axis.delivery.states import State
+from axis.delivery.progress import DocumentProgress, summarize_progress
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
-from axis.directory.search import NameIndex
+from axis.directory.search import OfficeNameIndex
 from axis.errors import AxisError
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.packages import package_by_id, packages_by_id, packages_named
-from axis.store.search import Hits, Place, Standing, Wanted, concerns, hits, states_of
-from axis.store.types import roles
+from axis.store.packages import find_package, find_packages, find_packages_by_reference
+from axis.store.search import (
+    DocumentStatusFilter,
+    SearchCursor,
+    SearchHits,
+    SearchQuery,
+    count_delivery_states,
+    filter_office_packages,
+    find_matching_documents,
+)
+from axis.store.types import select_type_roles
 
 __all__ = [
-    "Found",
-    "Listed",
-    "Place",
-    "Standing",
-    "Wanted",
-    "find",
-    "offices_like",
-    "offices_named",
+    "DocumentSearchResult",
+    "DocumentStatusFilter",
+    "SearchCursor",
+    "SearchQuery",
+    "SearchResultPage",
+    "match_office_ids",
+    "search_documents",
+    "search_office_ids",
 ]
 
 #: Maximum number of offices that a search filters by.
-MOST_OFFICES: Final = 100
-_CANCELLED: Final = "57014"  # SQLSTATE query_canceled: the statement timed out
+MAX_FILTER_OFFICES: Final = 100
+_QUERY_CANCELED_SQLSTATE: Final = "57014"  # SQLSTATE query_canceled: the statement timed out
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Listed:
+class DocumentSearchResult:
     """A document package with the number of its deliveries in each state."""
 
     package: Package
-    states: Mapping[State, int]
+    states: Mapping[DeliveryState, int]
 
     @property
-    def sum(self) -> Sum:
+    def sum(self) -> DocumentProgress:
         """The overall progress of the document."""
-        return sum_up(state for state, count in self.states.items() for _ in range(min(count, 2)))
+        return summarize_progress(
+            state for state, count in self.states.items() for _ in range(min(count, 2))
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Found:
+class SearchResultPage:
     """A page of search results."""
 
     #: exact matches of the id or number: one document, or several with the same number
-    named: tuple[Listed, ...]
-    fitting: tuple[Listed, ...]  #: newest first
-    after: Place | None  #: cursor of the next page
+    named: tuple[DocumentSearchResult, ...]
+    fitting: tuple[DocumentSearchResult, ...]  #: newest first
+    after: SearchCursor | None  #: cursor of the next page
     #: if the search stopped early: the date back to which it has searched
     looked_back_to: datetime | None
 
@@ -70,14 +80,14 @@ class Found:
         return self.named[-1].package.id if len(documents) == 1 else None
 
 
-def find(
+def search_documents(
     engine: sa.Engine,
-    wanted: Wanted,
+    wanted: SearchQuery,
     *,
-    after: Place | None = None,
+    after: SearchCursor | None = None,
     limit: int = 20,
     also_words: bool = False,
-) -> Found:
+) -> SearchResultPage:
     """Search for documents and return one page of results.
 
     Args:
@@ -93,76 +103,84 @@ def find(
         AxisError: ``search.too-wide``: the search took too long.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    if wanted.says_nothing and wanted.only_of is None:
+    if wanted.is_empty and wanted.only_of is None:
         raise AxisError("search.nothing-wanted")
     try:
         with transaction(engine) as connection:
-            named = _named(connection, wanted) if after is None else []
+            named = _find_exact_matches(connection, wanted) if after is None else []
             listed = (
-                Hits(ids=(), after=None)
+                SearchHits(ids=(), after=None)
                 if named and (wanted.package_id is not None or not also_words)
-                else hits(connection, wanted, after=after, limit=limit)
+                else find_matching_documents(connection, wanted, after=after, limit=limit)
             )
             seen = {package.id for package in named}
-            packages = packages_by_id(connection, listed.ids)
+            packages = find_packages(connection, listed.ids)
             rest = [packages[key] for key in listed.ids if key in packages and key not in seen]
             ids = [package.id for package in (*named, *rest)]
-            states = states_of(connection, ids, only_of=wanted.only_of)
+            states = count_delivery_states(connection, ids, only_of=wanted.only_of)
     except DatabaseUnavailableError as error:
         cause = error.__cause__
-        if isinstance(cause, DBAPIError) and getattr(cause.orig, "sqlstate", "") == _CANCELLED:
+        if (
+            isinstance(cause, DBAPIError)
+            and getattr(cause.orig, "sqlstate", "") == _QUERY_CANCELED_SQLSTATE
+        ):
             raise AxisError("search.too-wide") from error
         raise
-    return Found(
-        named=_listed(named, states),
-        fitting=_listed(rest, states),
+    return SearchResultPage(
+        named=_to_search_results(named, states),
+        fitting=_to_search_results(rest, states),
         after=listed.after,
         looked_back_to=listed.looked_back_to,
     )
 
 
-def offices_like(names: NameIndex, text: str, at: datetime) -> tuple[str, ...]:
+def match_office_ids(names: OfficeNameIndex, text: str, at: datetime) -> tuple[str, ...]:
     """Return the ids of the offices that match a name or a current or former code.
 
     Names are compared without diacritics.
     """
-    offices = names.search(text, at, limit=MOST_OFFICES, closed=True)
+    offices = names.search(text, at, limit=MAX_FILTER_OFFICES, closed=True)
     return tuple(office.office_id for office in offices)
 
 
-def offices_named(engine: sa.Engine, text: str, at: datetime) -> tuple[str, ...]:
+def search_office_ids(engine: sa.Engine, text: str, at: datetime) -> tuple[str, ...]:
     """Load the directory and return the ids of the offices that match a name or code.
 
-    Matching works as in :func:`offices_like`.
+    Matching works as in :func:`match_office_ids`.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
         directory = load_directory(connection)
-    return offices_like(NameIndex(directory), text, at)
+    return match_office_ids(OfficeNameIndex(directory), text, at)
 
 
-def _named(connection: sa.Connection, wanted: Wanted) -> list[Package]:
+def _find_exact_matches(connection: sa.Connection, wanted: SearchQuery) -> list[Package]:
     if wanted.package_id is not None:
-        package = package_by_id(connection, wanted.package_id)
+        package = find_package(connection, wanted.package_id)
         packages = [package] if package else []
     elif wanted.name:
-        known = roles(connection)
+        known = select_type_roles(connection)
         packages = [
             record
-            for record in packages_named(connection, wanted.name)
+            for record in find_packages_by_reference(connection, wanted.name)
             if known.is_paper(record.kind)
         ]
     else:
         return []
     if wanted.only_of is not None:
-        concerned = concerns(connection, [record.id for record in packages], wanted.only_of)
+        concerned = filter_office_packages(
+            connection, [record.id for record in packages], wanted.only_of
+        )
         packages = [record for record in packages if record.id in concerned]
     return packages
 
 
-def _listed(
-    packages: Iterable[Package], states: Mapping[UUID, Mapping[State, int]]
-) -> tuple[Listed, ...]:
-    return tuple(Listed(package=package, states=states.get(package.id, {})) for package in packages)
+def _to_search_results(
+    packages: Iterable[Package], states: Mapping[UUID, Mapping[DeliveryState, int]]
+) -> tuple[DocumentSearchResult, ...]:
+    return tuple(
+        DocumentSearchResult(package=package, states=states.get(package.id, {}))
+        for package in packages
+    )

@@ -10,15 +10,15 @@ from collections.abc import Mapping
 
 import sqlalchemy as sa
 
-from axis.delivery.reach import LastCall
+from axis.delivery.reach import LastSystemActivity
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.systems import note_calls
+from axis.store.systems import save_last_requests
 
-__all__ = ["DatabaseUnavailableError", "record_calls"]
+__all__ = ["DatabaseUnavailableError", "record_last_requests"]
 
 
-def record_calls(engine: sa.Engine, calls: Mapping[str, LastCall]) -> None:
+def record_last_requests(engine: sa.Engine, calls: Mapping[str, LastSystemActivity]) -> None:
     """Record the last API request of each system, never replacing a newer record.
 
     Args:
@@ -29,4 +29,4 @@ def record_calls(engine: sa.Engine, calls: Mapping[str, LastCall]) -> None:
         DatabaseUnavailableError: the outcome is unknown; the call is safe to repeat.
     """
     with transaction(engine) as connection:
-        note_calls(connection, calls)
+        save_last_requests(connection, calls)

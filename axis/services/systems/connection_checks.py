@@ -12,46 +12,48 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.settings import ClockSettings
-from axis.store.engine import reading, transaction
-from axis.store.systems import send_checks, unanswered_checks
+from axis.settings import SchedulerSettings
+from axis.store.engine import open_read_connection, transaction
+from axis.store.systems import list_unanswered_checks, mark_connection_checks_sent
 
 #: Maximum number of connection checks per scheduler round, so that responses are spread out.
-AT_ONCE: Final = 100
-_LOOK_S: Final = 1.0
+MAX_CHECKS_PER_ROUND: Final = 100
+_POLL_INTERVAL_S: Final = 1.0
 
 
-def send_due_checks(engine: sa.Engine, clock: ClockSettings, *, now: datetime) -> int:
+def send_due_checks(engine: sa.Engine, clock: SchedulerSettings, *, now: datetime) -> int:
     """Send the connection checks that are due, and return their number.
 
-    At most :data:`AT_ONCE` checks are sent in one call.
+    At most :data:`MAX_CHECKS_PER_ROUND` checks are sent in one call.
     """
     if clock.check_every_s <= 0:
         return 0
     since = now - timedelta(seconds=clock.check_every_s)
     with transaction(engine) as connection:
-        return send_checks(connection, quiet_since=since, limit=AT_ONCE, at=now)
+        return mark_connection_checks_sent(
+            connection, quiet_since=since, limit=MAX_CHECKS_PER_ROUND, at=now
+        )
 
 
-def check_all(engine: sa.Engine, *, now: datetime) -> int:
+def check_all_connections(engine: sa.Engine, *, now: datetime) -> int:
     """Send a connection check to every system that supports it; return the number unanswered.
 
     A system that has not answered its last check is not sent another.
     """
     with transaction(engine) as connection:
-        send_checks(connection, quiet_since=now, limit=None, at=now)
-        return len(unanswered_checks(connection))
+        mark_connection_checks_sent(connection, quiet_since=now, limit=None, at=now)
+        return len(list_unanswered_checks(connection))
 
 
-def waiting_checks(engine: sa.Engine) -> Mapping[str, datetime]:
+def load_unanswered_checks(engine: sa.Engine) -> Mapping[str, datetime]:
     """Return the send time of each unanswered connection check, by system id."""
-    with reading(engine) as connection:
-        return unanswered_checks(connection)
+    with open_read_connection(engine) as connection:
+        return list_unanswered_checks(connection)
 
 
-def await_answers(engine: sa.Engine, *, within_s: float) -> Iterator[int]:
+def wait_for_check_responses(engine: sa.Engine, *, within_s: float) -> Iterator[int]:
     """Yield the number of unanswered connection checks until none remain or time runs out."""
     until = time.monotonic() + within_s
-    while (count := len(waiting_checks(engine))) and time.monotonic() < until:
+    while (count := len(load_unanswered_checks(engine))) and time.monotonic() < until:
         yield count
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_INTERVAL_S)

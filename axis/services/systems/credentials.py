@@ -17,26 +17,32 @@ from axis.errors import AxisError
 from axis.services.installation.key_files import read_key_file
 from axis.settings import Settings
 from axis.store import access
-from axis.store.directory import directory_version
-from axis.store.engine import reading, transaction
-from axis.store.enrollment import enrollment_of_token
+from axis.store.directory import select_directory_version
+from axis.store.engine import open_read_connection, transaction
+from axis.store.enrollment import lock_enrollment_by_token
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.systems import has_system, system_states
-from axis.store.trust import find_certificate, registry_version
-from axis.trust.access.credentials import Credentials
-from axis.trust.access.sealing import demand_strong, seal_secret
-from axis.trust.access.tokens import mint
-from axis.trust.access.values import ClientCertificate, Scope, SharedSecret, Term, Token
+from axis.store.systems import has_system, list_system_states
+from axis.store.trust import find_certificate_by_prefix, select_registry_version
+from axis.trust.access.credentials import CredentialSnapshot
+from axis.trust.access.sealing import encrypt_secret, require_strong_secret
+from axis.trust.access.tokens import generate_token
+from axis.trust.access.values import (
+    AccessScope,
+    ClientCertificate,
+    CredentialValidity,
+    SharedSecret,
+    StoredToken,
+)
 
 #: While the database is unavailable, credentials that were read before are valid for this long.
-STALE_MOST_S: Final = 30.0
+MAX_CREDENTIAL_CACHE_AGE_S: Final = 30.0
 
 
 class SystemCredentials(NamedTuple):
     """A snapshot of the credentials and states of all systems."""
 
     versions: tuple[int, int, int]
-    credentials: Credentials
+    credentials: CredentialSnapshot
     states: Mapping[str, str]
     read_at: float  #: in seconds of a monotonic clock
 
@@ -50,18 +56,21 @@ def load_credentials(
         DatabaseUnavailableError: the database cannot be reached, and ``known`` is too old.
     """
     try:
-        with reading(engine) as connection:
+        with open_read_connection(engine) as connection:
             versions = (
-                access.access_version(connection),
-                directory_version(connection),
-                registry_version(connection),
+                access.select_access_version(connection),
+                select_directory_version(connection),
+                select_registry_version(connection),
             )
             if known is not None and known.versions == versions:
                 return known._replace(read_at=elapsed)
-            credentials, states = access.load_credentials(connection), system_states(connection)
+            credentials, states = (
+                access.select_all_credentials(connection),
+                list_system_states(connection),
+            )
             return SystemCredentials(versions, credentials, states, elapsed)
     except DatabaseUnavailableError:
-        if known is None or elapsed - known.read_at > STALE_MOST_S:
+        if known is None or elapsed - known.read_at > MAX_CREDENTIAL_CACHE_AGE_S:
             raise
         return known
 
@@ -71,41 +80,41 @@ def issue_token(
     settings: Settings,
     system_id: str,
     *,
-    scopes: frozenset[Scope],
+    scopes: frozenset[AccessScope],
     days: int | None,
     rotate: bool,
     note: str,
     by: str,
     now: datetime,
-) -> tuple[Token, str]:
+) -> tuple[StoredToken, str]:
     """Issue a bearer token and return it with its secret text, which is not stored.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
     """
-    minted, lifetime = mint(), timedelta(days=days or settings.access.token_days)
-    token = Token(
+    minted, lifetime = generate_token(), timedelta(days=days or settings.access.token_days)
+    token = StoredToken(
         id=minted.id,
         system_id=system_id,
         digest=minted.digest,
         scopes=scopes,
-        term=Term(created_at=now, expires_at=now + lifetime),
+        term=CredentialValidity(created_at=now, expires_at=now + lifetime),
         note=note,
         created_by=by,
     )
     with transaction(engine) as connection:
-        _demand_system(connection, system_id)
+        _require_system(connection, system_id)
         if rotate:
             overlap = timedelta(days=settings.access.overlap_days)
-            access.end_tokens(connection, system_id, at=now + overlap)
-        access.add_token(connection, token)
+            access.revoke_system_tokens(connection, system_id, at=now + overlap)
+        access.insert_token(connection, token)
     return token, minted.text
 
 
-def list_tokens(engine: sa.Engine, system_id: str | None) -> list[Token]:
+def list_tokens(engine: sa.Engine, system_id: str | None) -> list[StoredToken]:
     """Return the tokens of one or all systems, oldest first, including expired and revoked."""
     with transaction(engine) as connection:
-        return access.list_tokens(connection, system_id=system_id)
+        return access.select_tokens(connection, system_id=system_id)
 
 
 def revoke_token(engine: sa.Engine, token_id: str, now: datetime) -> bool:
@@ -118,14 +127,14 @@ def revoke_token(engine: sa.Engine, token_id: str, now: datetime) -> bool:
         AxisError: ``access.unknown``: there is no such token.
     """
     with transaction(engine) as connection:
-        has_changed = access.revoke_token(connection, token_id, at=now)
-        enrollment = enrollment_of_token(connection, token_id) if has_changed else None
+        has_changed = access.mark_token_revoked(connection, token_id, at=now)
+        enrollment = lock_enrollment_by_token(connection, token_id) if has_changed else None
         if enrollment is not None and enrollment.token_id:
-            access.revoke_token(connection, enrollment.token_id, at=now)
+            access.mark_token_revoked(connection, enrollment.token_id, at=now)
         return has_changed
 
 
-def add_secret(
+def add_shared_secret(
     engine: sa.Engine,
     settings: Settings,
     system_id: str,
@@ -144,29 +153,31 @@ def add_secret(
         AxisError: the encryption key cannot be used.
         AxisError: ``system.unknown``: there is no such system.
     """
-    demand_strong(secret)
+    require_strong_secret(secret)
     secret_id, key = secrets.token_hex(8), read_key_file(settings.path(settings.access.key))
     record = SharedSecret(
         id=secret_id,
         system_id=system_id,
-        sealed=seal_secret(key, secret, secret_id=secret_id, system_id=system_id),
-        term=Term(created_at=now, expires_at=now + timedelta(days=days) if days else None),
+        sealed=encrypt_secret(key, secret, secret_id=secret_id, system_id=system_id),
+        term=CredentialValidity(
+            created_at=now, expires_at=now + timedelta(days=days) if days else None
+        ),
         note=note,
         created_by=by,
     )
     with transaction(engine) as connection:
-        _demand_system(connection, system_id)
+        _require_system(connection, system_id)
         if rotate:
             overlap = timedelta(days=settings.access.overlap_days)
-            access.end_secrets(connection, system_id, at=now + overlap)
-        access.add_secret(connection, record)
+            access.revoke_system_secrets(connection, system_id, at=now + overlap)
+        access.insert_secret(connection, record)
     return record
 
 
 def list_secrets(engine: sa.Engine, system_id: str | None) -> list[SharedSecret]:
     """Return the shared secrets of one or all systems, oldest first, including inactive ones."""
     with transaction(engine) as connection:
-        return access.list_secrets(connection, system_id=system_id)
+        return access.select_secrets(connection, system_id=system_id)
 
 
 def revoke_secret(engine: sa.Engine, secret_id: str, now: datetime) -> bool:
@@ -176,7 +187,7 @@ def revoke_secret(engine: sa.Engine, secret_id: str, now: datetime) -> bool:
         AxisError: ``access.unknown``: there is no such secret.
     """
     with transaction(engine) as connection:
-        return access.revoke_secret(connection, secret_id, at=now)
+        return access.mark_secret_revoked(connection, secret_id, at=now)
 
 
 def bind_client_certificate(
@@ -184,7 +195,7 @@ def bind_client_certificate(
     system_id: str,
     digest: str,
     *,
-    scopes: frozenset[Scope],
+    scopes: frozenset[AccessScope],
     days: int | None,
     by: str,
     now: datetime,
@@ -198,23 +209,23 @@ def bind_client_certificate(
         AxisError: ``certificate.not-found``: the prefix matches no certificate, or several.
     """
     with transaction(engine) as connection:
-        _demand_system(connection, system_id)
-        certificate = find_certificate(connection, digest)
+        _require_system(connection, system_id)
+        certificate = find_certificate_by_prefix(connection, digest)
         expires_at = now + timedelta(days=days) if days else certificate.not_after
         bound = ClientCertificate(
             sha256=certificate.sha256,
             system_id=system_id,
             scopes=scopes,
-            term=Term(created_at=now, expires_at=expires_at),
+            term=CredentialValidity(created_at=now, expires_at=expires_at),
             created_by=by,
         )
-        return certificate.sha256, access.bind_client_certificate(connection, bound)
+        return certificate.sha256, access.insert_client_certificate(connection, bound)
 
 
 def list_client_certificates(engine: sa.Engine, system_id: str | None) -> list[ClientCertificate]:
     """Return the client certificates of one or all systems, including inactive ones."""
     with transaction(engine) as connection:
-        return access.list_client_certificates(connection, system_id=system_id)
+        return access.select_client_certificates(connection, system_id=system_id)
 
 
 def release_client_certificate(
@@ -228,10 +239,10 @@ def release_client_certificate(
         AxisError: ``certificate.not-found``: the prefix matches no certificate, or several.
     """
     with transaction(engine) as connection:
-        sha256 = find_certificate(connection, digest).sha256
-        return sha256, access.release_client_certificate(connection, sha256, system_id, at=now)
+        sha256 = find_certificate_by_prefix(connection, digest).sha256
+        return sha256, access.mark_client_certificate_revoked(connection, sha256, system_id, at=now)
 
 
-def _demand_system(connection: sa.Connection, system_id: str) -> None:
+def _require_system(connection: sa.Connection, system_id: str) -> None:
     if not has_system(connection, system_id):
         raise AxisError("system.unknown", system_id=system_id)

@@ -8,34 +8,39 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.admission.policy import Decision, MessageType, decide, parse_policy
+from axis.delivery.admission.policy import (
+    PolicyAction,
+    PolicyDecision,
+    evaluate_policy,
+    parse_policy,
+)
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
 from axis.store import trust
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.systems import has_system
-from axis.trust.registry import SignaturePolicy, SystemPolicy
+from axis.trust.registry import SignaturePolicy, SystemSignaturePolicy
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PolicyCheck:
+class PolicyCheckResult:
     """The result of checking whether an office may send a message to another office."""
 
-    decision: Decision
+    decision: PolicyDecision
     sender: str  #: code, name and level
     recipient: str  #: code, name and level of the office that receives the message
 
 
-def check_policy(
+def check_sending_policy(
     engine: sa.Engine,
     rules: Sequence[str],
     sender: str,
     recipient: str,
-    message: MessageType,
+    message: PolicyAction,
     *,
     at: datetime,
-) -> PolicyCheck:
+) -> PolicyCheckResult:
     """Check whether the policy rules allow one office to send a message type to another.
 
     Raises:
@@ -46,13 +51,15 @@ def check_policy(
     with transaction(engine) as connection:
         directory = load_directory(connection)
     policy = parse_policy(rules)
-    office = directory.office_with(sender, at)
+    office = directory.require_office(sender, at)
     # If messages for the recipient are held, this is the addressed office.
     served = directory.resolve(recipient, at).office_id
-    return PolicyCheck(
-        decision=decide(policy, office.office_id, served, message, directory=directory, at=at),
-        sender=_describe(directory, office.office_id, at),
-        recipient=_describe(directory, served, at),
+    return PolicyCheckResult(
+        decision=evaluate_policy(
+            policy, office.office_id, served, message, directory=directory, at=at
+        ),
+        sender=_describe_office(directory, office.office_id, at),
+        recipient=_describe_office(directory, served, at),
     )
 
 
@@ -74,21 +81,21 @@ def set_signature_policy(
     with transaction(engine) as connection:
         if not has_system(connection, system_id):
             raise AxisError("system.unknown", system_id=system_id)
-        trust.set_signature_policy(
+        trust.save_signature_policy(
             connection, system_id, policy, until=until, reason=reason, at=now
         )
 
 
-def list_signature_policies(engine: sa.Engine) -> list[SystemPolicy]:
+def list_signature_policies(engine: sa.Engine) -> list[SystemSignaturePolicy]:
     """Return the signature policies of all systems, including expired policies.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        return trust.list_signature_policies(connection)
+        return trust.select_signature_policies(connection)
 
 
-def _describe(directory: Directory, office_id: str, at: datetime) -> str:
-    office = directory.office(office_id, at)
+def _describe_office(directory: Directory, office_id: str, at: datetime) -> str:
+    office = directory.get_office(office_id, at)
     return f"{office.code} {office.name} ({office.level.value})" if office else office_id

@@ -14,19 +14,29 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import Health
-from axis.delivery.reach import LastCall
-from axis.directory.records import in_force
+from axis.delivery.backoff import NotificationHealth
+from axis.delivery.reach import LastSystemActivity
+from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory
-from axis.directory.systems import SystemPlan, plan_add, plan_assign, plan_set
-from axis.directory.values import Office, ReceivesBy, System, SystemState, micros
+from axis.directory.systems import (
+    SystemChangePlan,
+    plan_add_system,
+    plan_assign_offices,
+    plan_update_system,
+)
+from axis.directory.values import Office, ReceiveMethod, System, SystemState, to_micros
 from axis.errors import AxisError
-from axis.store.access import list_tokens
+from axis.store.access import select_tokens
 from axis.store.directory import load_directory
-from axis.store.directory_changes import change_directory
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.systems import has_system, healths, last_calls, waiting_counts
-from axis.store.webhooks import Webhook, list_webhooks
+from axis.store.systems import (
+    count_unconfirmed_by_system,
+    has_system,
+    list_last_requests,
+    list_queue_health,
+)
+from axis.store.webhooks import WebhookRecord, list_webhooks
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -37,9 +47,9 @@ class SystemStatus:
     offices: int  #: number of offices that the system acts for now
     waiting: int  #: unconfirmed deliveries
     oldest: datetime | None  #: when the oldest unconfirmed delivery was routed
-    health: Health | None  #: health of the system's queue; None if it accepts notices
-    called: LastCall | None
-    webhook: Webhook | None
+    health: NotificationHealth | None  #: health of the system's queue; None if it accepts notices
+    called: LastSystemActivity | None
+    webhook: WebhookRecord | None
     tokens: int  #: number of tokens that are valid now
     expires_at: datetime | None  #: when the last valid token expires
 
@@ -55,10 +65,10 @@ def list_systems(
     with transaction(engine) as connection:
         if directory is None:
             directory = load_directory(connection)
-        return _statuses(connection, directory, now)
+        return _load_system_statuses(connection, directory, now)
 
 
-def known_id(engine: sa.Engine, written: str) -> str:
+def resolve_system_id(engine: sa.Engine, written: str) -> str:
     """Return the id of a registered system, ignoring surrounding spaces and capital letters.
 
     Raises:
@@ -84,11 +94,11 @@ def describe_system(
     """
     with transaction(engine) as connection:
         directory = load_directory(connection)
-        statuses = _statuses(connection, directory, now)
+        statuses = _load_system_statuses(connection, directory, now)
     status = next((status for status in statuses if status.system.system_id == system_id), None)
     if status is None:
         raise AxisError("system.unknown", system_id=system_id)
-    return status, directory.offices_of(system_id, now)
+    return status, directory.list_system_offices(system_id, now)
 
 
 def add_system(
@@ -96,11 +106,11 @@ def add_system(
     system_id: str,
     *,
     name: str,
-    receives_by: ReceivesBy,
+    receives_by: ReceiveMethod,
     connected: bool,
     by: str,
     now: datetime,
-) -> tuple[SystemPlan, int]:
+) -> tuple[SystemChangePlan, int]:
     """Add an eOffice system; adding an identical system again has no effect.
 
     Deliveries for a system that is not connected are held.
@@ -110,9 +120,9 @@ def add_system(
         AxisError: ``system.exists``: a different system with this id exists.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    return change_directory(
+    return update_directory(
         engine,
-        lambda directory: plan_add(
+        lambda directory: plan_add_system(
             directory, system_id, name=name, receives_by=receives_by, connected=connected
         ),
         kind="system-add",
@@ -121,26 +131,26 @@ def add_system(
     )
 
 
-def set_system(
+def update_system(
     engine: sa.Engine,
     system_id: str,
     *,
     name: str | None = None,
-    receives_by: ReceivesBy | None = None,
+    receives_by: ReceiveMethod | None = None,
     state: SystemState | None = None,
     connected: bool | None = None,
     by: str,
     now: datetime,
-) -> tuple[SystemPlan, int]:
+) -> tuple[SystemChangePlan, int]:
     """Update the attributes of a system; None leaves an attribute unchanged.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    return change_directory(
+    return update_directory(
         engine,
-        lambda directory: plan_set(
+        lambda directory: plan_update_system(
             directory,
             system_id,
             name=name,
@@ -163,7 +173,7 @@ def assign_offices(
     below: bool = False,
     by: str,
     now: datetime,
-) -> tuple[SystemPlan, int]:
+) -> tuple[SystemChangePlan, int]:
     """Assign offices to a system from ``start`` on, ending their previous assignments.
 
     Without ``start``, an office that never had a system is assigned without a start date, and an
@@ -177,10 +187,10 @@ def assign_offices(
             already.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    since = None if start is None else micros(start)
-    return change_directory(
+    since = None if start is None else to_micros(start)
+    return update_directory(
         engine,
-        lambda directory: plan_assign(
+        lambda directory: plan_assign_offices(
             directory, system_id, codes, start=since, now=now, below=below
         ),
         kind="system-assign",
@@ -189,23 +199,25 @@ def assign_offices(
     )
 
 
-def _statuses(connection: sa.Connection, directory: Directory, now: datetime) -> list[SystemStatus]:
-    health, calls = healths(connection), last_calls(connection)
-    waiting = waiting_counts(connection)
+def _load_system_statuses(
+    connection: sa.Connection, directory: Directory, now: datetime
+) -> list[SystemStatus]:
+    health, calls = list_queue_health(connection), list_last_requests(connection)
+    waiting = count_unconfirmed_by_system(connection)
     webhooks = {webhook.system_id: webhook for webhook in list_webhooks(connection)}
     expiries: dict[str, list[datetime | None]] = {}
-    for token in list_tokens(connection):
+    for token in select_tokens(connection):
         term = token.term
         if term.revoked_at is None and (term.expires_at is None or term.expires_at > now):
             expiries.setdefault(token.system_id, []).append(term.expires_at)
-    t = micros(now)
+    t = to_micros(now)
     offices = Counter(
         acting.system_id
-        for record in directory.records()
-        if (acting := in_force(record.actings, t))
+        for record in directory.iter_records()
+        if (acting := find_valid_fact(record.actings, t))
     )
     statuses = []
-    for system_id, system in directory.systems().items():
+    for system_id, system in directory.get_systems().items():
         count, oldest = waiting.get(system_id, (0, None))
         ends = expiries.get(system_id, [])
         statuses.append(

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from axis.store.bodies.disk import DiskBodies
-from axis.store.bodies.opening import open_bodies
-from axis.store.bodies.store import Bodies, BodyWriter, StoredBody
+from axis.store.bodies.disk import DiskBodyStore
+from axis.store.bodies.opening import open_configured_body_store
+from axis.store.bodies.store import BodyStore, BodyWriter, StoredBody
 
-__all__ = ["Bodies", "BodyWriter", "DiskBodies", "StoredBody", "open_bodies"]
+__all__ = ["BodyStore", "BodyWriter", "DiskBodyStore", "StoredBody", "open_configured_body_store"]

@@ -1,7 +1,7 @@
 """Store bodies on a local disk, in files named by their SHA-256 (``ab/cd/abcd…``).
 
-A body is durable when :meth:`DiskWriter.commit` has returned: the file and its folder are synced.
-A crash before that leaves at most a file in ``incoming/``, which nothing refers to.
+A body is durable when :meth:`DiskBodyWriter.commit` has returned: the file and its folder are
+synced. A crash before that leaves at most a file in ``incoming/``, which nothing refers to.
 """
 
 from __future__ import annotations
@@ -19,24 +19,24 @@ from typing import IO, Final, Self
 from uuid import UUID
 
 from axis.errors import AxisError
-from axis.store.bodies.disk_space import Room
+from axis.store.bodies.disk_space import DiskSpaceGuard
 from axis.store.bodies.errors import (
     BodyCorruptError,
     BodyMissingError,
     BodyStoreFullError,
     UploadGoneError,
 )
-from axis.store.bodies.store import PIECE, StoredBody
-from axis.trust.file_modes import close_to_others
+from axis.store.bodies.store import READ_CHUNK_BYTES, StoredBody
+from axis.trust.file_modes import restrict_to_owner
 
-INCOMING: Final = "incoming"
+INCOMING_FOLDER: Final = "incoming"
 _FOLDER_DIGITS: Final = 2  #: hex digits of the digest in each folder name
 
 
-class DiskWriter:
+class DiskBodyWriter:
     """A writer that stores a body in a temporary file and renames it on commit."""
 
-    def __init__(self, store: DiskBodies, file: IO[bytes]) -> None:
+    def __init__(self, store: DiskBodyStore, file: IO[bytes]) -> None:
         self._store = store
         self._file = file
         self._hash = hashlib.sha256()
@@ -62,8 +62,8 @@ class DiskWriter:
         Raises:
             BodyStoreFullError: the bytes cannot be written to the disk.
         """
-        self._store.room.demand()
-        with _disk_errors():
+        self._store.room.require_space()
+        with _translate_disk_errors():
             self._file.write(chunk)
         self._hash.update(chunk)
         self.size_bytes += len(chunk)
@@ -85,54 +85,54 @@ class DiskWriter:
             BodyStoreFullError: the bytes cannot be written to the disk; the body is not durable.
         """
         digest = self._hash.digest()
-        with _disk_errors():
+        with _translate_disk_errors():
             # 1. Sync the bytes. A crash here leaves a temporary file in incoming/.
             self._file.flush()
             os.fsync(self._file.fileno())
             # 2. Rename. The bytes are on disk already, so the new name never shows half a body.
-            self._store.adopt(Path(self._file.name), digest)
+            self._store.adopt_file(Path(self._file.name), digest)
             self._committed = True
         return StoredBody(digest=digest, size_bytes=self.size_bytes)
 
 
-class DiskBodies:
+class DiskBodyStore:
     """A content-addressed body store in a local folder."""
 
     def __init__(self, root: Path, *, least_free: int = 0, create: bool = True) -> None:
         """Open the store; without ``create``, treat an empty folder as an unmounted disk."""
         self.root = root
-        self.room = Room(root, least_free)
+        self.room = DiskSpaceGuard(root, least_free)
         self._folders: set[str] = set()  #: folders that are known to be durable
         if create or self._has_bodies():
-            with _disk_errors():
-                (root / INCOMING).mkdir(parents=True, exist_ok=True)
-                close_to_others(root)
+            with _translate_disk_errors():
+                (root / INCOMING_FOLDER).mkdir(parents=True, exist_ok=True)
+                restrict_to_owner(root)
 
     @property
-    def uploads(self) -> DiskUploads:
+    def uploads(self) -> DiskUploadStore:
         """The store for unfinished uploads, on the same disk."""
-        return DiskUploads(self)
+        return DiskUploadStore(self)
 
-    def look(self) -> None:
+    def check_available(self) -> None:
         """Check that files can be created and deleted in the store, leaving nothing behind.
 
         Raises:
             BodyStoreFullError: files cannot be created or deleted.
         """
-        with self.writer() as writer:
+        with self.create_writer() as writer:
             writer.write(b"ready?")  # never committed, so the writer deletes it
         if not self.root.is_dir():
             raise BodyStoreFullError(reason="the folder is gone")
 
-    def writer(self) -> DiskWriter:
+    def create_writer(self) -> DiskBodyWriter:
         """Return a writer for a new body.
 
         Raises:
             BodyStoreFullError: the disk is full, read-only or failing.
         """
-        with self._writing():
-            file = tempfile.NamedTemporaryFile(dir=self.root / INCOMING, delete=False)  # noqa: SIM115
-        return DiskWriter(self, file)
+        with self._translate_write_errors():
+            file = tempfile.NamedTemporaryFile(dir=self.root / INCOMING_FOLDER, delete=False)  # noqa: SIM115
+        return DiskBodyWriter(self, file)
 
     def put(self, body: bytes) -> StoredBody:
         """Store an in-memory body durably.
@@ -141,11 +141,11 @@ class DiskBodies:
             BodyStoreFullError: the disk is full, read-only or failing.
         """
         # The steps of a writer in as few system calls as possible: this runs for every package.
-        self.room.demand()
+        self.room.require_space()
         digest = hashlib.sha256(body).digest()
         # Paths are plain strings, because path objects would take a fifth of the processor time.
-        file = f"{self.root}/{INCOMING}/{secrets.token_hex(16)}"
-        with self._writing():
+        file = f"{self.root}/{INCOMING_FOLDER}/{secrets.token_hex(16)}"
+        with self._translate_write_errors():
             descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
             try:
                 # 1. Write and sync. A crash here leaves a temporary file in incoming/.
@@ -157,7 +157,7 @@ class DiskBodies:
                 finally:
                     os.close(descriptor)
                 # 2. Rename. The bytes are on disk already, so the new name never shows half a body.
-                self.adopt(file, digest)
+                self.adopt_file(file, digest)
             except BaseException:
                 Path(file).unlink(missing_ok=True)
                 raise
@@ -170,8 +170,8 @@ class DiskBodies:
             BodyMissingError: the body is not in the store.
             BodyCorruptError: the bytes do not match the digest.
         """
-        with self._opened(digest) as file:
-            body = _read(file)
+        with self._open_body(digest) as file:
+            body = _read_file(file)
         got = hashlib.sha256(body).digest()
         if got != digest:
             raise BodyCorruptError(digest=digest.hex(), got=got.hex())
@@ -199,9 +199,9 @@ class DiskBodies:
             BodyCorruptError: the bytes do not match the digest.
         """
         hasher = hashlib.sha256()
-        with self._opened(digest) as file:
+        with self._open_body(digest) as file:
             file.seek(start)
-            while chunk := _read(file, PIECE):
+            while chunk := _read_file(file, READ_CHUNK_BYTES):
                 hasher.update(chunk)
                 yield chunk
         if start == 0 and hasher.digest() != digest:
@@ -222,13 +222,13 @@ class DiskBodies:
         Raises:
             BodyStoreFullError: the folder of the store is missing.
         """
-        with _disk_errors():
-            if self.path_of(digest).exists():
+        with _translate_disk_errors():
+            if self.get_path(digest).exists():
                 return True
             self.check_mounted()
             return False
 
-    def size_of(self, digest: bytes) -> int:
+    def get_size(self, digest: bytes) -> int:
         """Return the size of a stored body in bytes.
 
         Raises:
@@ -236,7 +236,7 @@ class DiskBodies:
         """
         return self._stat(digest).st_size
 
-    def written_s(self, digest: bytes) -> float:
+    def get_write_time(self, digest: bytes) -> float:
         """Return when a body was last stored, in POSIX seconds.
 
         Raises:
@@ -250,8 +250,8 @@ class DiskBodies:
         Raises:
             BodyStoreFullError: the disk reports an error.
         """
-        with _disk_errors():
-            self.path_of(digest).unlink(missing_ok=True)
+        with _translate_disk_errors():
+            self.get_path(digest).unlink(missing_ok=True)
 
     @contextmanager
     def as_file(self, digest: bytes) -> Iterator[Path]:
@@ -260,17 +260,17 @@ class DiskBodies:
         Raises:
             BodyMissingError: the body is not in the store.
         """
-        path = self.path_of(digest)
+        path = self.get_path(digest)
         if not path.exists():
-            raise self._missing(digest)
+            raise self._build_missing_error(digest)
         yield path
 
-    def adopt(self, file: str | Path, digest: bytes) -> None:
+    def adopt_file(self, file: str | Path, digest: bytes) -> None:
         """Durably move a synced file on the same disk into the store under its digest."""
         root, name = str(self.root), digest.hex()
         parent = f"{root}/{name[:2]}"
         folder = f"{parent}/{name[2:4]}"
-        with _disk_errors():
+        with _translate_disk_errors():
             is_new = folder not in self._folders
             try:
                 if parent not in self._folders:
@@ -294,23 +294,23 @@ class DiskBodies:
                 self._folders.add(folder)
 
     def _stat(self, digest: bytes) -> os.stat_result:
-        with _disk_errors():
+        with _translate_disk_errors():
             try:
-                return self.path_of(digest).stat()
+                return self.get_path(digest).stat()
             except FileNotFoundError as error:
-                raise self._missing(digest) from error
+                raise self._build_missing_error(digest) from error
 
     @contextmanager
-    def _opened(self, digest: bytes) -> Iterator[IO[bytes]]:
-        with _disk_errors():
+    def _open_body(self, digest: bytes) -> Iterator[IO[bytes]]:
+        with _translate_disk_errors():
             try:
-                file = self.path_of(digest).open("rb", buffering=0)
+                file = self.get_path(digest).open("rb", buffering=0)
             except FileNotFoundError as error:
-                raise self._missing(digest) from error
+                raise self._build_missing_error(digest) from error
         with file:
             yield file
 
-    def _missing(self, digest: bytes) -> AxisError:
+    def _build_missing_error(self, digest: bytes) -> AxisError:
         """Return the error for a missing file, distinguishing a lost body from a missing store.
 
         Callers only read bodies that were stored, so an empty store means that its disk is not
@@ -331,35 +331,35 @@ class DiskBodies:
         Raises:
             BodyStoreFullError: the store is not there.
         """
-        if not (incoming := self.root / INCOMING).is_dir():
+        if not (incoming := self.root / INCOMING_FOLDER).is_dir():
             reason = f"{incoming} is missing: mount its disk, or create it to begin an empty store"
             raise BodyStoreFullError(reason=reason)
 
     @contextmanager
-    def _writing(self) -> Iterator[None]:
-        with _disk_errors():
+    def _translate_write_errors(self) -> Iterator[None]:
+        with _translate_disk_errors():
             try:
                 yield
             except FileNotFoundError:
                 self.check_mounted()
                 raise
 
-    def path_of(self, digest: bytes) -> Path:
+    def get_path(self, digest: bytes) -> Path:
         """Return the path of a body, whether it exists or not."""
         name = digest.hex()
         return self.root / f"{name[:2]}/{name[2:4]}/{name}"
 
 
 @contextmanager
-def _disk_errors() -> Iterator[None]:
+def _translate_disk_errors() -> Iterator[None]:
     try:
         yield
     except OSError as error:
         raise BodyStoreFullError(reason=error.strerror or str(error)) from error
 
 
-def _read(file: IO[bytes], size: int = -1) -> bytes:
-    with _disk_errors():
+def _read_file(file: IO[bytes], size: int = -1) -> bytes:
+    with _translate_disk_errors():
         return file.read(size)
 
 
@@ -376,19 +376,19 @@ def _sync_folder(folder: str) -> None:
         os.close(descriptor)
 
 
-UPLOADS: Final = "uploads"
+UPLOADS_FOLDER: Final = "uploads"
 
 
-class DiskUploads:
+class DiskUploadStore:
     """Resumable uploads on a local disk, kept as files that become bodies when complete.
 
     Acknowledged bytes are synced. The size of the file is the offset of the upload; after a crash
     the sender asks for it and continues there.
     """
 
-    def __init__(self, bodies: DiskBodies) -> None:
+    def __init__(self, bodies: DiskBodyStore) -> None:
         self._bodies = bodies
-        self._folder = bodies.root / UPLOADS
+        self._folder = bodies.root / UPLOADS_FOLDER
 
     def create(self, upload_id: UUID) -> None:
         """Durably create an empty upload.
@@ -396,7 +396,7 @@ class DiskUploads:
         Raises:
             BodyStoreFullError: the disk cannot be written to.
         """
-        with _disk_errors():
+        with _translate_disk_errors():
             self._bodies.check_mounted()
             self._folder.mkdir(exist_ok=True)
             self._path(upload_id).touch(exist_ok=False)
@@ -415,7 +415,7 @@ class DiskUploads:
             raise UploadGoneError(upload_id=str(upload_id)) from error
 
     @contextmanager
-    def opened(self, upload_id: UUID) -> Iterator[IO[bytes]]:
+    def open_for_append(self, upload_id: UUID) -> Iterator[IO[bytes]]:
         """Open an upload for appending under an exclusive lock, and sync it on exit.
 
         The bytes written so far are kept even if the block raises an exception.
@@ -426,17 +426,17 @@ class DiskUploads:
             UploadGoneError: the upload's file does not exist.
             BodyStoreFullError: the disk cannot be written to.
         """
-        with self._locked(upload_id, "r+b") as file:
+        with self._open_locked(upload_id, "r+b") as file:
             file.seek(0, os.SEEK_END)
             try:
                 yield file
             finally:
-                with _disk_errors():
+                with _translate_disk_errors():
                     file.flush()
                     os.fsync(file.fileno())
 
     @contextmanager
-    def finished(
+    def finish_upload(
         self, upload_id: UUID, *, also: Collection[str] = ()
     ) -> Iterator[tuple[StoredBody, Mapping[str, bytes]]]:
         """Yield the size and digests of an upload, and store it as a body on exit.
@@ -453,29 +453,29 @@ class DiskUploads:
             UploadGoneError: the upload's file does not exist.
             BodyStoreFullError: the disk cannot be written to.
         """
-        with self._locked(upload_id, "r+b") as file:
+        with self._open_locked(upload_id, "r+b") as file:
             hashers = {name: hashlib.new(name) for name in {"sha256", *also}}
             size = 0
-            with _disk_errors():
-                while chunk := file.read(PIECE):
+            with _translate_disk_errors():
+                while chunk := file.read(READ_CHUNK_BYTES):
                     size += len(chunk)
                     for hasher in hashers.values():
                         hasher.update(chunk)
                 os.fsync(file.fileno())
             digests = {name: hasher.digest() for name, hasher in hashers.items()}
             yield StoredBody(digest=digests["sha256"], size_bytes=size), digests
-            self._bodies.adopt(self._path(upload_id), digests["sha256"])
+            self._bodies.adopt_file(self._path(upload_id), digests["sha256"])
 
     def remove(self, upload_id: UUID) -> None:
         """Discard an upload if it exists."""
-        with _disk_errors(), suppress(FileNotFoundError):
+        with _translate_disk_errors(), suppress(FileNotFoundError):
             self._path(upload_id).unlink()
 
     def _path(self, upload_id: UUID) -> Path:
         return self._folder / str(upload_id)
 
     @contextmanager
-    def _locked(self, upload_id: UUID, mode: str) -> Iterator[IO[bytes]]:
+    def _open_locked(self, upload_id: UUID, mode: str) -> Iterator[IO[bytes]]:
         try:
             file = self._path(upload_id).open(mode, buffering=0)
         except FileNotFoundError as error:

@@ -10,10 +10,10 @@ from typing import Final
 from axis.store.bodies.errors import BodyStoreFullError
 
 #: How long a measurement of the free space is reused.
-FRESH_S: Final = 1.0
+FREE_SPACE_CACHE_S: Final = 1.0
 
 
-class Room:
+class DiskSpaceGuard:
     """A guard that refuses writes when a disk has too little free space.
 
     Every writer consults it, also while a body is being written.
@@ -25,30 +25,30 @@ class Room:
 
     def __init__(self, folder: Path, least_bytes: int = 0) -> None:
         self._folder = folder
-        self._least_bytes = least_bytes
-        self._looked_at = float("-inf")
+        self._min_bytes = least_bytes
+        self._checked_at = float("-inf")
         self._free = 0
 
-    def demand(self) -> None:
+    def require_space(self) -> None:
         """Require that the disk has the minimum free space.
 
         Raises:
             BodyStoreFullError: there is too little free space, or the disk cannot be read.
         """
-        if not self._least_bytes:
+        if not self._min_bytes:
             return
         now = time.monotonic()
-        if now - self._looked_at >= FRESH_S:
+        if now - self._checked_at >= FREE_SPACE_CACHE_S:
             try:
-                self._free, self._looked_at = free_bytes(self._folder), now
+                self._free, self._checked_at = get_free_bytes(self._folder), now
             except OSError as error:
                 raise BodyStoreFullError(reason=error.strerror or str(error)) from error
-        if self._free < self._least_bytes:
+        if self._free < self._min_bytes:
             reason = f"{self._free // 2**20} MiB are free, fewer than [intake] free_bytes"
             raise BodyStoreFullError(reason=reason)
 
 
-def free_bytes(folder: Path) -> int:
+def get_free_bytes(folder: Path) -> int:
     """Return the number of free bytes on a disk that the current account can use."""
     facts = os.statvfs(folder)
     return facts.f_bavail * facts.f_frsize

@@ -15,24 +15,24 @@ from urllib.parse import urlsplit
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
 from axis.settings import Settings
-from axis.store.bodies.disk import DiskBodies
-from axis.store.bodies.store import Bodies
+from axis.store.bodies.disk import DiskBodyStore
+from axis.store.bodies.store import BodyStore
 
 if TYPE_CHECKING:
     from obstore.store import ClientConfig, S3Config
 
-    from axis.store.bodies.s3 import S3Bodies
+    from axis.store.bodies.s3 import S3BodyStore
 
 #: Retries bridge short outages of the service. A longer outage makes the request fail.
-_RETRIES: Final = 3
-_CONNECT: Final = timedelta(seconds=5)
+_MAX_RETRIES: Final = 3
+_CONNECT_TIMEOUT: Final = timedelta(seconds=5)
 #: Time-out for a whole transfer. Slow callers slow down reading: 4 GiB at 1 Mbit/s take ten hours.
-_WHOLE: Final = timedelta(days=1)
-_LOCAL: Final = ("127.", "localhost", "::1")
-_PROBES: Final = "probes"
+_TRANSFER_TIMEOUT: Final = timedelta(days=1)
+_LOOPBACK_PREFIXES: Final = ("127.", "localhost", "::1")
+_PROBE_PREFIX: Final = "probes"
 
 
-def open_bodies(settings: Settings) -> Bodies:
+def open_configured_body_store(settings: Settings) -> BodyStore:
     """Open the folder or S3 bucket that is configured as the body store in ``[bodies]``.
 
     Raises:
@@ -50,14 +50,14 @@ def open_bodies(settings: Settings) -> Bodies:
     name = hashlib.sha256(os.fsencode(settings.bodies.path)).hexdigest()[:8]
     marker = settings.path(f".bodies-{name}")
     is_new = not os.path.exists(marker)  # noqa: PTH110  a Path raises where it may not look
-    bodies = DiskBodies(root, least_free=settings.intake.free_bytes, create=is_new)
+    bodies = DiskBodyStore(root, least_free=settings.intake.free_bytes, create=is_new)
     if is_new:
         with suppress(OSError):  # the home folder may be read-only
             marker.touch(mode=0o600)
     return bodies
 
 
-def check_bodies(settings: Settings) -> None:
+def check_bucket_safety(settings: Settings) -> None:
     """Check at start-up that a configured S3 bucket provides the required guarantees.
 
     Raises:
@@ -69,30 +69,32 @@ def check_bodies(settings: Settings) -> None:
     if not settings.bodies.url:
         return
     endpoint = urlsplit(settings.bodies.endpoint)
-    if endpoint.scheme == "http" and not (endpoint.hostname or "").startswith(_LOCAL):
+    if endpoint.scheme == "http" and not (endpoint.hostname or "").startswith(_LOOPBACK_PREFIXES):
         raise AxisError(
             "body.store-unsafe",
             url=settings.bodies.url,
             reason=f"{settings.bodies.endpoint} is not encrypted",
         )
-    _check_conditions(_open_s3(settings, settings.path(settings.bodies.path)), settings.bodies.url)
+    _check_conditional_writes(
+        _open_s3(settings, settings.path(settings.bodies.path)), settings.bodies.url
+    )
 
 
-def _check_conditions(store: S3Bodies, url: str) -> None:
+def _check_conditional_writes(store: S3BodyStore, url: str) -> None:
     """Check that the bucket supports conditional writes and reads from an offset.
 
     One object is written twice. The second write must be rejected, and the first must be readable.
     """
-    from axis.store.bodies.s3 import store_errors
+    from axis.store.bodies.s3 import translate_s3_errors
 
-    key, first = f"{_PROBES}/{secrets.token_hex(8)}", secrets.token_bytes(32)
+    key, first = f"{_PROBE_PREFIX}/{secrets.token_hex(8)}", secrets.token_bytes(32)
     store.create(key, first)
     try:
         if store.create(key, bytes(32)):
             reason = "it puts an object where there is one, although it is asked not to"
             raise AxisError("body.store-unsafe", url=url, reason=reason)
-        with store_errors():
-            read = b"".join(store.pieces(key, start=1, missing=b""))
+        with translate_s3_errors():
+            read = b"".join(store.stream_object(key, start=1, missing=b""))
         if read != first[1:]:
             raise AxisError(
                 "body.store-unsafe", url=url, reason="it gives out other bytes than were put"
@@ -101,7 +103,7 @@ def _check_conditions(store: S3Bodies, url: str) -> None:
         store.delete(key)
 
 
-def _open_s3(settings: Settings, root: Path) -> S3Bodies:
+def _open_s3(settings: Settings, root: Path) -> S3BodyStore:
     options = settings.bodies
     location = urlsplit(options.url)
     if location.scheme != "s3" or not location.netloc:
@@ -116,22 +118,22 @@ def _open_s3(settings: Settings, root: Path) -> S3Bodies:
         from obstore.exceptions import BaseError
         from obstore.store import S3Store
 
-        from axis.store.bodies.s3 import S3Bodies
+        from axis.store.bodies.s3 import S3BodyStore
     except ImportError as error:
         raise AxisError("body.store-absent") from error
     overrides: dict[str, str] = (
-        _credentials(settings.path(options.credentials)) if options.credentials else {}
+        _read_aws_credentials(settings.path(options.credentials)) if options.credentials else {}
     )
     if options.endpoint:
         overrides["endpoint"] = options.endpoint
     client: dict[str, object] = {
-        "timeout": _WHOLE,
+        "timeout": _TRANSFER_TIMEOUT,
         "read_timeout": timedelta(seconds=options.timeout_s),
-        "connect_timeout": _CONNECT,
+        "connect_timeout": _CONNECT_TIMEOUT,
         "allow_http": options.endpoint.startswith("http://"),
     }
     if options.ca:
-        client["root_certificate"] = _text_of(settings.path(options.ca), "ca")
+        client["root_certificate"] = _read_setting_file(settings.path(options.ca), "ca")
     try:
         store = S3Store(
             location.netloc,
@@ -140,20 +142,20 @@ def _open_s3(settings: Settings, root: Path) -> S3Bodies:
                 "S3Config", {"region": options.region, "disable_bulk_delete": True, **overrides}
             ),
             client_options=cast("ClientConfig", client),
-            retry_config={"max_retries": _RETRIES, "retry_timeout": _WHOLE},
+            retry_config={"max_retries": _MAX_RETRIES, "retry_timeout": _TRANSFER_TIMEOUT},
         )
     except (BaseError, ValueError) as error:
         raise AxisError(
             "body.store-settings", key="url", reason=str(error).partition("\n")[0]
         ) from error
-    return S3Bodies(store, root, least_free=settings.intake.free_bytes)
+    return S3BodyStore(store, root, least_free=settings.intake.free_bytes)
 
 
-def _credentials(path: Path) -> dict[str, str]:
+def _read_aws_credentials(path: Path) -> dict[str, str]:
     """Read an AWS credentials file: the section that AWS_PROFILE names, or ``default``."""
     parser = configparser.ConfigParser(interpolation=None)
     try:
-        parser.read_string(_text_of(path, "credentials"))
+        parser.read_string(_read_setting_file(path, "credentials"))
         section = parser[os.environ.get("AWS_PROFILE", "default")]
         found = {
             "access_key_id": section["aws_access_key_id"],
@@ -171,7 +173,7 @@ def _credentials(path: Path) -> dict[str, str]:
     return found
 
 
-def _text_of(path: Path, key: str) -> str:
+def _read_setting_file(path: Path, key: str) -> str:
     try:
         return read_text(path)
     except (OSError, ValueError) as error:

@@ -25,35 +25,35 @@ import obstore
 from obstore.exceptions import AlreadyExistsError, BaseError, PreconditionError
 
 from axis.errors import AxisError
-from axis.store.bodies.disk_space import Room
+from axis.store.bodies.disk_space import DiskSpaceGuard
 from axis.store.bodies.errors import (
     BodyCorruptError,
     BodyMissingError,
     BodyStoreFullError,
     UploadGoneError,
 )
-from axis.store.bodies.store import PIECE, StoredBody
+from axis.store.bodies.store import READ_CHUNK_BYTES, StoredBody
 
 if TYPE_CHECKING:
     from obstore import ObjectMeta
     from obstore.store import S3Store
 
-INCOMING: Final = "incoming"
+INCOMING_FOLDER: Final = "incoming"
 #: Larger bodies are uploaded in parts of this size.
-PART: Final = 8 * 1024 * 1024
-_AT_ONCE: Final = 4
+MULTIPART_CHUNK_BYTES: Final = 8 * 1024 * 1024
+_MAX_UPLOAD_CONCURRENCY: Final = 4
 #: The number of bodies that are read in parallel, because the service has a high latency.
-_READERS: Final = 8
+_READER_THREADS: Final = 8
 #: An object older than this is rewritten when the same bytes arrive again, so that its new
 #: modification time protects it from a running purge.
-_FRESH_S: Final = 3600.0
+_REWRITE_AFTER_S: Final = 3600.0
 _T = TypeVar("_T")
 
 
-class S3Writer:
+class S3BodyWriter:
     """A writer that stores a body in a local temporary file and uploads it on commit."""
 
-    def __init__(self, store: S3Bodies, file: IO[bytes]) -> None:
+    def __init__(self, store: S3BodyStore, file: IO[bytes]) -> None:
         self._store = store
         self._file = file
         self._hash = hashlib.sha256()
@@ -77,8 +77,8 @@ class S3Writer:
         Raises:
             BodyStoreFullError: the bytes cannot be written to the local disk.
         """
-        self._store.room.demand()
-        with _disk_errors():
+        self._store.room.require_space()
+        with _translate_disk_errors():
             self._file.write(chunk)
         self._hash.update(chunk)
         self.size_bytes += len(chunk)
@@ -99,13 +99,13 @@ class S3Writer:
         Raises:
             BodyStoreFullError: the store is unavailable; the body is not durable.
         """
-        with _disk_errors():
+        with _translate_disk_errors():
             self._file.flush()
         self._store.put_file(Path(self._file.name), self.digest, self.size_bytes)
         return StoredBody(digest=self.digest, size_bytes=self.size_bytes)
 
 
-class S3Bodies:
+class S3BodyStore:
     """A content-addressed body store in an S3 bucket.
 
     Args:
@@ -125,37 +125,37 @@ class S3Bodies:
     ) -> None:
         self.store = store
         self.root = root
-        self.room = Room(root, least_free)
+        self.room = DiskSpaceGuard(root, least_free)
         self._wall = wall
-        self._readers = ThreadPoolExecutor(_READERS, thread_name_prefix="bodies")
-        with _disk_errors():
-            (root / INCOMING).mkdir(parents=True, exist_ok=True)
+        self._readers = ThreadPoolExecutor(_READER_THREADS, thread_name_prefix="bodies")
+        with _translate_disk_errors():
+            (root / INCOMING_FOLDER).mkdir(parents=True, exist_ok=True)
 
     @property
-    def uploads(self) -> S3Uploads:
+    def uploads(self) -> S3UploadStore:
         """The store for unfinished uploads, in the same bucket."""
-        return S3Uploads(self)
+        return S3UploadStore(self)
 
-    def look(self) -> None:
+    def check_available(self) -> None:
         """Check that the S3 service responds and that temporary files can be written.
 
         Raises:
             BodyStoreFullError: either check fails.
         """
-        with self.writer() as writer:
+        with self.create_writer() as writer:
             writer.write(b"ready?")
-        with store_errors():
+        with translate_s3_errors():
             # Listing one object detects a missing bucket and wrong credentials.
             next(iter(obstore.list(self.store, prefix="ready", chunk_size=1)), None)
 
-    def writer(self) -> S3Writer:
+    def create_writer(self) -> S3BodyWriter:
         """Return a writer for a new body.
 
         Raises:
             BodyStoreFullError: the disk of this machine is full, read-only or failing.
         """
-        with _disk_errors():
-            return S3Writer(self, self._incoming())
+        with _translate_disk_errors():
+            return S3BodyWriter(self, self._create_temporary_file())
 
     def put(self, body: bytes) -> StoredBody:
         """Store an in-memory body durably.
@@ -164,8 +164,8 @@ class S3Bodies:
             BodyStoreFullError: the store is unavailable.
         """
         digest = hashlib.sha256(body).digest()
-        if not self.create(key_of(digest), body):
-            self._put_again(digest, body, len(body))
+        if not self.create(build_object_key(digest), body):
+            self._renew_object(digest, body, len(body))
         return StoredBody(digest=digest, size_bytes=len(body))
 
     def read(self, digest: bytes) -> bytes:
@@ -176,7 +176,7 @@ class S3Bodies:
             BodyCorruptError: the bytes do not match the digest.
             BodyStoreFullError: the store is unavailable.
         """
-        body = self._about(digest, lambda key: bytes(obstore.get(self.store, key).bytes()))
+        body = self._call_with_key(digest, lambda key: bytes(obstore.get(self.store, key).bytes()))
         got = hashlib.sha256(body).digest()
         if got != digest:
             raise BodyCorruptError(digest=digest.hex(), got=got.hex())
@@ -185,10 +185,10 @@ class S3Bodies:
     def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
         """Read several bodies in parallel and return the bytes or the read error of each."""
         if len(digests) < 2:
-            return [self._read_or_why(digest) for digest in digests]
-        return list(self._readers.map(self._read_or_why, digests))
+            return [self._read_or_error(digest) for digest in digests]
+        return list(self._readers.map(self._read_or_error, digests))
 
-    def _read_or_why(self, digest: bytes) -> bytes | AxisError:
+    def _read_or_error(self, digest: bytes) -> bytes | AxisError:
         try:
             return self.read(digest)
         except AxisError as error:
@@ -202,10 +202,10 @@ class S3Bodies:
             BodyCorruptError: the bytes do not match the digest.
             BodyStoreFullError: the store is unavailable.
         """
-        if start and start >= self.size_of(digest):
+        if start and start >= self.get_size(digest):
             return
         hasher = hashlib.sha256()
-        for chunk in self.pieces(key_of(digest), start=start, missing=digest):
+        for chunk in self.stream_object(build_object_key(digest), start=start, missing=digest):
             hasher.update(chunk)
             yield chunk
         if start == 0 and hasher.digest() != digest:
@@ -227,25 +227,25 @@ class S3Bodies:
         Raises:
             BodyStoreFullError: the store is unavailable.
         """
-        return self.head(key_of(digest)) is not None
+        return self.head(build_object_key(digest)) is not None
 
-    def size_of(self, digest: bytes) -> int:
+    def get_size(self, digest: bytes) -> int:
         """Return the size of a stored body in bytes.
 
         Raises:
             BodyMissingError: the body is not in the store.
             BodyStoreFullError: the store is unavailable.
         """
-        return self._head_of(digest)["size"]
+        return self._require_metadata(digest)["size"]
 
-    def written_s(self, digest: bytes) -> float:
+    def get_write_time(self, digest: bytes) -> float:
         """Return when a body was last stored, in POSIX seconds of the service's clock.
 
         Raises:
             BodyMissingError: the body is not in the store.
             BodyStoreFullError: the store is unavailable.
         """
-        return self._head_of(digest)["last_modified"].timestamp()
+        return self._require_metadata(digest)["last_modified"].timestamp()
 
     def remove(self, digest: bytes) -> None:
         """Delete a body if it exists.
@@ -253,7 +253,7 @@ class S3Bodies:
         Raises:
             BodyStoreFullError: the store is unavailable.
         """
-        self.delete(key_of(digest))
+        self.delete(build_object_key(digest))
 
     @contextmanager
     def as_file(self, digest: bytes) -> Iterator[Path]:
@@ -263,13 +263,13 @@ class S3Bodies:
             BodyMissingError: the body is not in the store.
             BodyStoreFullError: the store is unavailable, or the local disk is full.
         """
-        with _disk_errors():
-            file = self._incoming()
+        with _translate_disk_errors():
+            file = self._create_temporary_file()
         try:
             for chunk in self.stream(digest):
-                with _disk_errors():
+                with _translate_disk_errors():
                     file.write(chunk)
-            with _disk_errors():
+            with _translate_disk_errors():
                 file.close()
             yield Path(file.name)
         finally:
@@ -278,26 +278,26 @@ class S3Bodies:
 
     def put_file(self, file: Path, digest: bytes, size_bytes: int) -> None:
         """Upload a local file and store it durably under its digest."""
-        if size_bytes <= PART:
+        if size_bytes <= MULTIPART_CHUNK_BYTES:
             body = file.read_bytes()
-            if not self.create(key_of(digest), body):
-                self._put_again(digest, body, size_bytes)
+            if not self.create(build_object_key(digest), body):
+                self._renew_object(digest, body, size_bytes)
         elif not self._is_fresh(digest, size_bytes):
-            with store_errors():  # the object appears only when all parts are uploaded
+            with translate_s3_errors():  # the object appears only when all parts are uploaded
                 obstore.put(
                     self.store,
-                    key_of(digest),
+                    build_object_key(digest),
                     file,
                     use_multipart=True,
-                    chunk_size=PART,
-                    max_concurrency=_AT_ONCE,
+                    chunk_size=MULTIPART_CHUNK_BYTES,
+                    max_concurrency=_MAX_UPLOAD_CONCURRENCY,
                 )
 
     # --- Access by key instead of digest; uploads also use these methods ---
 
     def create(self, key: str, body: bytes) -> bool:
         """Write an object unless the key exists; return whether it was written."""
-        with store_errors():
+        with translate_s3_errors():
             try:
                 obstore.put(self.store, key, body, mode="create")
             except (AlreadyExistsError, PreconditionError):
@@ -306,7 +306,7 @@ class S3Bodies:
 
     def head(self, key: str) -> ObjectMeta | None:
         """Return the metadata of an object; None if it does not exist."""
-        with store_errors():
+        with translate_s3_errors():
             try:
                 return obstore.head(self.store, key)
             except FileNotFoundError:
@@ -314,107 +314,113 @@ class S3Bodies:
 
     def delete(self, key: str) -> None:
         """Delete an object from the bucket if it exists."""
-        with store_errors():
+        with translate_s3_errors():
             try:
                 obstore.delete(self.store, key)
             except FileNotFoundError:
                 return
 
-    def pieces(self, key: str, *, start: int = 0, missing: bytes) -> Iterator[bytes]:
+    def stream_object(self, key: str, *, start: int = 0, missing: bytes) -> Iterator[bytes]:
         """Yield the bytes of an object in chunks, starting at byte ``start``.
 
         Raises:
             BodyMissingError: the object does not exist; ``missing`` is the digest for the message.
             BodyStoreFullError: the store is unavailable.
         """
-        with store_errors():
+        with translate_s3_errors():
             try:
                 found = obstore.get(
                     self.store, key, options={"range": {"offset": start}} if start else None
                 )
-                for given in found.stream(PIECE):
+                for given in found.stream(READ_CHUNK_BYTES):
                     view = memoryview(given)
-                    for first in range(0, len(view), PIECE):
-                        yield bytes(view[first : first + PIECE])
+                    for first in range(0, len(view), READ_CHUNK_BYTES):
+                        yield bytes(view[first : first + READ_CHUNK_BYTES])
             except FileNotFoundError as error:
-                raise _missing(missing, error) from error
+                raise _build_missing_error(missing, error) from error
 
-    def _put_again(self, digest: bytes, body: bytes, size_bytes: int) -> None:
+    def _renew_object(self, digest: bytes, body: bytes, size_bytes: int) -> None:
         """Rewrite an existing object to renew its modification time, unless it is recent."""
         if not self._is_fresh(digest, size_bytes):
-            with store_errors():
-                obstore.put(self.store, key_of(digest), body, mode="overwrite", use_multipart=False)
+            with translate_s3_errors():
+                obstore.put(
+                    self.store,
+                    build_object_key(digest),
+                    body,
+                    mode="overwrite",
+                    use_multipart=False,
+                )
 
     def _is_fresh(self, digest: bytes, size_bytes: int) -> bool:
-        found = self.head(key_of(digest))
+        found = self.head(build_object_key(digest))
         return (
             found is not None
             and found["size"] == size_bytes
-            and self._wall() - found["last_modified"].timestamp() < _FRESH_S
+            and self._wall() - found["last_modified"].timestamp() < _REWRITE_AFTER_S
         )
 
-    def _head_of(self, digest: bytes) -> ObjectMeta:
-        found = self.head(key_of(digest))
+    def _require_metadata(self, digest: bytes) -> ObjectMeta:
+        found = self.head(build_object_key(digest))
         if found is None:
             raise BodyMissingError(digest=digest.hex())
         return found
 
-    def _about(self, digest: bytes, operation: Callable[[str], _T]) -> _T:
-        with store_errors():
+    def _call_with_key(self, digest: bytes, operation: Callable[[str], _T]) -> _T:
+        with translate_s3_errors():
             try:
-                return operation(key_of(digest))
+                return operation(build_object_key(digest))
             except FileNotFoundError as error:
-                raise _missing(digest, error) from error
+                raise _build_missing_error(digest, error) from error
 
-    def _incoming(self) -> IO[bytes]:
+    def _create_temporary_file(self) -> IO[bytes]:
         return cast(
-            "IO[bytes]", tempfile.NamedTemporaryFile(dir=self.root / INCOMING, delete=False)
+            "IO[bytes]", tempfile.NamedTemporaryFile(dir=self.root / INCOMING_FOLDER, delete=False)
         )
 
 
-def _missing(digest: bytes, error: FileNotFoundError) -> AxisError:
+def _build_missing_error(digest: bytes, error: FileNotFoundError) -> AxisError:
     """Return the error for a missing object, distinguishing a lost body from a lost bucket."""
     if "NoSuchBucket" in str(error):
         return BodyStoreFullError(reason="the bucket is not there")
     return BodyMissingError(digest=digest.hex())
 
 
-def key_of(digest: bytes) -> str:
+def build_object_key(digest: bytes) -> str:
     """Return the S3 object key of a body, without the store's prefix."""
     name = digest.hex()
     return f"{name[:2]}/{name[2:4]}/{name}"
 
 
 @contextmanager
-def store_errors() -> Iterator[None]:
+def translate_s3_errors() -> Iterator[None]:
     """Translate exceptions of the S3 library into :class:`BodyStoreFullError`."""
     try:
         yield
     except (BaseError, FileNotFoundError, OSError, ValueError) as error:
-        raise BodyStoreFullError(reason=_reason(error)) from error
+        raise BodyStoreFullError(reason=_summarize_error(error)) from error
 
 
-def _reason(error: Exception) -> str:
+def _summarize_error(error: Exception) -> str:
     """Return the first line of an S3 error message, without internal details."""
     text = str(error).partition("\n")[0].partition(": <?xml")[0]
     return text[:300]
 
 
 @contextmanager
-def _disk_errors() -> Iterator[None]:
+def _translate_disk_errors() -> Iterator[None]:
     try:
         yield
     except OSError as error:
         raise BodyStoreFullError(reason=error.strerror or str(error)) from error
 
 
-UPLOADS: Final = "uploads"
+UPLOADS_PREFIX: Final = "uploads"
 
 #: The maximum segment size in bytes. A segment is held in memory until it is written.
-STRETCH: Final = 8 * 1024 * 1024
+MAX_SEGMENT_BYTES: Final = 8 * 1024 * 1024
 
 
-class S3Uploads:
+class S3UploadStore:
     """Resumable uploads in object storage, kept as segments named by their offsets.
 
     Each segment starts where the previous one ends, so the size of an upload is found without
@@ -423,7 +429,7 @@ class S3Uploads:
     continue an upload that another machine started.
     """
 
-    def __init__(self, bodies: S3Bodies) -> None:
+    def __init__(self, bodies: S3BodyStore) -> None:
         self._bodies = bodies
 
     def create(self, upload_id: UUID) -> None:
@@ -432,7 +438,7 @@ class S3Uploads:
         Raises:
             BodyStoreFullError: the store is unavailable.
         """
-        self._bodies.create(_begun(upload_id), b"")
+        self._bodies.create(_build_marker_key(upload_id), b"")
 
     def size(self, upload_id: UUID) -> int:
         """Return the number of bytes of an upload that are durably stored.
@@ -441,10 +447,10 @@ class S3Uploads:
             UploadGoneError: there is no such upload.
             BodyStoreFullError: the store is unavailable.
         """
-        return sum(self._stretches(upload_id))
+        return sum(self._list_segment_sizes(upload_id))
 
     @contextmanager
-    def opened(self, upload_id: UUID) -> Iterator[_Tail]:
+    def open_for_append(self, upload_id: UUID) -> Iterator[_S3UploadAppender]:
         """Open an upload for appending; the written bytes are durable when the block ends.
 
         The bytes written so far are kept even if the block raises an exception.
@@ -455,14 +461,14 @@ class S3Uploads:
             UploadGoneError: there is no such upload.
             BodyStoreFullError: the store is unavailable.
         """
-        tail = _Tail(self._bodies, upload_id, self.size(upload_id))
+        tail = _S3UploadAppender(self._bodies, upload_id, self.size(upload_id))
         try:
             yield tail
         finally:
             tail.flush()
 
     @contextmanager
-    def finished(
+    def finish_upload(
         self, upload_id: UUID, *, also: Collection[str] = ()
     ) -> Iterator[tuple[StoredBody, Mapping[str, bytes]]]:
         """Yield the size and digests of an upload, and store it as a body on exit.
@@ -475,10 +481,10 @@ class S3Uploads:
             UploadGoneError: there is no such upload.
             BodyStoreFullError: the store is unavailable.
         """
-        segments = list(self._stretches(upload_id))
+        segments = list(self._list_segment_sizes(upload_id))
         hashers = {name: hashlib.new(name) for name in also}
-        with self._bodies.writer() as writer:
-            for chunk in self._pieces(upload_id, segments):
+        with self._bodies.create_writer() as writer:
+            for chunk in self._stream_segments(upload_id, segments):
                 writer.write(chunk)
                 for hasher in hashers.values():
                     hasher.update(chunk)
@@ -500,51 +506,53 @@ class S3Uploads:
             BodyStoreFullError: the store is unavailable.
         """
         try:
-            segments = list(self._stretches(upload_id))
+            segments = list(self._list_segment_sizes(upload_id))
         except UploadGoneError:
             return
         at = sum(segments)
         # Delete backwards, so that segments left by a crash are still found from the start.
         for size in reversed(segments):
             at -= size
-            self._bodies.delete(_stretch(upload_id, at))
-        self._bodies.delete(_begun(upload_id))
+            self._bodies.delete(_build_segment_key(upload_id, at))
+        self._bodies.delete(_build_marker_key(upload_id))
 
-    def _stretches(self, upload_id: UUID) -> Iterator[int]:
+    def _list_segment_sizes(self, upload_id: UUID) -> Iterator[int]:
         """Yield the sizes of an upload's segments, in order.
 
         Raises:
             UploadGoneError: there is no such upload.
         """
-        if self._bodies.head(_begun(upload_id)) is None:
+        if self._bodies.head(_build_marker_key(upload_id)) is None:
             raise UploadGoneError(upload_id=str(upload_id))
         at = 0
-        while (head := self._bodies.head(_stretch(upload_id, at))) is not None:
+        while (head := self._bodies.head(_build_segment_key(upload_id, at))) is not None:
             at += head["size"]
             yield head["size"]
 
-    def _pieces(self, upload_id: UUID, segments: Collection[int]) -> Iterator[bytes]:
+    def _stream_segments(self, upload_id: UUID, segments: Collection[int]) -> Iterator[bytes]:
         at = 0
         for size in segments:
             try:
-                yield from self._bodies.pieces(_stretch(upload_id, at), missing=b"")
+                yield from self._bodies.stream_object(
+                    _build_segment_key(upload_id, at), missing=b""
+                )
             except BodyMissingError as error:  # another request has completed the upload
                 raise UploadGoneError(upload_id=str(upload_id)) from error
             at += size
 
 
-class _Tail:
+class _S3UploadAppender:
     """A writer that appends to an S3 upload, buffering bytes until they fill a segment."""
 
-    def __init__(self, bodies: S3Bodies, upload_id: UUID, at: int) -> None:
+    def __init__(self, bodies: S3BodyStore, upload_id: UUID, at: int) -> None:
         self._bodies = bodies
         self._upload_id = upload_id
         self._at = at  #: number of durable bytes
-        self._waiting = bytearray()
+        self._buffer = bytearray()
 
     def tell(self) -> int:
         """Return the current size of the upload in bytes, including buffered bytes."""
-        return self._at + len(self._waiting)
+        return self._at + len(self._buffer)
 
     def write(self, chunk: memoryview, /) -> int:
         """Append bytes to the upload and return the number of bytes accepted.
@@ -553,25 +561,25 @@ class _Tail:
             AxisError: ``part.upload-busy``: another request has written at the same offset.
             BodyStoreFullError: the store is unavailable.
         """
-        taken = min(len(chunk), STRETCH - len(self._waiting))
-        self._waiting += chunk[:taken]
-        if len(self._waiting) == STRETCH:
+        taken = min(len(chunk), MAX_SEGMENT_BYTES - len(self._buffer))
+        self._buffer += chunk[:taken]
+        if len(self._buffer) == MAX_SEGMENT_BYTES:
             self.flush()
         return taken
 
     def flush(self) -> None:
         """Durably write the buffered bytes as a new segment."""
-        if not self._waiting:
+        if not self._buffer:
             return
-        body, self._waiting = bytes(self._waiting), bytearray()
-        if not self._bodies.create(_stretch(self._upload_id, self._at), body):
+        body, self._buffer = bytes(self._buffer), bytearray()
+        if not self._bodies.create(_build_segment_key(self._upload_id, self._at), body):
             raise AxisError("part.upload-busy", upload_id=str(self._upload_id))
         self._at += len(body)
 
 
-def _begun(upload_id: UUID) -> str:
-    return f"{UPLOADS}/{upload_id}/begun"
+def _build_marker_key(upload_id: UUID) -> str:
+    return f"{UPLOADS_PREFIX}/{upload_id}/begun"
 
 
-def _stretch(upload_id: UUID, at: int) -> str:
-    return f"{UPLOADS}/{upload_id}/{at:016d}"
+def _build_segment_key(upload_id: UUID, at: int) -> str:
+    return f"{UPLOADS_PREFIX}/{upload_id}/{at:016d}"

@@ -1,6 +1,6 @@
 """The interface of all body stores.
 
-A body is durable when :meth:`Bodies.put` or :meth:`BodyWriter.commit` has returned. It is stored
+A body is durable when :meth:`BodyStore.put` or :meth:`BodyWriter.commit` has returned. It is stored
 under the SHA-256 of its bytes, and reading it raises an error if they have changed.
 """
 
@@ -15,13 +15,13 @@ from typing import Final, Protocol, Self
 from uuid import UUID
 
 from axis.errors import AxisError
-from axis.store.bodies.disk_space import Room
+from axis.store.bodies.disk_space import DiskSpaceGuard
 from axis.store.bodies.errors import BodyMissingError
 
 #: The maximum size, in bytes, of the chunks in which a body is read.
-PIECE: Final = 256 * 1024
+READ_CHUNK_BYTES: Final = 256 * 1024
 #: A body younger than this is not removed, because the same bytes may just have arrived again.
-YOUNG_S: Final = 86_400.0
+MIN_REMOVAL_AGE_S: Final = 86_400.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,7 +68,7 @@ class BodyWriter(Protocol):
         """
 
 
-class Appending(Protocol):
+class UploadAppender(Protocol):
     """An upload that is open for appending."""
 
     def tell(self) -> int:
@@ -78,7 +78,7 @@ class Appending(Protocol):
         """Append bytes to the upload and return the number of bytes accepted."""
 
 
-class Uploads(Protocol):
+class UploadStore(Protocol):
     """A store for unfinished uploads, which become bodies when they are complete.
 
     The database records which system owns each upload.
@@ -98,7 +98,7 @@ class Uploads(Protocol):
             UploadGoneError: there is no such upload.
         """
 
-    def opened(self, upload_id: UUID) -> AbstractContextManager[Appending]:
+    def open_for_append(self, upload_id: UUID) -> AbstractContextManager[UploadAppender]:
         """Open an upload for appending; the written bytes are durable when the block ends.
 
         The bytes written so far are kept even if the block raises an exception.
@@ -110,7 +110,7 @@ class Uploads(Protocol):
             BodyStoreFullError: the store is unavailable.
         """
 
-    def finished(
+    def finish_upload(
         self, upload_id: UUID, *, also: Collection[str] = ()
     ) -> AbstractContextManager[tuple[StoredBody, Mapping[str, bytes]]]:
         """Yield the size and digests of an upload, and store it as a body on exit.
@@ -132,27 +132,27 @@ class Uploads(Protocol):
         """Discard an upload if it exists."""
 
 
-class Bodies(Protocol):
+class BodyStore(Protocol):
     """A store of package and attachment contents, addressed by their SHA-256."""
 
     @property
     def root(self) -> Path:
         """The local folder in which bodies or temporary files are written."""
 
-    room: Room  #: guards the free space of that folder's disk
+    room: DiskSpaceGuard  #: guards the free space of that folder's disk
 
     @property
-    def uploads(self) -> Uploads:
+    def uploads(self) -> UploadStore:
         """The store for unfinished uploads."""
 
-    def look(self) -> None:
+    def check_available(self) -> None:
         """Check that the body store is available.
 
         Raises:
             BodyStoreFullError: the store is unavailable.
         """
 
-    def writer(self) -> BodyWriter:
+    def create_writer(self) -> BodyWriter:
         """Return a writer for a new body.
 
         Raises:
@@ -203,14 +203,14 @@ class Bodies(Protocol):
     def has(self, digest: bytes) -> bool:
         """Return whether a body is in the store, without verifying its content."""
 
-    def size_of(self, digest: bytes) -> int:
+    def get_size(self, digest: bytes) -> int:
         """Return the size of a stored body in bytes.
 
         Raises:
             BodyMissingError: the body is not in the store.
         """
 
-    def written_s(self, digest: bytes) -> float:
+    def get_write_time(self, digest: bytes) -> float:
         """Return when a body was last stored, in POSIX seconds of the store's clock.
 
         Storing the same bytes again renews this time, so that a purge does not delete them.
@@ -236,13 +236,13 @@ class Bodies(Protocol):
         """
 
 
-def remove_unneeded(bodies: Bodies, digest: bytes, wall: Callable[[], float]) -> bool:
+def remove_unreferenced_body(bodies: BodyStore, digest: bytes, wall: Callable[[], float]) -> bool:
     """Remove an unreferenced body; return False if it is too recent to be removed.
 
     ``wall`` returns the time in seconds since 1970.
     """
     try:
-        if wall() - bodies.written_s(digest) < YOUNG_S:
+        if wall() - bodies.get_write_time(digest) < MIN_REMOVAL_AGE_S:
             return False
     except BodyMissingError:
         return True

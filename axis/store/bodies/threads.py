@@ -11,7 +11,7 @@ T = TypeVar("T")
 
 
 @asynccontextmanager
-async def in_threads(manager: AbstractContextManager[T]) -> AsyncIterator[T]:
+async def enter_in_thread(manager: AbstractContextManager[T]) -> AsyncIterator[T]:
     """Enter and exit a blocking context manager in a worker thread."""
     value = await asyncio.to_thread(manager.__enter__)
     try:

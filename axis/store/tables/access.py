@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Instant, Serial
+from axis.store.tables.base import METADATA, DigestType, SerialType, UtcTimestamp
 
 #: One row; a change of credentials updates it first, which serialises changes.
 ACCESS_VERSION = sa.Table(
@@ -20,13 +20,13 @@ SYSTEM_CALL = sa.Table(
     "system_call",
     METADATA,
     sa.Column("system_id", sa.String(64), primary_key=True),
-    sa.Column("at", Instant, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),
     sa.Column("door", sa.String(16), nullable=False),
-    sa.Column("fetched_at", Instant),
-    sa.Column("confirmed_at", Instant),
+    sa.Column("fetched_at", UtcTimestamp),
+    sa.Column("confirmed_at", UtcTimestamp),
     sa.Column("answers_checks", sa.Boolean),
-    sa.Column("checked_at", Instant),
-    sa.Column("answered_at", Instant),
+    sa.Column("checked_at", UtcTimestamp),
+    sa.Column("answered_at", UtcTimestamp),
 )
 
 #: Bearer tokens; only a digest of the secret is stored.
@@ -35,13 +35,13 @@ ACCESS_TOKEN = sa.Table(
     METADATA,
     sa.Column("id", sa.String(16), primary_key=True),
     sa.Column("system_id", sa.String(64), nullable=False, index=True),
-    sa.Column("digest", Digest, nullable=False),
+    sa.Column("digest", DigestType, nullable=False),
     sa.Column("scopes", sa.Text, nullable=False),  # separated by spaces
     sa.Column("note", sa.Text, nullable=False),
-    sa.Column("created_at", Instant, nullable=False),
+    sa.Column("created_at", UtcTimestamp, nullable=False),
     sa.Column("created_by", sa.String(255), nullable=False),
-    sa.Column("expires_at", Instant),
-    sa.Column("revoked_at", Instant),
+    sa.Column("expires_at", UtcTimestamp),
+    sa.Column("revoked_at", UtcTimestamp),
 )
 
 #: Shared secrets, encrypted with the key of ``[access] key``.
@@ -52,24 +52,26 @@ ACCESS_SECRET = sa.Table(
     sa.Column("system_id", sa.String(64), nullable=False, index=True),
     sa.Column("sealed", sa.LargeBinary, nullable=False),
     sa.Column("note", sa.Text, nullable=False),
-    sa.Column("created_at", Instant, nullable=False),
+    sa.Column("created_at", UtcTimestamp, nullable=False),
     sa.Column("created_by", sa.String(255), nullable=False),
-    sa.Column("expires_at", Instant),
-    sa.Column("revoked_at", Instant),
+    sa.Column("expires_at", UtcTimestamp),
+    sa.Column("revoked_at", UtcTimestamp),
 )
 
 #: Certificates that systems authenticate with in TLS.
 ACCESS_CERTIFICATE = sa.Table(
     "access_certificate",
     METADATA,
-    sa.Column("id", Serial, primary_key=True),
-    sa.Column("certificate_sha256", Digest, sa.ForeignKey("certificate.sha256"), nullable=False),
+    sa.Column("id", SerialType, primary_key=True),
+    sa.Column(
+        "certificate_sha256", DigestType, sa.ForeignKey("certificate.sha256"), nullable=False
+    ),
     sa.Column("system_id", sa.String(64), nullable=False, index=True),
     sa.Column("scopes", sa.Text, nullable=False),
-    sa.Column("created_at", Instant, nullable=False),
+    sa.Column("created_at", UtcTimestamp, nullable=False),
     sa.Column("created_by", sa.String(255), nullable=False),
-    sa.Column("expires_at", Instant),
-    sa.Column("revoked_at", Instant),
+    sa.Column("expires_at", UtcTimestamp),
+    sa.Column("revoked_at", UtcTimestamp),
 )
 
 #: The package of each recent Idempotency-Key.
@@ -79,5 +81,5 @@ IDEMPOTENCY_KEY = sa.Table(
     sa.Column("system_id", sa.String(64), primary_key=True),
     sa.Column("key", sa.String(255), primary_key=True),
     sa.Column("package_id", sa.Uuid, nullable=False),
-    sa.Column("used_at", Instant, nullable=False, index=True),
+    sa.Column("used_at", UtcTimestamp, nullable=False, index=True),
 )

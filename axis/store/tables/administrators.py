@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Facts, Instant
+from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp
 
 #: One row for each role of an account; it stays when the role is removed.
 ADMINISTRATOR = sa.Table(
@@ -12,9 +12,9 @@ ADMINISTRATOR = sa.Table(
     METADATA,
     sa.Column("account", sa.String(255), primary_key=True),  # an account of the operating system
     sa.Column("role", sa.String(16), primary_key=True),
-    sa.Column("given_at", Instant, primary_key=True),
+    sa.Column("given_at", UtcTimestamp, primary_key=True),
     sa.Column("given_by", sa.String(255), nullable=False),
-    sa.Column("taken_at", Instant),
+    sa.Column("taken_at", UtcTimestamp),
     sa.Column("taken_by", sa.String(255)),
 )
 
@@ -23,11 +23,11 @@ ADMIN_ACT = sa.Table(
     "admin_act",
     METADATA,
     sa.Column("id", sa.Uuid, primary_key=True),
-    sa.Column("at", Instant, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),
     sa.Column("who", sa.String(255), nullable=False),
     sa.Column("role", sa.String(16), nullable=False),
     sa.Column("command", sa.String(64), nullable=False),
-    sa.Column("arguments", Facts, nullable=False),
+    sa.Column("arguments", JsonType, nullable=False),
     sa.Column("why", sa.Text),
     sa.Column("approved_by", sa.String(255)),
     sa.Index("ix_admin_act_at", "at"),
@@ -38,17 +38,17 @@ ADMIN_REQUEST = sa.Table(
     "admin_request",
     METADATA,
     sa.Column("id", sa.Uuid, primary_key=True),
-    sa.Column("at", Instant, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),
     sa.Column("who", sa.String(255), nullable=False),
     sa.Column("role", sa.String(16), nullable=False),
     sa.Column("command", sa.String(64), nullable=False),
-    sa.Column("arguments", Facts, nullable=False),
-    sa.Column("digest", Digest, nullable=False),  # of command, arguments and requester
+    sa.Column("arguments", JsonType, nullable=False),
+    sa.Column("digest", DigestType, nullable=False),  # of command, arguments and requester
     sa.Column("why", sa.Text),
-    sa.Column("answered_at", Instant),
+    sa.Column("answered_at", UtcTimestamp),
     sa.Column("answered_by", sa.String(255)),
     sa.Column("approved", sa.Boolean),
-    sa.Column("used_at", Instant),  # an approval can be used once
+    sa.Column("used_at", UtcTimestamp),  # an approval can be used once
     sa.Index("ix_admin_request_digest", "digest"),
 )
 
@@ -58,7 +58,7 @@ READING = sa.Table(
     "reading",
     METADATA,
     sa.Column("id", sa.Uuid, primary_key=True),
-    sa.Column("at", Instant, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),
     sa.Column("who", sa.String(255), nullable=False),
     sa.Column("action", sa.String(64), nullable=False),  # a command, or a page such as /search
     sa.Column("package_id", sa.Uuid),  # null: a search or a list

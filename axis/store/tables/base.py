@@ -24,7 +24,7 @@ METADATA: Final = sa.MetaData(
 )
 
 #: Indexes that are not yet part of their tables.
-_INDEXES: Final[list[Callable[[], sa.Index]]] = []
+_DEFERRED_INDEXES: Final[list[Callable[[], sa.Index]]] = []
 
 
 def add_index(
@@ -37,13 +37,15 @@ def add_index(
     """
     if where is not None:
         options |= {"postgresql_where": sa.text(where), "sqlite_where": sa.text(where)}
-    _INDEXES.append(lambda: sa.Index(name, *(table.c[column] for column in columns), **options))
+    _DEFERRED_INDEXES.append(
+        lambda: sa.Index(name, *(table.c[column] for column in columns), **options)
+    )
 
 
-def with_indexes() -> sa.MetaData:
+def add_deferred_indexes() -> sa.MetaData:
     """Add the indexes defined with :func:`add_index` and return the table metadata."""
-    while _INDEXES:
-        _INDEXES.pop()()
+    while _DEFERRED_INDEXES:
+        _DEFERRED_INDEXES.pop()()
     return METADATA
 
 
@@ -51,7 +53,7 @@ _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND: Final = timedelta(microseconds=1)
 
 
-class Instant(sa.types.TypeDecorator[datetime]):
+class UtcTimestamp(sa.types.TypeDecorator[datetime]):
     """A column type for timezone-aware UTC timestamps.
 
     The value is stored as ``timestamptz`` on PostgreSQL, and as microseconds since 1970 on SQLite.
@@ -86,9 +88,9 @@ class Instant(sa.types.TypeDecorator[datetime]):
 
 
 #: An auto-incremented row number; SQLite supports that only in columns declared INTEGER.
-Serial: Final = sa.BigInteger().with_variant(sa.Integer(), "sqlite")
+SerialType: Final = sa.BigInteger().with_variant(sa.Integer(), "sqlite")
 
 #: JSON that is only shown, never searched.
-Facts: Final = sa.JSON(none_as_null=True)
+JsonType: Final = sa.JSON(none_as_null=True)
 
-Digest: Final = sa.LargeBinary(32)
+DigestType: Final = sa.LargeBinary(32)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
-from axis.store.tables.base import METADATA, Digest, Instant
+from axis.store.tables.base import METADATA, DigestType, UtcTimestamp
 
 #: One row for each account; a removed account stays, without its secrets.
 CONSOLE_ACCOUNT = sa.Table(
@@ -18,9 +18,9 @@ CONSOLE_ACCOUNT = sa.Table(
     sa.Column("totp", sa.LargeBinary),  # encrypted with the key in ``[access] key``
     sa.Column("totp_step", sa.BigInteger),  # of the last used code, to prevent replay
     sa.Column("must_change", sa.Boolean, nullable=False),  # the password was set by somebody else
-    sa.Column("created_at", Instant, nullable=False),
+    sa.Column("created_at", UtcTimestamp, nullable=False),
     sa.Column("created_by", sa.String(255), nullable=False),
-    sa.Column("removed_at", Instant),
+    sa.Column("removed_at", UtcTimestamp),
     sa.Column("removed_by", sa.String(255)),
     sa.Column("openid_issuer", sa.Text),  # with the subject, the identity of the first sign-in
     sa.Column("openid_subject", sa.Text),
@@ -30,14 +30,14 @@ CONSOLE_ACCOUNT = sa.Table(
 CONSOLE_SESSION = sa.Table(
     "console_session",
     METADATA,
-    sa.Column("digest", Digest, primary_key=True),
+    sa.Column("digest", DigestType, primary_key=True),
     sa.Column("account", sa.String(64), nullable=False, index=True),
-    sa.Column("created_at", Instant, nullable=False),
-    sa.Column("seen_at", Instant, nullable=False),
+    sa.Column("created_at", UtcTimestamp, nullable=False),
+    sa.Column("seen_at", UtcTimestamp, nullable=False),
 )
 
-_WORDS = sa.Text().with_variant(postgresql.TSVECTOR(), "postgresql")
-_OFFICES = sa.Text().with_variant(postgresql.ARRAY(sa.Text), "postgresql")
+_WORDS_TYPE = sa.Text().with_variant(postgresql.TSVECTOR(), "postgresql")
+_OFFICES_TYPE = sa.Text().with_variant(postgresql.ARRAY(sa.Text), "postgresql")
 
 #: The search index, written in the background: one row for each document package, with its words
 #: without diacritics, and the offices that sent or receive it.
@@ -45,9 +45,9 @@ DOCUMENT_SEARCH = sa.Table(
     "document_search",
     METADATA,
     sa.Column("package_id", sa.Uuid, primary_key=True),
-    sa.Column("at", Instant, nullable=False),  # when the package was validated
-    sa.Column("words", _WORDS, nullable=False),
-    sa.Column("offices", _OFFICES, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),  # when the package was validated
+    sa.Column("words", _WORDS_TYPE, nullable=False),
+    sa.Column("offices", _OFFICES_TYPE, nullable=False),
     sa.Index("ix_document_search_at", "at", "package_id"),
 )
 sa.Index(
@@ -62,8 +62,8 @@ sa.Index(
 TRAFFIC_HOUR = sa.Table(
     "traffic_hour",
     METADATA,
-    sa.Column("hour", Instant, primary_key=True),
-    sa.Column("counted_at", Instant, nullable=False),
+    sa.Column("hour", UtcTimestamp, primary_key=True),
+    sa.Column("counted_at", UtcTimestamp, nullable=False),
 )
 
 #: Numbers of deliveries by the hour in which their package was validated. ``bucket`` encodes their
@@ -71,7 +71,7 @@ TRAFFIC_HOUR = sa.Table(
 TRAFFIC = sa.Table(
     "traffic",
     METADATA,
-    sa.Column("hour", Instant, primary_key=True),
+    sa.Column("hour", UtcTimestamp, primary_key=True),
     sa.Column("sender_level", sa.String(16), primary_key=True),
     sa.Column("receiver_level", sa.String(16), primary_key=True),
     sa.Column("lane", sa.String(8), primary_key=True),
@@ -84,7 +84,7 @@ TRAFFIC = sa.Table(
 BACKLOG = sa.Table(
     "backlog",
     METADATA,
-    sa.Column("hour", Instant, primary_key=True),
+    sa.Column("hour", UtcTimestamp, primary_key=True),
     sa.Column("office_id", sa.String(64), primary_key=True),
     sa.Column("waiting", sa.BigInteger, nullable=False),
     sa.Index(

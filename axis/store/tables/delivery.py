@@ -6,10 +6,12 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Facts, Instant, add_index
+from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp, add_index
 
 #: The columns by which unfinished deliveries are counted.
-COUNTED: Final = (*("office_id", "package_id", "system_id", "lane", "state", "held_reason"),)
+COUNTED_COLUMNS: Final = (
+    *("office_id", "package_id", "system_id", "lane", "state", "held_reason"),
+)
 
 #: One row for each validated package, accepted or refused.
 PACKAGE = sa.Table(
@@ -17,13 +19,13 @@ PACKAGE = sa.Table(
     METADATA,
     sa.Column("id", sa.Uuid, primary_key=True),
     sa.Column("system_id", sa.String(64), nullable=False),
-    sa.Column("digest", Digest, nullable=False),
+    sa.Column("digest", DigestType, nullable=False),
     sa.Column("size_bytes", sa.BigInteger, nullable=False),
     sa.Column("door", sa.String(16), nullable=False),
-    sa.Column("received_at", Instant, nullable=False),
-    sa.Column("decided_at", Instant, nullable=False),
+    sa.Column("received_at", UtcTimestamp, nullable=False),
+    sa.Column("decided_at", UtcTimestamp, nullable=False),
     sa.Column("accepted", sa.Boolean, nullable=False),
-    sa.Column("refusal", Facts),
+    sa.Column("refusal", JsonType),
     sa.Column("kind", sa.String(16)),  # the message type; null where it could not be read
     sa.Column(
         "document_id", sa.String(255)
@@ -38,7 +40,7 @@ PACKAGE = sa.Table(
     sa.Column("status_code", sa.String(2)),
     sa.Column("priority", sa.SmallInteger),
     sa.Column("due_on", sa.Date),
-    sa.Column("certificate", Digest),  # SHA-256 of the signer's certificate
+    sa.Column("certificate", DigestType),  # SHA-256 of the signer's certificate
     sa.Column("weak", sa.String(32)),  # why the signature is weak, if a policy let it pass
     sa.Column("purged", sa.Boolean, nullable=False, server_default=sa.false()),  # see body_purge
     sa.Column("document_type", sa.String(100)),  # TypeName, such as Công văn; used by split rules
@@ -64,16 +66,16 @@ UNJUDGED_PACKAGE = sa.Table(
     METADATA,
     sa.Column("package_id", sa.Uuid, primary_key=True),
     sa.Column("system_id", sa.String(64), nullable=False),
-    sa.Column("digest", Digest, nullable=False),
+    sa.Column("digest", DigestType, nullable=False),
     sa.Column("size_bytes", sa.BigInteger, nullable=False),
     sa.Column("door", sa.String(16), nullable=False),
-    sa.Column("received_at", Instant, nullable=False),
+    sa.Column("received_at", UtcTimestamp, nullable=False),
     sa.Column("relayed", sa.Text),  # ledger entry under which another axis forwarded it
     sa.Column("stored", sa.Boolean, nullable=False),  # false: too large, only the digest is kept
-    sa.Column("published_at", Instant, nullable=False),  # when its notice was last published
+    sa.Column("published_at", UtcTimestamp, nullable=False),  # when its notice was last published
     sa.Column("tries", sa.SmallInteger, nullable=False),  # how often it was published again
     sa.Column("cause", sa.String(64)),  # the cause of the failure; null: in progress
-    sa.Column("set_aside_at", Instant),
+    sa.Column("set_aside_at", UtcTimestamp),
     sa.Column("times_set_aside", sa.SmallInteger, nullable=False),
     sa.Column("answer", sa.Text),  # data that an API needs to send the verdict
 )
@@ -91,11 +93,11 @@ DELIVERY = sa.Table(
     sa.Column("lane", sa.String(8), nullable=False),
     sa.Column("state", sa.String(16), nullable=False),
     sa.Column("held_reason", sa.String(64)),  # why it is held, parked or ended
-    sa.Column("routed_at", Instant, nullable=False),
-    sa.Column("offered_at", Instant),  # routed and offered share a value of state: HOT updates
-    sa.Column("fetched_at", Instant),
-    sa.Column("confirmed_at", Instant),
-    sa.Column("ended_at", Instant),  # when it ended without being confirmed
+    sa.Column("routed_at", UtcTimestamp, nullable=False),
+    sa.Column("offered_at", UtcTimestamp),  # routed and offered share a value of state: HOT updates
+    sa.Column("fetched_at", UtcTimestamp),
+    sa.Column("confirmed_at", UtcTimestamp),
+    sa.Column("ended_at", UtcTimestamp),  # when it ended without being confirmed
     sa.Column("status_code", sa.String(2)),  # the last business status
     sa.Column("tries", sa.SmallInteger, nullable=False, server_default="0"),
     sa.Column("redirect_of", sa.Uuid),  # the delivery that this one replaces
@@ -125,5 +127,5 @@ add_index(
     "ix_delivery_unfinished",
     "routed_at",
     where="state in ('held', 'routed', 'fetched', 'parked')",
-    postgresql_include=list(COUNTED),  # lets operators' counts use an index-only scan
+    postgresql_include=list(COUNTED_COLUMNS),  # lets operators' counts use an index-only scan
 )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Facts, Instant, add_index
+from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp, add_index
 
 #: One row for each recall that arrived before the document that it recalls.
 EARLY_RECALL = sa.Table(
@@ -13,7 +13,7 @@ EARLY_RECALL = sa.Table(
     sa.Column("package_id", sa.Uuid, sa.ForeignKey("package.id"), primary_key=True),
     sa.Column("document_id", sa.String(255), nullable=False),  # of the document
     sa.Column("sender_office", sa.String(64), nullable=False),
-    sa.Column("received_at", Instant, nullable=False),
+    sa.Column("received_at", UtcTimestamp, nullable=False),
     sa.Index("ix_early_recall_document_id", "document_id"),
 )
 
@@ -37,8 +37,8 @@ CHANGE_REQUEST = sa.Table(
     sa.Column("office_id", sa.String(64), nullable=False),  # the office that must answer
     sa.Column("kind", sa.String(16), nullable=False),
     sa.Column("outcome", sa.String(16), nullable=False),
-    sa.Column("asked_at", Instant, nullable=False),
-    sa.Column("answered_at", Instant),
+    sa.Column("asked_at", UtcTimestamp, nullable=False),
+    sa.Column("answered_at", UtcTimestamp),
     sa.Column("answer_package_id", sa.Uuid),  # the status 15 or 16
     sa.Index("ix_change_request_target", "target_package_id"),
 )
@@ -49,8 +49,8 @@ SYSTEM_HEALTH = sa.Table(
     METADATA,
     sa.Column("system_id", sa.String(64), primary_key=True),
     sa.Column("failures", sa.Integer, nullable=False),
-    sa.Column("next_try_at", Instant),
-    sa.Column("opened_at", Instant),
+    sa.Column("next_try_at", UtcTimestamp),
+    sa.Column("opened_at", UtcTimestamp),
     sa.Column("reason", sa.Text, nullable=False),
 )
 
@@ -59,11 +59,11 @@ OPERATOR_ACT = sa.Table(
     "operator_act",
     METADATA,
     sa.Column("id", sa.Uuid, primary_key=True),
-    sa.Column("at", Instant, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),
     sa.Column("act", sa.String(16), nullable=False),
     sa.Column("who", sa.String(255), nullable=False),
     sa.Column("why", sa.Text, nullable=False),
-    sa.Column("chosen", Facts, nullable=False),  # the filter or the ids
+    sa.Column("chosen", JsonType, nullable=False),  # the filter or the ids
     sa.Column("deliveries", sa.Integer, nullable=False),
     sa.Index("ix_operator_act_at", "at"),
 )
@@ -74,7 +74,7 @@ REMINDER = sa.Table(
     METADATA,
     sa.Column("delivery_id", sa.Uuid, sa.ForeignKey("delivery.id"), primary_key=True),
     sa.Column("kind", sa.String(16), primary_key=True),
-    sa.Column("at", Instant, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),
     sa.Column("contact", sa.Text, nullable=False),
 )
 
@@ -84,10 +84,10 @@ LEGAL_HOLD = sa.Table(
     METADATA,
     sa.Column("id", sa.Uuid, primary_key=True),
     sa.Column("package_id", sa.Uuid, sa.ForeignKey("package.id"), nullable=False, index=True),
-    sa.Column("set_at", Instant, nullable=False),
+    sa.Column("set_at", UtcTimestamp, nullable=False),
     sa.Column("set_by", sa.String(255), nullable=False),
     sa.Column("why", sa.Text, nullable=False),
-    sa.Column("lifted_at", Instant),
+    sa.Column("lifted_at", UtcTimestamp),
     sa.Column("lifted_by", sa.String(255)),
 )
 
@@ -96,10 +96,10 @@ BODY_PURGE = sa.Table(
     "body_purge",
     METADATA,
     sa.Column("package_id", sa.Uuid, sa.ForeignKey("package.id"), primary_key=True),
-    sa.Column("digest", Digest, nullable=False, index=True),
+    sa.Column("digest", DigestType, nullable=False, index=True),
     sa.Column("retention", sa.String(16), nullable=False),  # the retention class that applied
-    sa.Column("recorded_at", Instant, nullable=False),
-    sa.Column("removed_at", Instant),
+    sa.Column("recorded_at", UtcTimestamp, nullable=False),
+    sa.Column("removed_at", UtcTimestamp),
 )
 add_index(BODY_PURGE, "ix_body_purge_left", "recorded_at", where="removed_at is null")
 
@@ -108,6 +108,6 @@ SCHEDULER_ROUND = sa.Table(
     "scheduler_round",
     METADATA,
     sa.Column("id", sa.SmallInteger, primary_key=True, autoincrement=False),
-    sa.Column("at", Instant, nullable=False),
-    sa.Column("resumes_at", Instant),
+    sa.Column("at", UtcTimestamp, nullable=False),
+    sa.Column("resumes_at", UtcTimestamp),
 )

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Instant
+from axis.store.tables.base import METADATA, DigestType, UtcTimestamp
 
 #: One row for each attachment and system that uploaded it; systems have separate rows.
 PART = sa.Table(
     "part",
     METADATA,
     sa.Column("system_id", sa.String(64), primary_key=True),
-    sa.Column("digest", Digest, primary_key=True),  # SHA-256 of the exact bytes
+    sa.Column("digest", DigestType, primary_key=True),  # SHA-256 of the exact bytes
     sa.Column("size_bytes", sa.BigInteger, nullable=False),
-    sa.Column("received_at", Instant, nullable=False),  # the last upload
-    sa.Column("used_at", Instant, nullable=False),  # the last upload or reference by a package
+    sa.Column("received_at", UtcTimestamp, nullable=False),  # the last upload
+    sa.Column("used_at", UtcTimestamp, nullable=False),  # the last upload or reference by a package
     sa.Column("sha384", sa.LargeBinary(48)),  # only if the system requested it
     sa.Column("sha512", sa.LargeBinary(64)),
-    sa.Column("ended_at", Instant),  # when it expired; its file may then be deleted
+    sa.Column("ended_at", UtcTimestamp),  # when it expired; its file may then be deleted
     sa.Index("ix_part_digest", "digest"),
     sa.Index("ix_part_used_at", "used_at"),
 )
@@ -29,13 +29,13 @@ PART_UPLOAD = sa.Table(
     sa.Column("id", sa.Uuid, primary_key=True),
     sa.Column("system_id", sa.String(64), nullable=False),
     sa.Column("size_bytes", sa.BigInteger),  # if announced
-    sa.Column("digest", Digest),  # if announced
-    sa.Column("completed", Digest),  # SHA-256 of the bytes, once it is completed
-    sa.Column("created_at", Instant, nullable=False),
-    sa.Column("touched_at", Instant, nullable=False),
+    sa.Column("digest", DigestType),  # if announced
+    sa.Column("completed", DigestType),  # SHA-256 of the bytes, once it is completed
+    sa.Column("created_at", UtcTimestamp, nullable=False),
+    sa.Column("touched_at", UtcTimestamp, nullable=False),
     sa.Column("metadata", sa.Text),  # as the sender wrote it (tus: Upload-Metadata)
     sa.Column("reserved_bytes", sa.BigInteger, nullable=False, server_default="0"),
-    sa.Column("expires_at", Instant),  # for a single-request upload, whose process may die
+    sa.Column("expires_at", UtcTimestamp),  # for a single-request upload, whose process may die
     sa.Index("ix_part_upload_system_id", "system_id"),
     sa.Index("ix_part_upload_touched_at", "touched_at"),
 )
@@ -49,6 +49,6 @@ PACKAGE_PART = sa.Table(
     sa.Column("position", sa.SmallInteger, nullable=False),  # in the manifest, from 0
     sa.Column("name", sa.Text),  # as the envelope signs it; never a path
     sa.Column("content_type", sa.Text),
-    sa.Column("digest", Digest, nullable=False, index=True),
+    sa.Column("digest", DigestType, nullable=False, index=True),
     sa.Column("size_bytes", sa.BigInteger, nullable=False),
 )

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Facts, Instant, Serial, add_index
+from axis.store.tables.base import METADATA, JsonType, SerialType, UtcTimestamp, add_index
 
 #: One row; a change of the directory updates it first, which serialises changes.
 DIRECTORY_VERSION = sa.Table(
@@ -27,10 +27,10 @@ DIRECTORY_CHANGE = sa.Table(
     METADATA,
     sa.Column("version", sa.BigInteger, primary_key=True, autoincrement=False),
     sa.Column("kind", sa.String(32), nullable=False),
-    sa.Column("recorded_at", Instant, nullable=False),
+    sa.Column("recorded_at", UtcTimestamp, nullable=False),
     sa.Column("recorded_by", sa.String(255), nullable=False),
     sa.Column("legal_basis", sa.Text, nullable=False),
-    sa.Column("facts", Facts, nullable=False),
+    sa.Column("facts", JsonType, nullable=False),
 )
 
 #: An office may be recorded, reverted and recorded again under the same id, so foreign keys cannot
@@ -46,12 +46,14 @@ OFFICE = sa.Table(
 )
 
 
-def _facts(name: str, *columns: sa.schema.SchemaItem, subject: str = "office_id") -> sa.Table:
+def _define_fact_table(
+    name: str, *columns: sa.schema.SchemaItem, subject: str = "office_id"
+) -> sa.Table:
     """Define a table of directory facts, with the columns and indexes for versioning."""
     table = sa.Table(
         name,
         METADATA,
-        sa.Column("id", Serial, primary_key=True),
+        sa.Column("id", SerialType, primary_key=True),
         sa.Column(subject, sa.String(64), nullable=False),
         *columns,
         sa.Column("since_version", sa.BigInteger, nullable=False),
@@ -63,33 +65,33 @@ def _facts(name: str, *columns: sa.schema.SchemaItem, subject: str = "office_id"
     return table
 
 
-def _validity() -> tuple[sa.schema.SchemaItem, ...]:
+def _build_validity_columns() -> tuple[sa.schema.SchemaItem, ...]:
     return (
-        sa.Column("valid_from", Instant),
-        sa.Column("valid_to", Instant),
+        sa.Column("valid_from", UtcTimestamp),
+        sa.Column("valid_to", UtcTimestamp),
         sa.CheckConstraint("valid_from < valid_to", name="validity"),
     )
 
 
-OFFICE_STANDING = _facts(
+OFFICE_STANDING = _define_fact_table(
     "office_standing",
     sa.Column("level", sa.String(16), nullable=False),
     sa.Column("state", sa.String(16), nullable=False),
-    *_validity(),
+    *_build_validity_columns(),
 )
 
-OFFICE_NAME = _facts(
+OFFICE_NAME = _define_fact_table(
     "office_name",
     sa.Column("name", sa.Text, nullable=False),
     sa.Column("variant", sa.Boolean, nullable=False),  # another spelling, used only for searching
-    *_validity(),
+    *_build_validity_columns(),
 )
 
-OFFICE_CODE = _facts(
+OFFICE_CODE = _define_fact_table(
     "office_code",
     sa.Column("code", sa.String(64), nullable=False),
     sa.Column("scheme", sa.String(16), nullable=False),
-    *_validity(),
+    *_build_validity_columns(),
 )
 add_index(
     OFFICE_CODE,
@@ -101,21 +103,21 @@ add_index(
     where="until_version is null",
 )
 
-OFFICE_PARENT = _facts(
+OFFICE_PARENT = _define_fact_table(
     "office_parent",
     sa.Column("parent_id", sa.String(64), nullable=False),
-    *_validity(),
+    *_build_validity_columns(),
 )
 
-OFFICE_CONTACT = _facts(
+OFFICE_CONTACT = _define_fact_table(
     "office_contact",
     sa.Column("email", sa.Text, nullable=False),
     sa.Column("phone", sa.Text, nullable=False),
     sa.Column("address", sa.Text, nullable=False),
-    *_validity(),
+    *_build_validity_columns(),
 )
 
-SYSTEM = _facts(
+SYSTEM = _define_fact_table(
     "system",
     sa.Column("name", sa.Text, nullable=False),
     sa.Column("receives_by", sa.String(16), nullable=False),
@@ -125,44 +127,44 @@ SYSTEM = _facts(
 )
 add_index(SYSTEM, "uq_system_current", "system_id", unique=True, where="until_version is null")
 
-SYSTEM_OFFICE = _facts(
+SYSTEM_OFFICE = _define_fact_table(
     "system_office",
     sa.Column("system_id", sa.String(64), nullable=False),
-    *_validity(),
+    *_build_validity_columns(),
 )
 
 #: One row for each pair of old and new office; rows of the same reform share a ``succession_id``.
-SUCCESSION = _facts(
+SUCCESSION = _define_fact_table(
     "succession",
     sa.Column("succession_id", sa.String(64), nullable=False),
     sa.Column("kind", sa.String(16), nullable=False),
     sa.Column("successor_id", sa.String(64)),
-    sa.Column("effective_at", Instant, nullable=False),
+    sa.Column("effective_at", UtcTimestamp, nullable=False),
     sa.Column("legal_basis", sa.Text, nullable=False),
 )
 
-SPLIT_RULE = _facts(
+SPLIT_RULE = _define_fact_table(
     "split_rule",
     sa.Column("kind", sa.String(16), nullable=False),
     sa.Column("matches", sa.Text, nullable=False),
     sa.Column("successor_id", sa.String(64)),
-    *_validity(),
+    *_build_validity_columns(),
 )
 
 #: A named group of addressees, defined by a rule, by a list of members, or both.
-OFFICE_GROUP = _facts(
+OFFICE_GROUP = _define_fact_table(
     "office_group",
     sa.Column("name", sa.Text, nullable=False),
     sa.Column("rule", sa.Text, nullable=False),  # ``level=commune below=H44``; empty: members only
-    *_validity(),
+    *_build_validity_columns(),
     subject="group_id",
 )
 
-OFFICE_GROUP_MEMBER = _facts(
+OFFICE_GROUP_MEMBER = _define_fact_table(
     "office_group_member",
     sa.Column("group_id", sa.String(64), nullable=False),
     sa.Column("included", sa.Boolean, nullable=False),  # False: an exception from the rule
-    *_validity(),
+    *_build_validity_columns(),
 )
 
 #: The lines of imported files: their order and remarks, which are not facts of the directory.
@@ -171,6 +173,6 @@ DIRECTORY_SOURCE = sa.Table(
     METADATA,
     sa.Column("file", sa.String(128), primary_key=True),
     sa.Column("line", sa.Integer, primary_key=True, autoincrement=False),
-    sa.Column("cells", Facts, nullable=False),
+    sa.Column("cells", JsonType, nullable=False),
     sa.Column("since_version", sa.BigInteger, nullable=False),
 )

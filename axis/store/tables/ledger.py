@@ -11,19 +11,19 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Instant, Serial
+from axis.store.tables.base import METADATA, DigestType, SerialType, UtcTimestamp
 
 #: Entries appended by workers; the notary moves them to ``ledger_entry`` in ``position`` order.
 LEDGER_INBOX = sa.Table(
     "ledger_inbox",
     METADATA,
-    sa.Column("position", Serial, primary_key=True),
+    sa.Column("position", SerialType, primary_key=True),
     sa.Column("entry_id", sa.Uuid, nullable=False, unique=True),
     sa.Column("package_id", sa.Uuid, nullable=False),
     sa.Column("delivery_id", sa.Uuid),
     sa.Column("leaf", sa.LargeBinary, nullable=False),  # RFC 8785 bytes: the entry itself
-    sa.Column("leaf_hash", Digest, nullable=False),
-    sa.Column("salt", Digest, nullable=False),
+    sa.Column("leaf_hash", DigestType, nullable=False),
+    sa.Column("salt", DigestType, nullable=False),
     sa.Column("opening", sa.LargeBinary, nullable=False),  # values behind the commitments
     sa.Index("ix_ledger_inbox_package_id", "package_id"),
 )
@@ -38,8 +38,8 @@ LEDGER_ENTRY = sa.Table(
     sa.Column("package_id", sa.Uuid, nullable=False),
     sa.Column("delivery_id", sa.Uuid),
     sa.Column("leaf", sa.LargeBinary, nullable=False),
-    sa.Column("leaf_hash", Digest, nullable=False),
-    sa.Column("salt", Digest, nullable=False),
+    sa.Column("leaf_hash", DigestType, nullable=False),
+    sa.Column("salt", DigestType, nullable=False),
     sa.Column("opening", sa.LargeBinary, nullable=False),
     sa.Index("ix_ledger_entry_package_id", "package_id"),
 )
@@ -60,7 +60,7 @@ LEDGER_NOTARY = sa.Table(
     sa.Column("id", sa.SmallInteger, primary_key=True, autoincrement=False),
     sa.Column("epoch", sa.BigInteger, nullable=False),
     sa.Column("holder", sa.String(255), nullable=False),
-    sa.Column("taken_at", Instant, nullable=False),
+    sa.Column("taken_at", UtcTimestamp, nullable=False),
     sa.CheckConstraint("id = 1", name="one"),
 )
 
@@ -70,9 +70,9 @@ LEDGER_CHECKPOINT = sa.Table(
     METADATA,
     sa.Column("log", sa.SmallInteger, primary_key=True, autoincrement=False),
     sa.Column("size", sa.BigInteger, primary_key=True, autoincrement=False),
-    sa.Column("root", Digest, nullable=False),
+    sa.Column("root", DigestType, nullable=False),
     sa.Column("note", sa.Text, nullable=False),  # C2SP signed note, with the log's signature
-    sa.Column("signed_at", Instant, nullable=False),
+    sa.Column("signed_at", UtcTimestamp, nullable=False),
 )
 
 #: Signatures of witnesses for checkpoints, which confirm that the log only grew.
@@ -83,23 +83,23 @@ LEDGER_COSIGNATURE = sa.Table(
     sa.Column("size", sa.BigInteger, primary_key=True, autoincrement=False),
     sa.Column("witness", sa.String(255), primary_key=True),
     sa.Column("line", sa.Text, nullable=False),  # signature line of a signed note
-    sa.Column("cosigned_at", Instant, nullable=False),
+    sa.Column("cosigned_at", UtcTimestamp, nullable=False),
 )
 
 #: Responses of time-stamping authorities for checkpoints, and failed requests.
 LEDGER_TIMESTAMP = sa.Table(
     "ledger_timestamp",
     METADATA,
-    sa.Column("number", Serial, primary_key=True),
+    sa.Column("number", SerialType, primary_key=True),
     sa.Column("log", sa.SmallInteger, nullable=False),
     sa.Column("size", sa.BigInteger, nullable=False),
-    sa.Column("asked_at", Instant, nullable=False),
+    sa.Column("asked_at", UtcTimestamp, nullable=False),
     sa.Column("token", sa.LargeBinary),  # RFC 3161 TimeStampResp, DER; null where none was given
     sa.Column("failure", sa.Text),
     sa.Index("ix_ledger_timestamp_log", "log", "size"),
 )
 
-_REFUSE_ON_POSTGRESQL: Final = """
+_REFUSE_CHANGE_FUNCTION_SQL: Final = """
 create or replace function ledger_refuse_change() returns trigger language plpgsql as
 $$ begin
   raise exception '% only grows: % refused', tg_table_name, lower(tg_op)
@@ -109,7 +109,7 @@ end $$
 
 
 #: Lets read-only users add one kind of entry to the inbox: the record of an export.
-_RECORD_EXPORT: Final = """
+_RECORD_EXPORT_FUNCTION_SQL: Final = """
 create or replace function ledger_record_export(
   entry uuid, package uuid, said bytea, said_hash bytea, its_salt bytea, its_opening bytea
 ) returns void language plpgsql security definer set search_path from current as
@@ -124,23 +124,23 @@ $$ begin
     on conflict do nothing;
 end $$
 """
-RECORDING_EXPORTS: Final = (
-    _RECORD_EXPORT,
+EXPORT_FUNCTION_STATEMENTS: Final = (
+    _RECORD_EXPORT_FUNCTION_SQL,
     "revoke execute on function ledger_record_export from public",
 )
 
 
-def triggers_on_postgresql(table: str) -> tuple[str, ...]:
+def build_postgresql_triggers(table: str) -> tuple[str, ...]:
     """Return the statements that make a table insert-only on PostgreSQL."""
     return (
-        _REFUSE_ON_POSTGRESQL,
+        _REFUSE_CHANGE_FUNCTION_SQL,
         f"""create trigger {table}_only_grows
             before update or delete or truncate on {table}
             for each statement execute function ledger_refuse_change()""",
     )
 
 
-def triggers_on_sqlite(table: str, keys: tuple[str, ...]) -> tuple[str, ...]:
+def build_sqlite_triggers(table: str, keys: tuple[str, ...]) -> tuple[str, ...]:
     """Return the statements that make a table insert-only on SQLite.
 
     ``INSERT OR REPLACE`` deletes rows without firing a delete trigger, hence the third trigger.
@@ -160,7 +160,7 @@ ENTRY_KEYS: Final = ("log = new.log and leaf_index = new.leaf_index", "entry_id 
 CHECKPOINT_KEYS: Final = ("log = new.log and size = new.size",)
 
 
-def _after_create(table: sa.Table, statement: str, dialect: str) -> None:
+def _execute_after_create(table: sa.Table, statement: str, dialect: str) -> None:
     ddl = sa.DDL(statement.replace("%", "%%"))  # type: ignore[no-untyped-call]
     sa.event.listen(table, "after_create", ddl.execute_if(dialect=dialect))
 
@@ -169,17 +169,17 @@ COSIGNATURE_KEYS: Final = ("log = new.log and size = new.size and witness = new.
 TIMESTAMP_KEYS: Final = ("number = new.number",)
 
 #: Insert-only tables, each with the conditions under which a new row would replace an old one.
-INSERT_ONLY: Final = (
+INSERT_ONLY_TABLES: Final = (
     (LEDGER_ENTRY, ENTRY_KEYS),
     (LEDGER_CHECKPOINT, CHECKPOINT_KEYS),
     (LEDGER_COSIGNATURE, COSIGNATURE_KEYS),
     (LEDGER_TIMESTAMP, TIMESTAMP_KEYS),
 )
 
-for _statement in RECORDING_EXPORTS:
-    _after_create(LEDGER_INBOX, _statement, "postgresql")
-for _table, _keys in INSERT_ONLY:
-    for _statement in triggers_on_postgresql(_table.name):
-        _after_create(_table, _statement, "postgresql")
-    for _statement in triggers_on_sqlite(_table.name, _keys):
-        _after_create(_table, _statement, "sqlite")
+for _statement in EXPORT_FUNCTION_STATEMENTS:
+    _execute_after_create(LEDGER_INBOX, _statement, "postgresql")
+for _table, _keys in INSERT_ONLY_TABLES:
+    for _statement in build_postgresql_triggers(_table.name):
+        _execute_after_create(_table, _statement, "postgresql")
+    for _statement in build_sqlite_triggers(_table.name, _keys):
+        _execute_after_create(_table, _statement, "sqlite")

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Facts, Instant, add_index
+from axis.store.tables.base import METADATA, JsonType, UtcTimestamp, add_index
 
 #: One row for each check of ``axis doctor``: its result when the scheduler last ran it.
 CHECK_RESULT = sa.Table(
     "check_result",
     METADATA,
     sa.Column("name", sa.String(32), primary_key=True),
-    sa.Column("at", Instant, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),
     sa.Column("verdict", sa.String(16), nullable=False),
-    sa.Column("facts", Facts, nullable=False),
-    sa.Column("troubles", Facts, nullable=False),  # codes and subjects that became alarms
+    sa.Column("facts", JsonType, nullable=False),
+    sa.Column("troubles", JsonType, nullable=False),  # codes and subjects that became alarms
 )
 
 #: One row for each alarm that was notified or acknowledged, for its occurrence since ``first_at``.
@@ -23,11 +23,11 @@ ALARM_CARE = sa.Table(
     METADATA,
     sa.Column("code", sa.String(64), primary_key=True),
     sa.Column("subject", sa.String(512), primary_key=True),
-    sa.Column("first_at", Instant, nullable=False),
-    sa.Column("told_at", Instant),
+    sa.Column("first_at", UtcTimestamp, nullable=False),
+    sa.Column("told_at", UtcTimestamp),
     sa.Column("told", sa.SmallInteger, nullable=False),  # the number of alerts sent
-    sa.Column("escalated_at", Instant),
-    sa.Column("acked_at", Instant),
+    sa.Column("escalated_at", UtcTimestamp),
+    sa.Column("acked_at", UtcTimestamp),
     sa.Column("acked_by", sa.String(255)),
     sa.Column("why", sa.Text),
 )
@@ -39,8 +39,8 @@ ALERT_SILENCE = sa.Table(
     sa.Column("id", sa.Uuid, primary_key=True),
     sa.Column("code", sa.String(64), nullable=False),  # a pattern with *
     sa.Column("subject", sa.String(512), nullable=False),  # a pattern with *
-    sa.Column("until", Instant, nullable=False),
-    sa.Column("made_at", Instant, nullable=False),
+    sa.Column("until", UtcTimestamp, nullable=False),
+    sa.Column("made_at", UtcTimestamp, nullable=False),
     sa.Column("made_by", sa.String(255), nullable=False),
     sa.Column("why", sa.Text),
 )
@@ -54,11 +54,11 @@ ALERT_MESSAGE = sa.Table(
     sa.Column("channel", sa.String(16), nullable=False),  # mail, webhook
     sa.Column("target", sa.Text, nullable=False),
     sa.Column("kind", sa.String(16), nullable=False),  # raised, again, escalated, over, test
-    sa.Column("alarms", Facts, nullable=False),
-    sa.Column("made_at", Instant, nullable=False),
-    sa.Column("due_at", Instant),  # next attempt; null: it was sent
+    sa.Column("alarms", JsonType, nullable=False),
+    sa.Column("made_at", UtcTimestamp, nullable=False),
+    sa.Column("due_at", UtcTimestamp),  # next attempt; null: it was sent
     sa.Column("tries", sa.Integer, nullable=False),
-    sa.Column("sent_at", Instant),
+    sa.Column("sent_at", UtcTimestamp),
     sa.Column("answer", sa.Text),  # the last response
 )
 add_index(ALERT_MESSAGE, "ix_alert_message_due", "due_at", where="due_at is not null")

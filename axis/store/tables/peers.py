@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Instant, add_index
+from axis.store.tables.base import METADATA, UtcTimestamp, add_index
 
 #: One row for each peer axis; the directory has a system with the same ID for it.
 PEER = sa.Table(
@@ -14,9 +14,9 @@ PEER = sa.Table(
     sa.Column("url", sa.Text, nullable=False),
     sa.Column("token_file", sa.Text, nullable=False),  # path of our token for that axis
     sa.Column("ca_file", sa.Text),  # path of the CA certificate for its TLS certificate
-    sa.Column("added_at", Instant, nullable=False),
-    sa.Column("answered_at", Instant),  # when the peer last responded
-    sa.Column("failed_at", Instant),  # the first failure since then
+    sa.Column("added_at", UtcTimestamp, nullable=False),
+    sa.Column("answered_at", UtcTimestamp),  # when the peer last responded
+    sa.Column("failed_at", UtcTimestamp),  # the first failure since then
     sa.Column("failure", sa.Text),
 )
 
@@ -28,9 +28,9 @@ PEER_RELAY = sa.Table(
     sa.Column("system_id", sa.String(64), nullable=False),
     sa.Column("package_id", sa.Uuid, nullable=False),  # the package ID at the peer
     sa.Column("entry", sa.String(255), nullable=False),  # the peer's log origin and entry ID
-    sa.Column("accepted_at", Instant, nullable=False),
-    sa.Column("asked_at", Instant, nullable=False),  # when its status was last polled
-    sa.Column("ask_at", Instant),  # the next poll; null: the delivery has ended at the peer
+    sa.Column("accepted_at", UtcTimestamp, nullable=False),
+    sa.Column("asked_at", UtcTimestamp, nullable=False),  # when its status was last polled
+    sa.Column("ask_at", UtcTimestamp),  # the next poll; null: the delivery has ended at the peer
 )
 add_index(PEER_RELAY, "ix_peer_relay_ask_at", "system_id", "ask_at", where="ask_at is not null")
 
@@ -44,7 +44,7 @@ PEER_REFUSAL = sa.Table(
     sa.Column("title", sa.Text, nullable=False),
     sa.Column("hint", sa.Text, nullable=False),  # the next step, as the other axis wrote it
     sa.Column("tries", sa.Integer, nullable=False),
-    sa.Column("refused_at", Instant, nullable=False),
-    sa.Column("again_at", Instant, nullable=False),  # when it is sent again
+    sa.Column("refused_at", UtcTimestamp, nullable=False),
+    sa.Column("again_at", UtcTimestamp, nullable=False),  # when it is sent again
     sa.Column("absent", sa.Boolean, nullable=False),  # the peer is known not to have the package
 )

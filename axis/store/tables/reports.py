@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Instant
+from axis.store.tables.base import METADATA, DigestType, UtcTimestamp
 
 #: One row for each period and revision; a row is never changed, a correction is a new revision.
 CLOSED_REPORT = sa.Table(
@@ -12,7 +12,7 @@ CLOSED_REPORT = sa.Table(
     METADATA,
     sa.Column("period", sa.String(16), primary_key=True),  # 2026-11-20, 2026-W46, 2026-10
     sa.Column("revision", sa.SmallInteger, primary_key=True, autoincrement=False),
-    sa.Column("made_at", Instant, nullable=False),
+    sa.Column("made_at", UtcTimestamp, nullable=False),
     sa.Column("content", sa.LargeBinary, nullable=False),  # JSON, packed by zlib
     sa.Column("who", sa.String(255)),  # the author of a correction
     sa.Column("why", sa.Text),
@@ -26,9 +26,9 @@ REPORT_FILE = sa.Table(
     sa.Column("period", sa.String(16), primary_key=True),
     sa.Column("form", sa.String(8), primary_key=True),
     sa.Column("path", sa.Text, nullable=False),
-    sa.Column("digest", Digest, nullable=False),
-    sa.Column("written_at", Instant, nullable=False),
-    sa.Column("mailed_at", Instant),  # if the schedule names receivers
+    sa.Column("digest", DigestType, nullable=False),
+    sa.Column("written_at", UtcTimestamp, nullable=False),
+    sa.Column("mailed_at", UtcTimestamp),  # if the schedule names receivers
     sa.Index("ix_report_file_written_at", "written_at"),
 )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Instant, Serial
+from axis.store.tables.base import METADATA, DigestType, SerialType, UtcTimestamp
 
 #: One row; a change of the registry updates it first, which serialises changes.
 TRUST_VERSION = sa.Table(
@@ -19,27 +19,29 @@ TRUST_VERSION = sa.Table(
 CERTIFICATE = sa.Table(
     "certificate",
     METADATA,
-    sa.Column("sha256", Digest, primary_key=True),
-    sa.Column("spki_sha256", Digest, nullable=False, index=True),
+    sa.Column("sha256", DigestType, primary_key=True),
+    sa.Column("spki_sha256", DigestType, nullable=False, index=True),
     sa.Column("der", sa.LargeBinary, nullable=False),
     sa.Column("subject", sa.Text, nullable=False),
     sa.Column("issuer", sa.Text, nullable=False),
     sa.Column("serial", sa.String(64), nullable=False),
-    sa.Column("not_before", Instant, nullable=False),
-    sa.Column("not_after", Instant, nullable=False, index=True),
-    sa.Column("registered_at", Instant, nullable=False),
-    sa.Column("revoked_at", Instant),
+    sa.Column("not_before", UtcTimestamp, nullable=False),
+    sa.Column("not_after", UtcTimestamp, nullable=False, index=True),
+    sa.Column("registered_at", UtcTimestamp, nullable=False),
+    sa.Column("revoked_at", UtcTimestamp),
     sa.Column("revocation_reason", sa.Text),
 )
 
 CERTIFICATE_BINDING = sa.Table(
     "certificate_binding",
     METADATA,
-    sa.Column("id", Serial, primary_key=True),
-    sa.Column("certificate_sha256", Digest, sa.ForeignKey("certificate.sha256"), nullable=False),
+    sa.Column("id", SerialType, primary_key=True),
+    sa.Column(
+        "certificate_sha256", DigestType, sa.ForeignKey("certificate.sha256"), nullable=False
+    ),
     sa.Column("office_id", sa.String(64), nullable=False, index=True),
-    sa.Column("valid_from", Instant, nullable=False),
-    sa.Column("valid_to", Instant),
+    sa.Column("valid_from", UtcTimestamp, nullable=False),
+    sa.Column("valid_to", UtcTimestamp),
     sa.UniqueConstraint("certificate_sha256", "office_id", "valid_from"),
     sa.CheckConstraint("valid_to is null or valid_from < valid_to", name="validity"),
 )
@@ -60,7 +62,7 @@ REVOCATION_LIST = sa.Table(
     METADATA,
     sa.Column("url", sa.Text, primary_key=True),
     sa.Column("version", sa.BigInteger, nullable=False),
-    sa.Column("next_update", Instant, nullable=False),
+    sa.Column("next_update", UtcTimestamp, nullable=False),
     sa.Column("der", sa.LargeBinary, nullable=False),
 )
 
@@ -68,12 +70,12 @@ REVOCATION_LIST = sa.Table(
 OCSP_RESPONSE = sa.Table(
     "ocsp_response",
     METADATA,
-    sa.Column("certificate_sha256", Digest, primary_key=True),
+    sa.Column("certificate_sha256", DigestType, primary_key=True),
     sa.Column("serial", sa.Text, nullable=False),  # hexadecimal
     sa.Column("version", sa.BigInteger, nullable=False, index=True),
-    sa.Column("this_update", Instant, nullable=False),
-    sa.Column("next_update", Instant, nullable=False),
-    sa.Column("refresh_at", Instant, nullable=False),
+    sa.Column("this_update", UtcTimestamp, nullable=False),
+    sa.Column("next_update", UtcTimestamp, nullable=False),
+    sa.Column("refresh_at", UtcTimestamp, nullable=False),
     sa.Column("der", sa.LargeBinary, nullable=False),
 )
 
@@ -83,8 +85,8 @@ SIGNATURE_POLICY = sa.Table(
     METADATA,
     sa.Column("system_id", sa.String(64), primary_key=True),
     sa.Column("policy", sa.String(16), nullable=False),
-    sa.Column("until", Instant, nullable=False),
+    sa.Column("until", UtcTimestamp, nullable=False),
     sa.Column("reason", sa.Text, nullable=False),
-    sa.Column("set_at", Instant, nullable=False),
+    sa.Column("set_at", UtcTimestamp, nullable=False),
     sa.CheckConstraint("policy in ('strict', 'legacy-sha1', 'legacy-unsigned')", name="policy"),
 )

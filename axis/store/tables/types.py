@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Facts, Instant
+from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp
 
 #: One row. A change of types or subscribers increments the version, and every process then reloads
 #: them.
@@ -24,10 +24,10 @@ MESSAGE_TYPE = sa.Table(
     sa.Column("version", sa.String(16), primary_key=True),
     sa.Column("state", sa.String(8), nullable=False),  # added | active | retired
     sa.Column("files", sa.LargeBinary, nullable=False),  # the type's folder, as MessagePack
-    sa.Column("digest", Digest, nullable=False),  # SHA-256 of ``files``
-    sa.Column("added_at", Instant, nullable=False),
-    sa.Column("activated_at", Instant),
-    sa.Column("retired_at", Instant),
+    sa.Column("digest", DigestType, nullable=False),  # SHA-256 of ``files``
+    sa.Column("added_at", UtcTimestamp, nullable=False),
+    sa.Column("activated_at", UtcTimestamp),
+    sa.Column("retired_at", UtcTimestamp),
 )
 
 #: One row for each type version that an office or system has declared to accept.
@@ -38,7 +38,7 @@ TYPE_TAKER = sa.Table(
     sa.Column("taker", sa.String(64), primary_key=True),  # office_id or system_id
     sa.Column("type", sa.String(16), primary_key=True),
     sa.Column("version", sa.String(16), primary_key=True),
-    sa.Column("since", Instant, nullable=False),
+    sa.Column("since", UtcTimestamp, nullable=False),
 )
 
 #: One row for each accepted package of a type beyond edXML's own.
@@ -52,9 +52,9 @@ MESSAGE = sa.Table(
     sa.Column("step", sa.String(255)),
     sa.Column("order_key", sa.String(255)),  # the key of its series of revisions
     sa.Column("revision", sa.Integer),
-    sa.Column("content", Digest, nullable=False),  # SHA-256 of the canonical payload
-    sa.Column("due_at", Instant),
-    sa.Column("facts", Facts),  # shown in lists
+    sa.Column("content", DigestType, nullable=False),  # SHA-256 of the canonical payload
+    sa.Column("due_at", UtcTimestamp),
+    sa.Column("facts", JsonType),  # shown in lists
     sa.UniqueConstraint("type", "sender_office", "order_key", "revision"),
     sa.Index("ix_message_type", "type", "version"),
 )

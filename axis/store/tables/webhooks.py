@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, Digest, Instant, add_index
+from axis.store.tables.base import METADATA, DigestType, UtcTimestamp, add_index
 
 #: The webhook of a system; at most one for each.
 WEBHOOK = sa.Table(
@@ -12,7 +12,7 @@ WEBHOOK = sa.Table(
     METADATA,
     sa.Column("system_id", sa.String(64), primary_key=True),
     sa.Column("url", sa.Text, nullable=False),
-    sa.Column("set_at", Instant, nullable=False),
+    sa.Column("set_at", UtcTimestamp, nullable=False),
     sa.Column("set_by", sa.String(255), nullable=False),
 )
 
@@ -22,10 +22,10 @@ WEBHOOK_PUSH = sa.Table(
     METADATA,
     sa.Column("delivery_id", sa.Uuid, primary_key=True),
     sa.Column("system_id", sa.String(64), nullable=False),
-    sa.Column("asked_at", Instant, nullable=False),  # when notification was last requested
+    sa.Column("asked_at", UtcTimestamp, nullable=False),  # when notification was last requested
     sa.Column("tries", sa.Integer, nullable=False),
-    sa.Column("due_at", Instant),  # next attempt; null: it was notified
-    sa.Column("told_at", Instant),
+    sa.Column("due_at", UtcTimestamp),  # next attempt; null: it was notified
+    sa.Column("told_at", UtcTimestamp),
     sa.Column("answer", sa.Text),  # the last response
 )
 add_index(WEBHOOK_PUSH, "ix_webhook_push_due", "system_id", "due_at", where="due_at is not null")
@@ -36,8 +36,8 @@ WEBHOOK_HEALTH = sa.Table(
     METADATA,
     sa.Column("system_id", sa.String(64), primary_key=True),
     sa.Column("failures", sa.Integer, nullable=False),
-    sa.Column("next_try_at", Instant),
-    sa.Column("opened_at", Instant),
+    sa.Column("next_try_at", UtcTimestamp),
+    sa.Column("opened_at", UtcTimestamp),
     sa.Column("reason", sa.Text, nullable=False),
 )
 
@@ -46,18 +46,18 @@ ENROLLMENT = sa.Table(
     "enrollment",
     METADATA,
     sa.Column("id", sa.String(12), primary_key=True),
-    sa.Column("digest", Digest, nullable=False),  # SHA-256 of the secret part of the code
+    sa.Column("digest", DigestType, nullable=False),  # SHA-256 of the secret part of the code
     sa.Column("office_code", sa.String(64), nullable=False),
     sa.Column("system_id", sa.String(64), nullable=False),
     sa.Column("state", sa.String(16), nullable=False),
-    sa.Column("created_at", Instant, nullable=False),
+    sa.Column("created_at", UtcTimestamp, nullable=False),
     sa.Column("created_by", sa.String(255), nullable=False),
-    sa.Column("expires_at", Instant, nullable=False),
+    sa.Column("expires_at", UtcTimestamp, nullable=False),
     sa.Column("spki", sa.LargeBinary),  # public key of the first request with this code
     sa.Column("request_pem", sa.Text),
     sa.Column("certificate_der", sa.LargeBinary),
-    sa.Column("requested_at", Instant),
-    sa.Column("decided_at", Instant),
+    sa.Column("requested_at", UtcTimestamp),
+    sa.Column("decided_at", UtcTimestamp),
     sa.Column("decided_by", sa.String(255)),
     sa.Column("why", sa.Text),
     sa.Column("token_id", sa.String(16)),

@@ -6,7 +6,7 @@ The directory records the offices for which a system sends and receives.
 
 from __future__ import annotations
 
-from axis.trust.access.credentials import Credentials
-from axis.trust.access.values import Caller, Proof, Scope
+from axis.trust.access.credentials import CredentialSnapshot
+from axis.trust.access.values import AccessScope, AuthenticatedCaller, AuthenticationMethod
 
-__all__ = ["Caller", "Credentials", "Proof", "Scope"]
+__all__ = ["AccessScope", "AuthenticatedCaller", "AuthenticationMethod", "CredentialSnapshot"]

@@ -10,12 +10,18 @@ from typing import Final
 
 from axis.errors import AxisError
 from axis.trust.access.tokens import parse_token
-from axis.trust.access.values import Caller, ClientCertificate, Proof, SharedSecret, Token
+from axis.trust.access.values import (
+    AuthenticatedCaller,
+    AuthenticationMethod,
+    ClientCertificate,
+    SharedSecret,
+    StoredToken,
+)
 
 _NO_DIGEST: Final = bytes(32)
 
 
-class Credentials:
+class CredentialSnapshot:
     """An in-memory snapshot of all API credentials at one database version."""
 
     __slots__ = ("_certificates", "_secrets", "_tokens", "version")
@@ -23,7 +29,7 @@ class Credentials:
     def __init__(
         self,
         version: int,
-        tokens: Iterable[Token] = (),
+        tokens: Iterable[StoredToken] = (),
         certificates: Iterable[ClientCertificate] = (),
         secrets: Iterable[SharedSecret] = (),
     ) -> None:
@@ -36,7 +42,7 @@ class Credentials:
         for secret in secrets:
             self._secrets[secret.system_id].append(secret)
 
-    def by_token(self, text: str, at: datetime) -> Caller:
+    def by_token(self, text: str, at: datetime) -> AuthenticatedCaller:
         """Authenticate a system by its bearer token.
 
         Raises:
@@ -51,15 +57,15 @@ class Credentials:
         if not hmac.compare_digest(expected, presented.digest) or token is None:
             raise AxisError("access.denied")
         token.term.demand(at, token.id)
-        return Caller(
+        return AuthenticatedCaller(
             system_id=token.system_id,
             scopes=token.scopes,
-            proof=Proof.TOKEN,
+            proof=AuthenticationMethod.TOKEN,
             credential=token.id,
             until=token.term.until,
         )
 
-    def by_certificate(self, sha256: bytes, at: datetime) -> Caller:
+    def by_certificate(self, sha256: bytes, at: datetime) -> AuthenticatedCaller:
         """Authenticate a system by a client certificate that the TLS layer has verified.
 
         Raises:
@@ -75,10 +81,10 @@ class Credentials:
                 at, sha256.hex()[:12]
             )
         chosen = max(in_force, key=lambda certificate: certificate.term.created_at)
-        return Caller(
+        return AuthenticatedCaller(
             system_id=chosen.system_id,
             scopes=chosen.scopes,
-            proof=Proof.CERTIFICATE,
+            proof=AuthenticationMethod.CERTIFICATE,
             credential=sha256.hex()[:12],
             until=chosen.term.until,
         )

@@ -15,27 +15,27 @@ from axis.errors import AxisError
 
 KEY_BYTES: Final = 32
 #: The minimum length is low because existing systems have short secrets. Generated ones are longer.
-LEAST_BYTES: Final = 12
+MIN_SECRET_BYTES: Final = 12
 _NONCE_BYTES: Final = 12
 
 
-def demand_strong(secret: bytes) -> None:
+def require_strong_secret(secret: bytes) -> None:
     """Raise an error if a shared secret provided by an operator is too short.
 
     Raises:
         AxisError: ``access.secret-weak``: the secret is too short.
     """
-    if len(secret) < LEAST_BYTES:
-        raise AxisError("access.secret-weak", expected=LEAST_BYTES, got=len(secret))
+    if len(secret) < MIN_SECRET_BYTES:
+        raise AxisError("access.secret-weak", expected=MIN_SECRET_BYTES, got=len(secret))
 
 
-def seal_secret(key: bytes, secret: bytes, *, secret_id: str, system_id: str) -> bytes:
+def encrypt_secret(key: bytes, secret: bytes, *, secret_id: str, system_id: str) -> bytes:
     """Encrypt a shared secret and return the nonce followed by the ciphertext."""
     nonce = secrets.token_bytes(_NONCE_BYTES)
-    return nonce + AESGCM(key).encrypt(nonce, secret, _associated_data(secret_id, system_id))
+    return nonce + AESGCM(key).encrypt(nonce, secret, _build_associated_data(secret_id, system_id))
 
 
-def open_secret(key: bytes, sealed: bytes, *, secret_id: str, system_id: str) -> bytes:
+def decrypt_secret(key: bytes, sealed: bytes, *, secret_id: str, system_id: str) -> bytes:
     """Decrypt a stored shared secret.
 
     Raises:
@@ -44,10 +44,10 @@ def open_secret(key: bytes, sealed: bytes, *, secret_id: str, system_id: str) ->
     """
     nonce, rest = sealed[:_NONCE_BYTES], sealed[_NONCE_BYTES:]
     try:
-        return AESGCM(key).decrypt(nonce, rest, _associated_data(secret_id, system_id))
+        return AESGCM(key).decrypt(nonce, rest, _build_associated_data(secret_id, system_id))
     except (InvalidTag, ValueError) as error:
         raise AxisError("access.secret-unreadable", credential=secret_id) from error
 
 
-def _associated_data(secret_id: str, system_id: str) -> bytes:
+def _build_associated_data(secret_id: str, system_id: str) -> bytes:
     return f"axis-shared-secret|{secret_id}|{system_id}".encode()

@@ -14,14 +14,14 @@ from typing import Final, NamedTuple
 
 from axis.errors import AxisError
 
-PREFIX: Final = "axt_"
+TOKEN_PREFIX: Final = "axt_"  # noqa: S105
 ID_BYTES: Final = 8
 SECRET_BYTES: Final = 32
 
-_FORM: Final = re.compile(r"axt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})", re.ASCII)
+_TOKEN_PATTERN: Final = re.compile(r"axt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})", re.ASCII)
 
 
-class Minted(NamedTuple):
+class GeneratedToken(NamedTuple):
     """A newly generated bearer token, whose text is shown once and never stored."""
 
     id: str
@@ -29,33 +29,33 @@ class Minted(NamedTuple):
     digest: bytes
 
 
-class Presented(NamedTuple):
+class PresentedToken(NamedTuple):
     """The id and secret hash of a bearer token presented by a caller."""
 
     id: str
     digest: bytes
 
 
-def mint() -> Minted:
+def generate_token() -> GeneratedToken:
     """Generate a new bearer token."""
     secret = base64.urlsafe_b64encode(secrets.token_bytes(SECRET_BYTES)).rstrip(b"=").decode()
     digest = hashlib.sha256(secret.encode()).digest()
-    token_id = id_of(digest)
-    return Minted(token_id, f"axt_{token_id}_{secret}", digest)
+    token_id = derive_token_id(digest)
+    return GeneratedToken(token_id, f"axt_{token_id}_{secret}", digest)
 
 
-def id_of(digest: bytes) -> str:
+def derive_token_id(digest: bytes) -> str:
     """Derive a token's id from its digest, so that its creator needs to send only the digest."""
     return digest[:ID_BYTES].hex()
 
 
-def parse_token(text: str) -> Presented:
+def parse_token(text: str) -> PresentedToken:
     """Parse a bearer token into its id and the hash of its secret.
 
     Raises:
         AxisError: ``access.denied``: the text is not in the form of a token.
     """
-    match = _FORM.fullmatch(text)
+    match = _TOKEN_PATTERN.fullmatch(text)
     if match is None:
         raise AxisError("access.denied")
-    return Presented(match[1], hashlib.sha256(match[2].encode()).digest())
+    return PresentedToken(match[1], hashlib.sha256(match[2].encode()).digest())

@@ -9,7 +9,7 @@ from enum import StrEnum
 from axis.errors import AxisError
 
 
-class Scope(StrEnum):
+class AccessScope(StrEnum):
     """The permissions of a credential."""
 
     SEND = "send"  #: submit packages and track their deliveries
@@ -19,10 +19,10 @@ class Scope(StrEnum):
     TYPES = "types"  #: declare which message types its offices accept; never granted by default
 
 
-ALL_SCOPES = frozenset(Scope) - {Scope.STATISTICS, Scope.TYPES}
+DEFAULT_SCOPES = frozenset(AccessScope) - {AccessScope.STATISTICS, AccessScope.TYPES}
 
 
-class Proof(StrEnum):
+class AuthenticationMethod(StrEnum):
     """The method by which a caller was authenticated."""
 
     TOKEN = "token"  # noqa: S105  a word, not a secret
@@ -31,16 +31,16 @@ class Proof(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Caller:
+class AuthenticatedCaller:
     """An authenticated system."""
 
     system_id: str
-    scopes: frozenset[Scope]
-    proof: Proof
+    scopes: frozenset[AccessScope]
+    proof: AuthenticationMethod
     credential: str  #: id of the credential for logs, never the secret
     until: datetime | None = None  #: when the credential ends, if that is known
 
-    def demand(self, scope: Scope) -> None:
+    def demand(self, scope: AccessScope) -> None:
         """Raise an error unless the caller has the given scope.
 
         Raises:
@@ -51,7 +51,7 @@ class Caller:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Term:
+class CredentialValidity:
     """The validity period of a credential."""
 
     created_at: datetime
@@ -84,14 +84,14 @@ class Term:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Token:
+class StoredToken:
     """A bearer token as stored, without its secret."""
 
     id: str
     system_id: str
     digest: bytes  #: SHA-256 of the secret part
-    scopes: frozenset[Scope]
-    term: Term
+    scopes: frozenset[AccessScope]
+    term: CredentialValidity
     note: str
     created_by: str
 
@@ -103,7 +103,7 @@ class SharedSecret:
     id: str
     system_id: str
     sealed: bytes  #: see :mod:`axis.trust.access.sealing`
-    term: Term
+    term: CredentialValidity
     note: str
     created_by: str
 
@@ -114,6 +114,6 @@ class ClientCertificate:
 
     sha256: bytes
     system_id: str
-    scopes: frozenset[Scope]
-    term: Term
+    scopes: frozenset[AccessScope]
+    term: CredentialValidity
     created_by: str

@@ -14,29 +14,29 @@ from typing import TypeVar
 
 from lxml import etree
 
-from axis.envelope.limits import Limits
-from axis.envelope.package import EDXML_ONLY, Types
-from axis.envelope.prescan import Scan, prescan
-from axis.envelope.reader import read
-from axis.envelope.rules import check, is_manifest_signed
-from axis.envelope.schema import kind_of, validate
-from axis.envelope.skeleton import Skeleton
+from axis.envelope.limits import PackageLimits
+from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader
+from axis.envelope.prescan import PrescanResult, prescan_package
+from axis.envelope.reader import read_envelope
+from axis.envelope.rules import check_package_rules, is_manifest_signed
+from axis.envelope.schema import detect_package_kind, validate_schema
+from axis.envelope.skeleton import PackageSkeleton
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import Envelope
-from axis.envelope.vocabulary import Kind
-from axis.errors import AxisError, Fault, Refusal
-from axis.trust.certificates import Certificate, read_der
-from axis.trust.material import Material
-from axis.trust.path import check_pinned, judge_of
-from axis.trust.second_verifier import compare
+from axis.envelope.vocabulary import PackageKind
+from axis.errors import AxisError, FaultCategory, Refusal
+from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.trust.material import TrustMaterial
+from axis.trust.path import check_pinned_certificate, get_path_validator
+from axis.trust.second_verifier import compare_verifiers
 from axis.trust.signxml_check import check_with_signxml
 from axis.trust.values import VerifiedSignature
-from axis.trust.verify import verify_forms
+from axis.trust.verify import verify_with_canonical_data
 
 _T = TypeVar("_T")
 
 
-class Outcome(StrEnum):
+class InspectionOutcome(StrEnum):
     """The result of one step or of a whole inspection (ETSI EN 319 102-1 §5.1.3)."""
 
     PASSED = "passed"
@@ -46,29 +46,29 @@ class Outcome(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Step:
+class InspectionStep:
     """The name and result of one step of a package inspection."""
 
     name: str
-    outcome: Outcome
+    outcome: InspectionOutcome
     refusal: Refusal | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Report:
+class InspectionReport:
     """The ordered steps and the overall result of a package inspection."""
 
-    steps: tuple[Step, ...]
+    steps: tuple[InspectionStep, ...]
     signature: VerifiedSignature | None = None
 
     @property
-    def verdict(self) -> Outcome:
+    def verdict(self) -> InspectionOutcome:
         """The overall result of the inspection."""
         outcomes = {step.outcome for step in self.steps}
-        for outcome in (Outcome.FAILED, Outcome.INDETERMINATE):
+        for outcome in (InspectionOutcome.FAILED, InspectionOutcome.INDETERMINATE):
             if outcome in outcomes:
                 return outcome
-        return Outcome.PASSED
+        return InspectionOutcome.PASSED
 
     @property
     def refusal(self) -> Refusal | None:
@@ -77,7 +77,7 @@ class Report:
         return next((step.refusal for step in self.steps if step.outcome is verdict), None)
 
 
-STEPS = (
+INSPECTION_STEPS = (
     "limits",
     "well-formed",
     "schema",
@@ -90,17 +90,17 @@ STEPS = (
 )
 
 
-def explain(
+def explain_inspection(
     body: bytes,
     *,
     at: datetime,
-    limits: Limits,
-    material: Material,
+    limits: PackageLimits,
+    material: TrustMaterial,
     pinned: Certificate | AxisError | None = None,
     signxml: bool = True,
     apart: Mapping[str, Mapping[str, bytes]] | None = None,
-    types: Types = EDXML_ONLY,
-) -> Report:
+    types: MessageTypeReader = EDXML_ONLY_READER,
+) -> InspectionReport:
     """Inspect the exact bytes of a package and report the result of each step.
 
     Args:
@@ -114,85 +114,108 @@ def explain(
         types: the reader for message types other than those of edXML.
         signxml: whether to verify the signature with the library signxml too, unlike the relay.
     """
-    run = _Run()
-    scan = run.step("limits", lambda: prescan(body, limits))
-    skeleton = Skeleton(body, scan.attachment_texts if scan is not None else ())
-    tree = run.step("well-formed", lambda: parse_tree(skeleton.skeleton, whole=body))
+    run = _StepRunner()
+    scan = run.run_step("limits", lambda: prescan_package(body, limits))
+    skeleton = PackageSkeleton(body, scan.attachment_texts if scan is not None else ())
+    tree = run.run_step("well-formed", lambda: parse_tree(skeleton.skeleton, whole=body))
     if scan is None or tree is None:
-        return run.report()
-    run.step("schema", lambda: validate(tree))
-    run.step("rules", lambda: _hold_to_rules(tree, skeleton, scan, limits, types))
-    verification = run.step("signature", lambda: verify_forms(tree, skeleton=skeleton, apart=apart))
+        return run.build_report()
+    run.run_step("schema", lambda: validate_schema(tree))
+    run.run_step("rules", lambda: _check_envelope_rules(tree, skeleton, scan, limits, types))
+    verification = run.run_step(
+        "signature", lambda: verify_with_canonical_data(tree, skeleton=skeleton, apart=apart)
+    )
     verified = None
     if verification is not None:
         verified, forms = verification
-        run.step("second-reading", lambda: compare(skeleton, verified, forms))
+        run.run_step("second-reading", lambda: compare_verifiers(skeleton, verified, forms))
         if signxml:
-            run.step("signxml", lambda: check_with_signxml(body, verified))
-        run.step("certificate", lambda: _judge(verified, at, material, pinned))
-        run.step("attachments", lambda: _demand_attachments(verified))
-    return run.report(verified)
+            run.run_step("signxml", lambda: check_with_signxml(body, verified))
+        run.run_step("certificate", lambda: _validate_certificate(verified, at, material, pinned))
+        run.run_step("attachments", lambda: _require_compared_attachments(verified))
+    return run.build_report(verified)
 
 
-def report_oversized(error: AxisError) -> Report:
+def report_oversized(error: AxisError) -> InspectionReport:
     """Return the report on a package that was refused for its size before it was read."""
-    failed = Step(name=STEPS[0], outcome=Outcome.FAILED, refusal=error.refusal)
-    return Report(steps=(failed, *(Step(name=name, outcome=Outcome.SKIPPED) for name in STEPS[1:])))
+    failed = InspectionStep(
+        name=INSPECTION_STEPS[0], outcome=InspectionOutcome.FAILED, refusal=error.refusal
+    )
+    return InspectionReport(
+        steps=(
+            failed,
+            *(
+                InspectionStep(name=name, outcome=InspectionOutcome.SKIPPED)
+                for name in INSPECTION_STEPS[1:]
+            ),
+        )
+    )
 
 
-class _Run:
+class _StepRunner:
     """A runner that records inspection steps and skips all steps after the first failure."""
 
     def __init__(self) -> None:
-        self._steps: dict[str, Step] = {}
+        self._steps: dict[str, InspectionStep] = {}
         self._stopped = False
 
-    def step(self, name: str, action: Callable[[], _T]) -> _T | None:
+    def run_step(self, name: str, action: Callable[[], _T]) -> _T | None:
         if self._stopped:
             return None
         try:
             result = action()
         except AxisError as error:
             self._stopped = True
-            outcome = Outcome.FAILED if error.fault is Fault.INPUT else Outcome.INDETERMINATE
-            self._steps[name] = Step(name=name, outcome=outcome, refusal=error.refusal)
+            outcome = (
+                InspectionOutcome.FAILED
+                if error.fault is FaultCategory.INPUT
+                else InspectionOutcome.INDETERMINATE
+            )
+            self._steps[name] = InspectionStep(name=name, outcome=outcome, refusal=error.refusal)
             return None
-        self._steps[name] = Step(name=name, outcome=Outcome.PASSED)
+        self._steps[name] = InspectionStep(name=name, outcome=InspectionOutcome.PASSED)
         return result
 
-    def report(self, signature: VerifiedSignature | None = None) -> Report:
-        steps = (self._steps.get(name, Step(name=name, outcome=Outcome.SKIPPED)) for name in STEPS)
-        return Report(steps=tuple(steps), signature=signature)
+    def build_report(self, signature: VerifiedSignature | None = None) -> InspectionReport:
+        steps = (
+            self._steps.get(name, InspectionStep(name=name, outcome=InspectionOutcome.SKIPPED))
+            for name in INSPECTION_STEPS
+        )
+        return InspectionReport(steps=tuple(steps), signature=signature)
 
 
-def _hold_to_rules(
-    tree: etree._Element, skeleton: Skeleton, scan: Scan, limits: Limits, types: Types
+def _check_envelope_rules(
+    tree: etree._Element,
+    skeleton: PackageSkeleton,
+    scan: PrescanResult,
+    limits: PackageLimits,
+    types: MessageTypeReader,
 ) -> None:
     envelope: Envelope
-    if kind_of(tree) is Kind.MESSAGE:
+    if detect_package_kind(tree) is PackageKind.MESSAGE:
         envelope = types.read(tree, skeleton, scan, limits)
     else:
-        envelope = read(tree, skeleton)
-    check(tree, envelope, limits, attachments_apart=is_manifest_signed(tree))
+        envelope = read_envelope(tree, skeleton)
+    check_package_rules(tree, envelope, limits, attachments_apart=is_manifest_signed(tree))
 
 
-def _judge(
+def _validate_certificate(
     verified: VerifiedSignature,
     at: datetime,
-    material: Material,
+    material: TrustMaterial,
     pinned: Certificate | AxisError | None,
 ) -> None:
     if isinstance(pinned, AxisError):
         raise pinned
-    certificate = read_der(verified.certificate_der)
+    certificate = parse_der_certificate(verified.certificate_der)
     if pinned is None:
-        judge_of(material).judge(certificate, at)
+        get_path_validator(material).judge(certificate, at)
     elif pinned.sha256 != certificate.sha256:
         raise AxisError("certificate.unregistered", sha256=certificate.sha256.hex())
     else:
-        check_pinned(certificate, at)
+        check_pinned_certificate(certificate, at)
 
 
-def _demand_attachments(verified: VerifiedSignature) -> None:
+def _require_compared_attachments(verified: VerifiedSignature) -> None:
     for attachment in verified.apart:
         raise AxisError("attachment.not-compared", content_id=attachment.content_id)

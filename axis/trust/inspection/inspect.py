@@ -10,20 +10,27 @@ from collections.abc import Sequence
 import msgspec
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import Limits
-from axis.envelope.package import EDXML_ONLY, ParsedPackage, Steps, Types, finish, parse_steps
+from axis.envelope.limits import PackageLimits
+from axis.envelope.package import (
+    EDXML_ONLY_READER,
+    MessageTypeReader,
+    ParsedPackage,
+    StepGenerator,
+    parse_package_in_steps,
+    run_steps,
+)
 from axis.envelope.screening import ScreenedAttachment, screen_package
 from axis.envelope.tree import parse_tree
-from axis.envelope.values import Envelope, Message
+from axis.envelope.values import CustomMessage, Envelope
 from axis.errors import AxisError
-from axis.trust.errors import UnsignedError
-from axis.trust.legacy import unsigned, verify_legacy
-from axis.trust.second_verifier import compare
+from axis.trust.errors import UnsignedPackageError
+from axis.trust.legacy import build_unsigned_result, verify_legacy_signature
+from axis.trust.second_verifier import compare_verifiers
 from axis.trust.values import VerifiedSignature
-from axis.trust.verify import verify_steps
+from axis.trust.verify import verify_signature_in_steps
 
 
-class Inspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class PackageInspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """A valid envelope with either its verified signature or the signature's error."""
 
     envelope: Envelope
@@ -43,9 +50,13 @@ class Inspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return self.signature
 
 
-def inspect(
-    body: bytes, *, limits: Limits, second_opinion: bool, types: Types = EDXML_ONLY
-) -> Inspection:
+def inspect_package(
+    body: bytes,
+    *,
+    limits: PackageLimits,
+    second_opinion: bool,
+    types: MessageTypeReader = EDXML_ONLY_READER,
+) -> PackageInspection:
     """Parse a package and verify its signature.
 
     ``types`` reads messages of other types than those of edXML.
@@ -53,20 +64,25 @@ def inspect(
     Raises:
         AxisError: the envelope is invalid (fault INPUT), with the position.
     """
-    return finish(_steps(body, limits, second_opinion, types))
+    return run_steps(_run_inspection_steps(body, limits, second_opinion, types))
 
 
-def inspect_all(
-    bodies: Sequence[bytes], *, limits: Limits, second_opinion: bool, types: Types = EDXML_ONLY
-) -> list[Inspection | AxisError]:
+def inspect_packages(
+    bodies: Sequence[bytes],
+    *,
+    limits: PackageLimits,
+    second_opinion: bool,
+    types: MessageTypeReader = EDXML_ONLY_READER,
+) -> list[PackageInspection | AxisError]:
     """Inspect a batch of packages and return a result or an error for each.
 
     Each step is done for all packages before the next step. Its code then stays in the processor's
     cache, which saves a third of the time for small packages. Keep the total size below a few MiB.
     """
-    results: list[Inspection | AxisError] = [AxisError()] * len(bodies)
+    results: list[PackageInspection | AxisError] = [AxisError()] * len(bodies)
     working = [
-        (place, _steps(body, limits, second_opinion, types)) for place, body in enumerate(bodies)
+        (place, _run_inspection_steps(body, limits, second_opinion, types))
+        for place, body in enumerate(bodies)
     ]
     while working:
         paused = []
@@ -83,11 +99,13 @@ def inspect_all(
     return results
 
 
-def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> Steps[Inspection]:
+def _run_inspection_steps(
+    body: bytes, limits: PackageLimits, second_opinion: bool, types: MessageTypeReader
+) -> StepGenerator[PackageInspection]:
     # 1. The envelope: limits, tree, schema, fields, rules. Errors that the sender can fix are
     #    reported before the signature is checked.
     try:
-        package = yield from parse_steps(body, limits, lean=True, types=types)
+        package = yield from parse_package_in_steps(body, limits, lean=True, types=types)
     except EnvelopeError as error:
         if error.document_id is not None:  # links the corrected package to this one
             error.facts["document_id"] = error.document_id
@@ -96,23 +114,25 @@ def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> S
     # 2. The signature, on the same tree that the fields were read from.
     signature: VerifiedSignature | AxisError
     try:
-        signature, forms = yield from verify_steps(package.tree, skeleton=package.skeleton)
+        signature, forms = yield from verify_signature_in_steps(
+            package.tree, skeleton=package.skeleton
+        )
         yield
         if second_opinion and package.skeleton is not None:
-            compare(package.skeleton, signature, forms)
+            compare_verifiers(package.skeleton, signature, forms)
     except AxisError as error:
         signature = error
     # 3. The signature by legacy rules; admission decides whether that is sufficient.
     #    Non-edXML message types are new, so no legacy system signs them weakly.
     weak = None
-    if isinstance(signature, AxisError) and not isinstance(package.envelope, Message):
+    if isinstance(signature, AxisError) and not isinstance(package.envelope, CustomMessage):
         try:
-            weak = _weak(body, package)
+            weak = _verify_weak_signature(body, package)
         except AxisError as error:
             signature = _choose_cause(signature, error)
     yield
     # 4. The attachments, for executable content.
-    return Inspection(
+    return PackageInspection(
         envelope=package.envelope,
         signature=signature,
         weak=weak,
@@ -120,17 +140,17 @@ def _steps(body: bytes, limits: Limits, second_opinion: bool, types: Types) -> S
     )
 
 
-def _weak(body: bytes, package: ParsedPackage) -> VerifiedSignature:
+def _verify_weak_signature(body: bytes, package: ParsedPackage) -> VerifiedSignature:
     try:
         # The legacy rules use other canonicalizations, so they need the whole tree.
-        return verify_legacy(parse_tree(body) if package.skeleton else package.tree)
-    except UnsignedError:
-        return unsigned()
+        return verify_legacy_signature(parse_tree(body) if package.skeleton else package.tree)
+    except UnsignedPackageError:
+        return build_unsigned_result()
 
 
 def _choose_cause(strict: AxisError, legacy: AxisError) -> AxisError:
     """Return the error that explains why a signature fails both the strict and the legacy rules."""
-    if isinstance(strict, UnsignedError):  # the signature is in the edXML namespace
+    if isinstance(strict, UnsignedPackageError):  # the signature is in the edXML namespace
         return legacy
     is_legacy_form = strict.code in {"signature.canonicalization", "signature.algorithm"}
     is_broken = legacy.code in {"signature.value-mismatch", "signature.digest-mismatch"}

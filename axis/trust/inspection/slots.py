@@ -9,7 +9,7 @@ from typing import Generic, TypeVar
 T = TypeVar("T")
 
 
-class Places(Generic[T]):
+class PrioritySlotPool(Generic[T]):
     """A thread-safe pool of slots; each slot is empty or holds an object.
 
     Urgent work may use every slot, other work all but the reserved ones, so neither starves.
@@ -24,21 +24,21 @@ class Places(Generic[T]):
         """
         self._free: list[T | None] = [None] * count
         self._common = count - kept  #: free slots available to non-urgent work
-        self._moved = threading.Condition()
+        self._condition = threading.Condition()
 
     def take(self, *, urgent: bool) -> T | None:
         """Wait for a free slot, take it, and return the object in it."""
-        with self._moved:
-            self._moved.wait_for(lambda: self._free and (urgent or self._common))
+        with self._condition:
+            self._condition.wait_for(lambda: self._free and (urgent or self._common))
             self._common -= not urgent
             return self._free.pop()
 
     def give(self, held: T | None, *, urgent: bool) -> None:
         """Release a slot with its object, making it the next slot to be acquired."""
-        with self._moved:
+        with self._condition:
             self._free.append(held)
             self._common += not urgent
-            self._moved.notify_all()
+            self._condition.notify_all()
 
     def fill(self, make: Callable[[], T]) -> None:
         """Create an object for every free slot that is empty.
@@ -46,7 +46,7 @@ class Places(Generic[T]):
         Raises:
             Exception: ``make`` raised it; the slots are unchanged.
         """
-        with self._moved:
+        with self._condition:
             for place, held in enumerate(self._free):
                 if held is None:
                     self._free[place] = make()

@@ -14,13 +14,13 @@ import msgspec
 
 from axis.envelope.screening import ScreenedAttachment
 from axis.envelope.values import Envelope
-from axis.errors import AxisError, Refusal, error_of
-from axis.structs import ready
-from axis.trust.inspection.inspect import Inspection
+from axis.errors import AxisError, Refusal, refusal_to_error
+from axis.structs import prepare_struct_type
+from axis.trust.inspection.inspect import PackageInspection
 from axis.trust.values import VerifiedSignature
 
 
-class _Answer(msgspec.Struct, frozen=True, array_like=True, gc=False):
+class _WireResult(msgspec.Struct, frozen=True, array_like=True, gc=False):
     envelope: Envelope | None = None  #: None: the package was refused
     signature: VerifiedSignature | None = None
     weak: VerifiedSignature | None = None
@@ -29,51 +29,58 @@ class _Answer(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
-_DECODER: Final = msgspec.msgpack.Decoder(ready(list[_Answer]))
+_DECODER: Final = msgspec.msgpack.Decoder(prepare_struct_type(list[_WireResult]))
 
 
-def encode_answers(answers: Sequence[Inspection | AxisError]) -> bytes:
+def encode_inspection_results(answers: Sequence[PackageInspection | AxisError]) -> bytes:
     """Encode inspection results, replacing any unencodable result with an internal error."""
-    wire_results = [_encodable_answer(result) for result in answers]
+    wire_results = [_to_wire_result(result) for result in answers]
     try:
         return _ENCODER.encode(wire_results)
     except (TypeError, ValueError, OverflowError):
-        return _ENCODER.encode([_answer_or_error(result) for result in wire_results])
+        return _ENCODER.encode([_replace_if_unencodable(result) for result in wire_results])
 
 
-def decode_answers(message: bytes) -> list[Inspection | AxisError]:
+def decode_inspection_results(message: bytes) -> list[PackageInspection | AxisError]:
     """Decode the results of an inspection process.
 
     Raises:
         ValueError: the message is not in the expected form.
     """
     try:
-        return [_decoded_answer(result) for result in _DECODER.decode(message)]
+        return [_from_wire_result(result) for result in _DECODER.decode(message)]
     except msgspec.MsgspecError as error:
         raise ValueError(str(error)) from error
 
 
-def _encodable_answer(result: Inspection | AxisError) -> _Answer:
+def _to_wire_result(result: PackageInspection | AxisError) -> _WireResult:
     if isinstance(result, AxisError):
-        return _Answer(refusal=result.refusal)
+        return _WireResult(refusal=result.refusal)
     signature = result.signature
     if isinstance(signature, AxisError):
-        return _Answer(result.envelope, None, result.weak, signature.refusal, result.attachments)
-    return _Answer(result.envelope, signature, result.weak, None, result.attachments)
+        return _WireResult(
+            result.envelope, None, result.weak, signature.refusal, result.attachments
+        )
+    return _WireResult(result.envelope, signature, result.weak, None, result.attachments)
 
 
-def _decoded_answer(encoded: _Answer) -> Inspection | AxisError:
+def _from_wire_result(encoded: _WireResult) -> PackageInspection | AxisError:
     if encoded.envelope is None:
-        return error_of(encoded.refusal) if encoded.refusal is not None else AxisError()
-    signature = encoded.signature or (error_of(encoded.refusal) if encoded.refusal else AxisError())
-    return Inspection(
-        envelope=encoded.envelope, signature=signature, weak=encoded.weak, attachments=encoded.attachments
+        return refusal_to_error(encoded.refusal) if encoded.refusal is not None else AxisError()
+    signature = encoded.signature or (
+        refusal_to_error(encoded.refusal) if encoded.refusal else AxisError()
+    )
+    return PackageInspection(
+        envelope=encoded.envelope,
+        signature=signature,
+        weak=encoded.weak,
+        attachments=encoded.attachments,
     )
 
 
-def _answer_or_error(encoded: _Answer) -> _Answer:
+def _replace_if_unencodable(encoded: _WireResult) -> _WireResult:
     try:
         _ENCODER.encode(encoded)
     except (TypeError, ValueError, OverflowError):
-        return _Answer(refusal=AxisError().refusal)
+        return _WireResult(refusal=AxisError().refusal)
     return encoded

@@ -26,7 +26,7 @@ from pyhanko.sign.validation import generic_cms
 from pyhanko.sign.validation.pdf_embedded import EmbeddedPdfSignature
 from pyhanko.sign.validation.status import SignatureCoverageLevel
 
-from axis.trust.pdf.revisions import VisibleContent
+from axis.trust.pdf.revisions import VisibleContentTracker
 from axis.trust.pdf.values import (
     MAX_SIGNATURES,
     PdfFacts,
@@ -38,19 +38,19 @@ from axis.trust.pdf.values import (
 _BYTE_RANGE: Final = re.compile(rb"/ByteRange\s*\[\s*0\s+(\d{1,12})\s+(\d{1,12})\s+(\d{1,12})\s*\]")
 _EOF: Final = b"%%EOF"
 _PADDING: Final = b"\x00\t\n\r "
-_DETACHED: Final = frozenset({"/adbe.pkcs7.detached", "/ETSI.CAdES.detached"})
+_DETACHED_SUBFILTERS: Final = frozenset({"/adbe.pkcs7.detached", "/ETSI.CAdES.detached"})
 _DOCUMENT_TIMESTAMP: Final = "/ETSI.RFC3161"
 _STRONG_DIGESTS: Final = frozenset({"sha256", "sha384", "sha512"})
 _MAX_EMBEDDED: Final = 50  #: maximum number each of embedded certificates, CRLs and OCSP responses
 #: The exceptions that pyHanko and asn1crypto raise for a malformed or unsupported signature.
-_MALFORMED: Final = (
+_PARSE_ERRORS: Final = (
     *(PdfError, ValueError, TypeError, LookupError, AttributeError),
     *(NotImplementedError, UnsupportedAlgorithm),
 )
 
 
 @dataclass(slots=True, kw_only=True)
-class _FoundSignature:
+class _SignatureDictionary:
     """A signature dictionary found in a PDF file."""
 
     number: int  #: its object number
@@ -70,7 +70,7 @@ class _FoundSignature:
         return self.subfilter == _DOCUMENT_TIMESTAMP
 
 
-def read_pdf(data: bytes) -> PdfFacts:
+def read_pdf_signatures(data: bytes) -> PdfFacts:
     """Return the signatures of a PDF file, and whether it was changed after they were made."""
     # Word writes hybrid cross-reference tables, which pyHanko refuses in strict mode.
     end = data.rfind(_EOF) + len(_EOF)
@@ -87,7 +87,7 @@ def read_pdf(data: bytes) -> PdfFacts:
     if len(found) > MAX_SIGNATURES:
         return PdfFacts(reasons=(SignatureReason.TOO_LARGE,))
     for signature in found:
-        _verify(signature, data)
+        _verify_signature(signature, data)
     reasons = []
     if written - _list_known_ranges(reader, found):
         reasons.append(SignatureReason.DESTROYED)
@@ -100,7 +100,7 @@ def read_pdf(data: bytes) -> PdfFacts:
         reasons += _compare_revisions(reader, data, found, has_tail=bool(tail), has_junk=has_junk)
     certificates, crls, responses = _collect_validation_data(reader, found)
     return PdfFacts(
-        signatures=tuple(_describe(signature, found) for signature in signed),
+        signatures=tuple(_build_signature_facts(signature, found) for signature in signed),
         reasons=tuple(reasons),
         unsigned_bytes=len(tail),
         certificates=certificates,
@@ -123,12 +123,14 @@ def _scan_byte_ranges(data: bytes) -> set[tuple[int, ...]]:
     return ranges
 
 
-def _find_signatures(reader: PdfFileReader, written: set[tuple[int, ...]]) -> list[_FoundSignature]:
+def _find_signatures(
+    reader: PdfFileReader, written: set[tuple[int, ...]]
+) -> list[_SignatureDictionary]:
     """Return the signatures of a PDF file in the order of signing.
 
     Programs that save a file again often drop its form and keep the signature's widget on the page.
     """
-    found: dict[int, _FoundSignature] = {}
+    found: dict[int, _SignatureDictionary] = {}
 
     def add(widget: Any) -> None:
         reference = widget.get_object().raw_get("/V")
@@ -138,9 +140,9 @@ def _find_signatures(reader: PdfFileReader, written: set[tuple[int, ...]]) -> li
             return
         byte_range = tuple(map(int, value["/ByteRange"])) if "/ByteRange" in value else ()
         embedded = None
-        with suppress(*_MALFORMED, AssertionError):
+        with suppress(*_PARSE_ERRORS, AssertionError):
             embedded = EmbeddedPdfSignature(reader, widget, "")
-        found[number] = _FoundSignature(
+        found[number] = _SignatureDictionary(
             number=number,
             byte_range=byte_range,
             embedded=embedded,
@@ -173,19 +175,21 @@ def _read_array(owner: Any, key: str) -> list[Any]:
     return [item.get_object() for item in value] if isinstance(value, list) else []
 
 
-def _list_known_ranges(reader: PdfFileReader, found: list[_FoundSignature]) -> set[tuple[int, ...]]:
+def _list_known_ranges(
+    reader: PdfFileReader, found: list[_SignatureDictionary]
+) -> set[tuple[int, ...]]:
     known = {signature.byte_range for signature in found}
     with suppress(KeyError):  # a signature by which Adobe enables features of its reader
         known.add(tuple(map(int, reader.root["/Perms"]["/UR3"]["/ByteRange"])))
     return known
 
 
-def _verify(signature: _FoundSignature, data: bytes) -> None:
+def _verify_signature(signature: _SignatureDictionary, data: bytes) -> None:
     """Verify a PDF signature and record its integrity, problem and timestamps on it."""
     embedded = signature.embedded
-    if not _fits_file(signature.byte_range, data):
+    if not _is_valid_byte_range(signature.byte_range, data):
         signature.problem = SignatureReason.DESTROYED
-    elif signature.subfilter not in (*_DETACHED, _DOCUMENT_TIMESTAMP):
+    elif signature.subfilter not in (*_DETACHED_SUBFILTERS, _DOCUMENT_TIMESTAMP):
         signature.problem = SignatureReason.UNSUPPORTED
     elif embedded is None:
         signature.problem = SignatureReason.BROKEN
@@ -194,11 +198,11 @@ def _verify(signature: _FoundSignature, data: bytes) -> None:
             signature.problem = _verify_cms(signature, embedded, data)
         except (NotImplementedError, UnsupportedAlgorithm):
             signature.problem = SignatureReason.UNSUPPORTED
-        except _MALFORMED:
+        except _PARSE_ERRORS:
             signature.problem = SignatureReason.BROKEN
 
 
-def _fits_file(byte_range: tuple[int, ...], data: bytes) -> bool:
+def _is_valid_byte_range(byte_range: tuple[int, ...], data: bytes) -> bool:
     """Return whether a byte range starts at offset 0 and omits exactly one hex string."""
     if len(byte_range) != 4:
         return False
@@ -209,7 +213,7 @@ def _fits_file(byte_range: tuple[int, ...], data: bytes) -> bool:
 
 
 def _verify_cms(
-    signature: _FoundSignature, embedded: EmbeddedPdfSignature, data: bytes
+    signature: _SignatureDictionary, embedded: EmbeddedPdfSignature, data: bytes
 ) -> SignatureReason | None:
     _, gap, rest, _ = signature.byte_range
     covered = memoryview(data)[:gap], memoryview(data)[rest : signature.end]
@@ -218,14 +222,14 @@ def _verify_cms(
         signature.intact = stamp is not None
         signature.timestamps = [stamp] if stamp else []
     else:
-        digest = _hash(embedded.md_algorithm, *covered)
+        digest = _compute_hash(embedded.md_algorithm, *covered)
         signature.intact = all(
             generic_cms.validate_sig_integrity(
                 embedded.signer_info, embedded.signer_cert, "data", digest
             )
         )
         value = embedded.signer_info["signature"].native
-        stamps = (_verify_timestamp(token, value) for token in _list_tokens(embedded))
+        stamps = (_verify_timestamp(token, value) for token in _list_timestamp_tokens(embedded))
         signature.timestamps = [stamp for stamp in stamps if stamp is not None]
     if not signature.intact:
         return SignatureReason.BROKEN
@@ -234,8 +238,8 @@ def _verify_cms(
     return None if embedded.md_algorithm in _STRONG_DIGESTS else SignatureReason.WEAK_ALGORITHM
 
 
-def _list_tokens(embedded: EmbeddedPdfSignature) -> list[cms.SignedData]:
-    with suppress(*_MALFORMED):
+def _list_timestamp_tokens(embedded: EmbeddedPdfSignature) -> list[cms.SignedData]:
+    with suppress(*_PARSE_ERRORS):
         return list(
             islice(generic_cms.extract_tst_data_iter(embedded.signer_info, signed=False), 3)
         )
@@ -244,12 +248,12 @@ def _list_tokens(embedded: EmbeddedPdfSignature) -> list[cms.SignedData]:
 
 def _verify_timestamp(token: cms.SignedData, *stamped: bytes | memoryview) -> TimestampFacts | None:
     """Return a timestamp if it is intact, strongly signed and covers the given bytes."""
-    with suppress(*_MALFORMED):
+    with suppress(*_PARSE_ERRORS):
         content, signer = token["encap_content_info"]["content"], extract_signer_info(token)
         imprint, algorithm = content.parsed["message_imprint"], signer["digest_algorithm"]
-        digest = _hash(algorithm["algorithm"].native, bytes(content))
+        digest = _compute_hash(algorithm["algorithm"].native, bytes(content))
         certificate = generic_cms.extract_certs_for_validation(token).signer_cert
-        expected = _hash(imprint["hash_algorithm"]["algorithm"].native, *stamped)
+        expected = _compute_hash(imprint["hash_algorithm"]["algorithm"].native, *stamped)
         if (
             algorithm["algorithm"].native in _STRONG_DIGESTS
             and imprint["hashed_message"].native == expected
@@ -260,7 +264,7 @@ def _verify_timestamp(token: cms.SignedData, *stamped: bytes | memoryview) -> Ti
     return None
 
 
-def _hash(algorithm: str, *pieces: bytes | memoryview) -> bytes:
+def _compute_hash(algorithm: str, *pieces: bytes | memoryview) -> bytes:
     if algorithm not in hashlib.algorithms_available:
         raise NotImplementedError(algorithm)
     hasher = hashlib.new(algorithm)
@@ -272,7 +276,7 @@ def _hash(algorithm: str, *pieces: bytes | memoryview) -> bytes:
 def _compare_revisions(
     reader: PdfFileReader,
     data: bytes,
-    found: list[_FoundSignature],
+    found: list[_SignatureDictionary],
     *,
     has_tail: bool,
     has_junk: bool,
@@ -282,7 +286,7 @@ def _compare_revisions(
     if not later and not has_tail:
         return []
     previous = first[1]
-    content = VisibleContent(reader, data, previous.signed_revision)
+    content = VisibleContentTracker(reader, data, previous.signed_revision)
     # A time stamp identifies nobody, so only an invisible one may be added.
     stamps = {s.number for s in found if s.is_timestamp and s.intact and _is_invisible(s)}
     reasons = []
@@ -293,7 +297,9 @@ def _compare_revisions(
         previous = embedded
     last = reader.xrefs.total_revisions - 1
     if has_tail:
-        adds_validation_data = found[-1].number in stamps or _adds_security_store(reader, previous)
+        adds_validation_data = found[-1].number in stamps or _has_new_security_store(
+            reader, previous
+        )
         if not content.advance(last, stamps):
             reasons.append(SignatureReason.MODIFIED)
         elif adds_validation_data and not has_junk:
@@ -303,13 +309,13 @@ def _compare_revisions(
     return reasons
 
 
-def _is_invisible(signature: _FoundSignature) -> bool:
+def _is_invisible(signature: _SignatureDictionary) -> bool:
     widget = signature.embedded.sig_field if signature.embedded else {}
     left, bottom, right, top = _read_array(widget, "/Rect") or (0, 0, 0, 0)
     return "/Kids" not in widget and (left == right or bottom == top)
 
 
-def _adds_security_store(reader: PdfFileReader, last: EmbeddedPdfSignature) -> bool:
+def _has_new_security_store(reader: PdfFileReader, last: EmbeddedPdfSignature) -> bool:
     """Return whether the store of validation data was written after the last signature."""
     store = dict.get(reader.root, "/DSS")
     if isinstance(store, generic.IndirectObject):
@@ -317,10 +323,12 @@ def _adds_security_store(reader: PdfFileReader, last: EmbeddedPdfSignature) -> b
     return store is not None and "/DSS" not in reader.get_historical_root(last.signed_revision)
 
 
-def _describe(signature: _FoundSignature, found: list[_FoundSignature]) -> SignatureFacts:
+def _build_signature_facts(
+    signature: _SignatureDictionary, found: list[_SignatureDictionary]
+) -> SignatureFacts:
     certificate, claimed_at = None, None
     if signature.embedded is not None:
-        with suppress(*_MALFORMED):
+        with suppress(*_PARSE_ERRORS):
             certificate = signature.embedded.signer_cert.dump()
         claimed_at = _read_claimed_time(signature.embedded)
     covering = (s for s in found if s.is_timestamp and s.problem is None and s.end > signature.end)
@@ -339,9 +347,9 @@ def _read_claimed_time(embedded: EmbeddedPdfSignature) -> datetime | None:
     The Government's signing program writes Vietnam's time into the attribute and marks it as UTC.
     """
     at = None
-    with suppress(*_MALFORMED):
+    with suppress(*_PARSE_ERRORS):
         at = generic.parse_pdf_date(embedded.sig_object["/M"], strict=False)
-    with suppress(*_MALFORMED, OverflowError):
+    with suppress(*_PARSE_ERRORS, OverflowError):
         at = at or generic_cms.extract_self_reported_ts(embedded.signer_info)
         if at is not None:
             return at.astimezone(UTC) if at.tzinfo else at.replace(tzinfo=UTC)
@@ -349,13 +357,13 @@ def _read_claimed_time(embedded: EmbeddedPdfSignature) -> datetime | None:
 
 
 def _collect_validation_data(
-    reader: PdfFileReader, found: list[_FoundSignature]
+    reader: PdfFileReader, found: list[_SignatureDictionary]
 ) -> tuple[tuple[bytes, ...], ...]:
     """Return the embedded certificates, CRLs and OCSP responses; none of them is trusted."""
     kinds: dict[str, list[bytes]] = {"/Certs": [], "/CRLs": [], "/OCSPs": []}
     for embedded in (signature.embedded for signature in found if signature.embedded):
-        with suppress(*_MALFORMED):
-            for signed in (embedded.signed_data, *_list_tokens(embedded)):
+        with suppress(*_PARSE_ERRORS):
+            for signed in (embedded.signed_data, *_list_timestamp_tokens(embedded)):
                 kinds["/Certs"] += (choice.chosen.dump() for choice in signed["certificates"])
             for attribute in embedded.signer_info["signed_attrs"] or ():
                 if attribute["type"].native == "adobe_revocation_info_archival":
@@ -363,7 +371,7 @@ def _collect_validation_data(
                     kinds["/CRLs"] += (crl.dump() for crl in archive["crl"] or ())
                     responses: Iterator[ocsp.OCSPResponse] = iter(archive["ocsp"] or ())
                     kinds["/OCSPs"] += (response.dump() for response in responses)
-    with suppress(*_MALFORMED):
+    with suppress(*_PARSE_ERRORS):
         for key, values in kinds.items():
             values.extend(item.data for item in _read_array(reader.root["/DSS"], key))
     return tuple(tuple(islice(dict.fromkeys(values), _MAX_EMBEDDED)) for values in kinds.values())

@@ -33,7 +33,7 @@ _OBJECT_END: Final = re.compile(
 _REFERENCE: Final = re.compile(rb"(?<!\d)(\d{1,10})\s+(\d{1,10})\s+R")
 
 
-class VisibleContent:
+class VisibleContentTracker:
     """A tracker of the displayed PDF objects, from one signed revision to later revisions."""
 
     def __init__(self, reader: PdfFileReader, data: bytes, revision: int) -> None:
@@ -42,7 +42,9 @@ class VisibleContent:
         self._revision = revision
         self._visible: dict[int, generic.Reference] = {}
         self._annotation_lists: set[int] = set()
-        self._follow(_list_roots(self._resolver(revision)), self._resolver(revision))
+        self._follow_references(
+            _list_display_roots(self._get_resolver(revision)), self._get_resolver(revision)
+        )
 
     def advance(self, revision: int, signatures: Collection[int]) -> bool:
         """Move to a later revision, and return whether it displays the same content.
@@ -51,7 +53,7 @@ class VisibleContent:
             revision: the later revision.
             signatures: object numbers of the signatures whose appearances may be added.
         """
-        old, new = self._resolver(self._revision), self._resolver(revision)
+        old, new = self._get_resolver(self._revision), self._get_resolver(revision)
         xrefs = self._reader.xrefs
         numbers = range(self._revision + 1, revision + 1)
         # The public method leaves out entries with generation 0, which readers treat as free too.
@@ -60,25 +62,25 @@ class VisibleContent:
         written = {ref for number in numbers for ref in xrefs.explicit_refs_in_revision(number)}
         rewritten = {reference.idnum for reference in written}
         comparison = _RevisionComparison(old, new, signatures)
-        same = comparison.is_same(_list_roots(old), _list_roots(new))
+        same = comparison.is_same(_list_display_roots(old), _list_display_roots(new))
         # Some readers ignore generation numbers, and would display the new object for the old one.
         same = same and all(self._visible.get(ref.idnum, ref) == ref for ref in written)
-        followed = _list_roots(new)
+        followed = _list_display_roots(new)
         for number in (freed | rewritten) & self._visible.keys():
-            before = _load(old, self._visible[number])
-            after = _load(new, self._visible[number]) if number in rewritten else None
+            before = _load_object(old, self._visible[number])
+            after = _load_object(new, self._visible[number]) if number in rewritten else None
             is_list = number in self._annotation_lists
             compare = comparison.has_same_annotations if is_list else comparison.is_same
             same = compare(before, after) and same
             followed.append(after)
-        self._follow(followed, new)
+        self._follow_references(followed, new)
         self._revision = revision
         return same
 
-    def _resolver(self, revision: int) -> HistoricalResolver:
+    def _get_resolver(self, revision: int) -> HistoricalResolver:
         return self._reader.get_historical_resolver(revision)
 
-    def _follow(self, values: Iterable[Any], resolver: HistoricalResolver) -> None:
+    def _follow_references(self, values: Iterable[Any], resolver: HistoricalResolver) -> None:
         """Record all objects that the values refer to, including objects that do not exist yet."""
         pending = list(values)
         while pending:
@@ -105,7 +107,7 @@ class VisibleContent:
                     generic.IndirectObject(int(number), int(generation), resolver)  # type: ignore[no-untyped-call]
                     for number, generation in _REFERENCE.findall(self._data, offset, stop.start())
                 ]
-        return _load(resolver, reference)
+        return _load_object(resolver, reference)
 
 
 class _RevisionComparison:
@@ -126,7 +128,7 @@ class _RevisionComparison:
             if old.reference == new.reference or pair in self._compared:
                 return True
             self._compared.add(pair)
-        old, new = _resolve(self._old, old), _resolve(self._new, new)
+        old, new = _resolve_reference(self._old, old), _resolve_reference(self._new, new)
         if isinstance(old, dict) and isinstance(new, dict):
             return self._is_same_dictionary(old, new)
         if isinstance(old, list) and isinstance(new, list):
@@ -136,7 +138,10 @@ class _RevisionComparison:
 
     def has_same_annotations(self, old: Any, new: Any) -> bool:
         """Return whether two lists of annotations differ only by widgets of new signatures."""
-        old, new = _resolve(self._old, old) or [], _resolve(self._new, new) or []
+        old, new = (
+            _resolve_reference(self._old, old) or [],
+            _resolve_reference(self._new, new) or [],
+        )
         if not (isinstance(old, list) and isinstance(new, list)):
             return False
         before = list(list.__iter__(old))
@@ -171,7 +176,7 @@ class _RevisionComparison:
         return dict.get(field, "/FT") == "/Sig" and "/V" not in field
 
     def _shows_new_signature(self, value: Any) -> bool:
-        widget = _resolve(self._new, value)
+        widget = _resolve_reference(self._new, value)
         if not isinstance(widget, dict) or dict.get(widget, "/Type", "/Annot") != "/Annot":
             return False
         signature = dict.get(_find_field(self._new, widget), "/V")
@@ -182,26 +187,26 @@ def _find_field(resolver: HistoricalResolver, widget: dict[str, Any]) -> dict[st
     """Return the form field of a widget, which is the widget itself or its parent."""
     if "/FT" in widget or dict.get(widget, "/Subtype") != "/Widget":
         return widget
-    parent = _resolve(resolver, dict.get(widget, "/Parent"))
+    parent = _resolve_reference(resolver, dict.get(widget, "/Parent"))
     return parent if isinstance(parent, dict) else widget
 
 
-def _list_roots(resolver: HistoricalResolver) -> list[Any]:
+def _list_display_roots(resolver: HistoricalResolver) -> list[Any]:
     catalog = resolver.root
-    form = _resolve(resolver, dict.get(catalog, "/AcroForm"))
+    form = _resolve_reference(resolver, dict.get(catalog, "/AcroForm"))
     return [
         *(dict.get(catalog, key) for key in _CATALOG_KEYS),
         *(dict.get(form, key) if isinstance(form, dict) else None for key in _FORM_KEYS),
     ]
 
 
-def _resolve(resolver: HistoricalResolver, value: Any) -> Any:
+def _resolve_reference(resolver: HistoricalResolver, value: Any) -> Any:
     if isinstance(value, generic.IndirectObject):
-        return _load(resolver, value.reference)
+        return _load_object(resolver, value.reference)
     return None if isinstance(value, generic.NullObject) else value
 
 
-def _load(resolver: HistoricalResolver, reference: generic.Reference) -> Any:
+def _load_object(resolver: HistoricalResolver, reference: generic.Reference) -> Any:
     """Return an object of a PDF revision, or None if it does not exist in that revision."""
     try:
         value = resolver.get_object(reference)

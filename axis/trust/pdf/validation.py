@@ -18,13 +18,13 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from axis.errors import AxisError
-from axis.trust.certificates import read_der
+from axis.trust.certificates import parse_der_certificate
 from axis.trust.errors import CertificateRevokedError
-from axis.trust.links import Link, link_of
-from axis.trust.material import Material, read_crl
+from axis.trust.links import PathCertificate, parse_path_certificate
+from axis.trust.material import TrustMaterial, read_crl
 from axis.trust.names import hide_identity_numbers
-from axis.trust.ocsp import read_answers
-from axis.trust.path import PathJudge, ValidPath, judge_of
+from axis.trust.ocsp import parse_ocsp_response
+from axis.trust.path import PathValidator, ValidCertificatePath, get_path_validator
 from axis.trust.pdf.values import (
     PdfFacts,
     PdfSignature,
@@ -36,10 +36,10 @@ from axis.trust.policies import PathRules
 
 T = TypeVar("T")
 
-_SIGNER: Final = PathRules(check_revocation=False)
-_AUTHORITY: Final = PathRules(check_revocation=False, for_documents=False)
-_ORDER: Final = list(SignatureReason)
-_REASONS: Final = {
+_SIGNER_RULES: Final = PathRules(check_revocation=False)
+_TSA_RULES: Final = PathRules(check_revocation=False, for_documents=False)
+_REASONS_BY_SEVERITY: Final = list(SignatureReason)
+_REASON_BY_ERROR_CODE: Final = {
     "certificate.expired": SignatureReason.EXPIRED,
     "certificate.not-yet-valid": SignatureReason.EXPIRED,
     "certificate.key-usage": SignatureReason.UNSUITABLE,
@@ -47,12 +47,12 @@ _REASONS: Final = {
     "certificate.weak-hash": SignatureReason.WEAK_ALGORITHM,
 }
 #: Words that begin the names of Vietnamese organizations, and never the name of a person.
-_ORGANIZATION: Final = re.compile(
+_ORGANIZATION_PREFIX: Final = re.compile(
     r"(?:bộ|ban|sở|cục|vụ|viện|phòng|trường|hội|đảng|quỹ|cổng|ubnd|hđnd|(?:ủy|uỷ) ban|văn phòng"
     r"|công (?:an|báo|ty)|(?:tổng|chi) cục|trung tâm|bệnh viện|học viện|đại học|ngân hàng|kho bạc"
     r"|bảo hiểm|thanh tra|(?:tòa|toà) án|chính phủ|quốc hội|kiểm toán|thuế|\w+ (?:ủy|uỷ))\b"
 )
-_MAX_NAME: Final = 200
+_MAX_NAME_CHARS: Final = 200
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,7 +71,7 @@ class PdfValidator:
         check_revocation: False skips the revocation checks.
     """
 
-    def __init__(self, material: Material, *, check_revocation: bool = True) -> None:
+    def __init__(self, material: TrustMaterial, *, check_revocation: bool = True) -> None:
         self.material = material
         self._check_revocation = check_revocation
 
@@ -84,7 +84,7 @@ class PdfValidator:
             for signature in facts.signatures
         )
         reasons = (*facts.reasons, *(SignatureReason(signature.reason) for signature in signatures))
-        reason = min(reasons, key=_ORDER.index)
+        reason = min(reasons, key=_REASONS_BY_SEVERITY.index)
         report = SignatureReport(
             status=reason.status,
             reason=reason,
@@ -96,12 +96,14 @@ class PdfValidator:
         )
         return ValidatedPdf(report=report, evidence=evidence)
 
-    def _load_embedded(self, facts: PdfFacts) -> PathJudge:
+    def _load_embedded(self, facts: PdfFacts) -> PathValidator:
         """Return a path validator that uses the file's own certificates and revocation data."""
         carried = _parse_each(facts.certificates, _read_x509)
         crls = _parse_each(facts.crls, lambda der: read_crl(der, source="PDF"))
-        answers = _parse_each(facts.ocsp_responses, lambda der: read_answers(der, source="PDF"))
-        return PathJudge(
+        answers = _parse_each(
+            facts.ocsp_responses, lambda der: parse_ocsp_response(der, source="PDF")
+        )
+        return PathValidator(
             replace(
                 self.material,
                 carried=tuple(carried),
@@ -113,11 +115,11 @@ class PdfValidator:
     def _validate_signature(
         self,
         facts: SignatureFacts,
-        embedded: PathJudge,
+        embedded: PathValidator,
         evidence: dict[str, tuple[str, bytes]],
         now: datetime,
     ) -> PdfSignature:
-        links = _parse_each([facts.certificate or b""], _read_link)
+        links = _parse_each([facts.certificate or b""], _read_path_certificate)
         if not links:
             reason = facts.problem or SignatureReason.UNTRUSTED
             return PdfSignature(
@@ -128,7 +130,7 @@ class PdfValidator:
         problem, weak = facts.problem, False
         if problem is None:
             try:
-                path = embedded.find(links[0], min(at or now, now), _SIGNER)
+                path = embedded.find(links[0], min(at or now, now), _SIGNER_RULES)
             except AxisError as error:
                 problem = _explain_path_error(error, has_time=at is not None)
             else:
@@ -145,16 +147,16 @@ class PdfValidator:
     def _find_stamped_time(
         self,
         facts: SignatureFacts,
-        embedded: PathJudge,
+        embedded: PathValidator,
         evidence: dict[str, tuple[str, bytes]],
         now: datetime,
     ) -> datetime | None:
         """Return the time of the first time stamp whose authority is trusted and not revoked."""
         for stamp in facts.timestamps:
             with suppress(AxisError):
-                link = _read_link(stamp.certificate)
+                link = _read_path_certificate(stamp.certificate)
                 if ExtendedKeyUsageOID.TIME_STAMPING.dotted_string in (link.extended_usage or ()):
-                    path = embedded.find(link, stamp.at, _AUTHORITY)
+                    path = embedded.find(link, stamp.at, _TSA_RULES)
                     # Even without revocation data, a timestamp is better than the claimed time.
                     problem = self._check_path(path, embedded, evidence, None, stamp.at, now)
                     if problem in (None, SignatureReason.REVOCATION_UNKNOWN):
@@ -163,8 +165,8 @@ class PdfValidator:
 
     def _check_path(
         self,
-        path: ValidPath,
-        embedded: PathJudge,
+        path: ValidCertificatePath,
+        embedded: PathValidator,
         evidence: dict[str, tuple[str, bytes]],
         stamped_at: datetime | None,
         signed_at: datetime,
@@ -178,7 +180,9 @@ class PdfValidator:
             if not self._check_revocation:
                 continue
             try:
-                sources = self._check_link(link, issuer, path.links[0], embedded, signed_at, now)
+                sources = self._check_not_revoked(
+                    link, issuer, path.links[0], embedded, signed_at, now
+                )
             except CertificateRevokedError as error:
                 sources = None
                 if not _is_after(error.facts["at"], signed_at):
@@ -189,14 +193,14 @@ class PdfValidator:
                 problems.append(SignatureReason.REVOCATION_UNKNOWN)
                 continue
             evidence |= self._select_revocation_data(link, sources)
-        return min(problems, key=_ORDER.index, default=None)
+        return min(problems, key=_REASONS_BY_SEVERITY.index, default=None)
 
-    def _check_link(
+    def _check_not_revoked(
         self,
-        link: Link,
-        issuer: Link,
-        anchor: Link,
-        embedded: PathJudge,
+        link: PathCertificate,
+        issuer: PathCertificate,
+        anchor: PathCertificate,
+        embedded: PathValidator,
         signed_at: datetime,
         now: datetime,
     ) -> tuple[str, ...]:
@@ -206,7 +210,7 @@ class PdfValidator:
             CertificateRevokedError: the certificate was revoked, possibly after the signing.
             AxisError: no revocation data is available.
         """
-        installed = judge_of(self.material).revocation
+        installed = get_path_validator(self.material).revocation
         *earlier, last = (
             partial(
                 revocation.check, link, issuer, anchor, at, frozenset(), accept_later_responses=True
@@ -227,10 +231,10 @@ class PdfValidator:
         return last().sources
 
     def _select_revocation_data(
-        self, link: Link, sources: tuple[str, ...] | None
+        self, link: PathCertificate, sources: tuple[str, ...] | None
     ) -> dict[str, tuple[str, bytes]]:
         """Return the revocation data with the given digests, or else all data for a certificate."""
-        revocation = judge_of(self.material).revocation
+        revocation = get_path_validator(self.material).revocation
         found = {
             digest: ("crl", crl.public_bytes(Encoding.DER))
             for digest, crl in revocation.crls.items()
@@ -251,11 +255,11 @@ def list_certificates(facts: PdfFacts) -> tuple[list[x509.Certificate], list[x50
 
 
 def _read_x509(der: bytes) -> x509.Certificate:
-    return read_der(der).x509
+    return parse_der_certificate(der).x509
 
 
-def _read_link(der: bytes) -> Link:
-    return link_of(_read_x509(der))
+def _read_path_certificate(der: bytes) -> PathCertificate:
+    return parse_path_certificate(_read_x509(der))
 
 
 def _parse_each(values: Iterable[bytes], parse: Callable[[bytes], T]) -> list[T]:
@@ -269,7 +273,9 @@ def _parse_each(values: Iterable[bytes], parse: Callable[[bytes], T]) -> list[T]
 
 def _explain_path_error(error: AxisError, *, has_time: bool) -> SignatureReason:
     code = str(error.facts.get("problem") or error.code)
-    reason = _REASONS.get(code) or _REASONS.get(error.code, SignatureReason.UNTRUSTED)
+    reason = _REASON_BY_ERROR_CODE.get(code) or _REASON_BY_ERROR_CODE.get(
+        error.code, SignatureReason.UNTRUSTED
+    )
     is_unproven = reason is SignatureReason.EXPIRED and not has_time
     return SignatureReason.TIME_UNKNOWN if is_unproven else reason
 
@@ -281,7 +287,9 @@ def _is_after(written: object, at: datetime) -> bool:
         return False
 
 
-def _describe_signer(link: Link, reason: SignatureReason, *, intact: bool) -> PdfSignature:
+def _describe_signer(
+    link: PathCertificate, reason: SignatureReason, *, intact: bool
+) -> PdfSignature:
     subject = link.certificate.subject
     name = _read_attribute(subject, NameOID.COMMON_NAME)
     organization = _read_attribute(subject, NameOID.ORGANIZATION_NAME)
@@ -295,7 +303,7 @@ def _describe_signer(link: Link, reason: SignatureReason, *, intact: bool) -> Pd
         organization=organization,
         issuer=_read_attribute(link.certificate.issuer, NameOID.COMMON_NAME),
         office_seal=any(unit and unit.casefold() == folded for unit in units)
-        or _ORGANIZATION.match(folded) is not None,
+        or _ORGANIZATION_PREFIX.match(folded) is not None,
         certificate_sha256=link.fingerprint.hex(),
     )
 
@@ -303,5 +311,5 @@ def _describe_signer(link: Link, reason: SignatureReason, *, intact: bool) -> Pd
 def _read_attribute(name: x509.Name, oid: x509.ObjectIdentifier) -> str | None:
     for attribute in name.get_attributes_for_oid(oid):
         text = unicodedata.normalize("NFC", str(attribute.value))
-        return hide_identity_numbers(text).replace("\x00", "")[:_MAX_NAME]
+        return hide_identity_numbers(text).replace("\x00", "")[:_MAX_NAME_CHARS]
     return None

@@ -9,7 +9,7 @@ from typing import Final
 
 import msgspec
 
-from axis.errors import Fault, Refusal
+from axis.errors import FaultCategory, Refusal
 
 MAX_PDF_BYTES: Final = 100 * 1024 * 1024
 MAX_SIGNATURES: Final = 200
@@ -56,14 +56,14 @@ class SignatureReason(StrEnum):
     @property
     def status(self) -> SignatureStatus:
         """The signature status that this reason implies."""
-        return _STATUSES.get(self, SignatureStatus.INDETERMINATE)
+        return _STATUS_BY_REASON.get(self, SignatureStatus.INDETERMINATE)
 
     def explain(self) -> Refusal:
         """Return the user-facing explanation of this reason."""
-        return Refusal(code=self.value, fault=Fault.INPUT)
+        return Refusal(code=self.value, fault=FaultCategory.INPUT)
 
 
-_STATUSES: Final[Mapping[SignatureReason, SignatureStatus]] = {
+_STATUS_BY_REASON: Final[Mapping[SignatureReason, SignatureStatus]] = {
     SignatureReason.DESTROYED: SignatureStatus.INVALID,
     SignatureReason.BROKEN: SignatureStatus.INVALID,
     SignatureReason.MODIFIED: SignatureStatus.INVALID,

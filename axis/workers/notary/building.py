@@ -7,17 +7,19 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.ledger.growth import GrowingTree
-from axis.ledger.merkle import leaf_hash
-from axis.ledger.tiles import HEIGHT, WIDTH, Tile, parse_bundle, split_tile
+from axis.ledger.growth import IncrementalMerkleTree
+from axis.ledger.merkle import hash_leaf
+from axis.ledger.tiles import TILE_HEIGHT, TILE_WIDTH, LedgerTile, parse_bundle, split_tile
 from axis.services.ledger.tilefolder import TileFolder
-from axis.store.ledger import leaves_between
+from axis.store.ledger import list_leaves_in_range
 
-CHUNK: Final = 8192  #: entries that are read and added at once
-_CUT: Final = 65_536  #: entries after which tiles are written, even if more are waiting
+LEAF_CHUNK_SIZE: Final = 8192  #: entries that are read and added at once
+_TILE_FLUSH_ENTRIES: Final = (
+    65_536  #: entries after which tiles are written, even if more are waiting
+)
 
 
-class Builder:
+class MerkleTreeBuilder:
     """A builder that extends the Merkle tree of one log and writes its tiles to a folder.
 
     Args:
@@ -30,7 +32,7 @@ class Builder:
         self._engine = engine
         self._log = log
         self._folder = folder
-        self._tree = GrowingTree()
+        self._tree = IncrementalMerkleTree()
 
     @property
     def root(self) -> bytes:
@@ -39,8 +41,8 @@ class Builder:
 
     def restore(self, size: int, root: bytes | None) -> None:
         """Restore the tree at ``size`` from the tiles, or rebuild it unless they match ``root``."""
-        tree = self._tree_from_tiles(size, root)
-        self._tree = GrowingTree() if tree is None else tree
+        tree = self._load_tree_from_tiles(size, root)
+        self._tree = IncrementalMerkleTree() if tree is None else tree
         if tree is None:
             self.grow(size)
 
@@ -53,26 +55,28 @@ class Builder:
             AxisError: ``ledger.tile-conflict``: a tile already exists with different content.
         """
         while self._tree.size < size:
-            stop = min(self._tree.size + _CUT, size)
-            for leaf in leaves_between(self._engine, self._log, self._tree.size, stop, chunk=CHUNK):
+            stop = min(self._tree.size + _TILE_FLUSH_ENTRIES, size)
+            for leaf in list_leaves_in_range(
+                self._engine, self._log, self._tree.size, stop, chunk=LEAF_CHUNK_SIZE
+            ):
                 self._tree.append(leaf)
             if self._tree.size != stop:
                 raise AxisError("notary.rewritten", size=stop, where="a gap in the records")
             self._folder.write(self._tree.cut())
 
-    def _tree_from_tiles(self, size: int, root: bytes | None) -> GrowingTree | None:
+    def _load_tree_from_tiles(self, size: int, root: bytes | None) -> IncrementalMerkleTree | None:
         """Restore the tree from the folder, if its tiles give the signed root."""
         rows, level = [], 0
         try:
-            while size >> HEIGHT * level:
-                count = size >> HEIGHT * level
-                tile = Tile(level, count // WIDTH, count % WIDTH)
+            while size >> TILE_HEIGHT * level:
+                count = size >> TILE_HEIGHT * level
+                tile = LedgerTile(level, count // TILE_WIDTH, count % TILE_WIDTH)
                 rows.append(split_tile(tile, self._folder.read(tile)) if tile.width else [])
                 level += 1
-            bundle = Tile(None, size // WIDTH, size % WIDTH)
+            bundle = LedgerTile(None, size // TILE_WIDTH, size % TILE_WIDTH)
             entries = parse_bundle(self._folder.read(bundle), bundle.width) if bundle.width else []
-            tree = GrowingTree(size, rows, entries)
-            hashes = [leaf_hash(entry) for entry in entries]
+            tree = IncrementalMerkleTree(size, rows, entries)
+            hashes = [hash_leaf(entry) for entry in entries]
             if root is None or (tree.root == root and (not rows or hashes == rows[0])):
                 return tree
         except AxisError:

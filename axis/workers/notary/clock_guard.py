@@ -8,7 +8,7 @@ from typing import Final
 
 from axis.errors import AxisError
 
-TOLERANCE: Final = timedelta(seconds=60)
+CLOCK_JUMP_TOLERANCE: Final = timedelta(seconds=60)
 
 
 class ClockGuard:
@@ -36,11 +36,11 @@ class ClockGuard:
         """
         now = self._now()
         expected = self._began_at + timedelta(seconds=self._elapsed() - self._began)
-        if abs(now - expected) > TOLERANCE:
+        if abs(now - expected) > CLOCK_JUMP_TOLERANCE:
             raise AxisError(
                 "notary.clock-jumped", expected=expected.isoformat(), got=now.isoformat()
             )
-        if signed_at is not None and now < signed_at - TOLERANCE:
+        if signed_at is not None and now < signed_at - CLOCK_JUMP_TOLERANCE:
             raise AxisError(
                 "notary.clock-backwards", expected=signed_at.isoformat(), got=now.isoformat()
             )

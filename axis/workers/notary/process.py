@@ -13,35 +13,35 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.errors import AxisError, Fault
+from axis.errors import AxisError, FaultCategory
 from axis.ledger.errors import NotaryBusyError
-from axis.metrics import count
+from axis.metrics import increment_counter
 from axis.services.ledger.witness_monitor import WitnessMonitor
 from axis.settings import Settings
-from axis.store.ledger import has_waiting
-from axis.store.lock import Lock, hold_lock
-from axis.workers.notary.standby import Follower
-from axis.workers.notary.term import NotaryTerm
+from axis.store.ledger import has_inbox_entries
+from axis.store.lock import RoleLock, hold_role_lock
+from axis.workers.notary.standby import StandbyNotary
+from axis.workers.notary.term import ActiveNotary
 
 _LOG: Final = logging.getLogger(__name__)
-_STANDBY_S: Final = 1.0  #: seconds between a standby's attempts to get the lock
+_STANDBY_RETRY_S: Final = 1.0  #: seconds between a standby's attempts to get the lock
 #: Maximum seconds between rounds when there are no new entries. A round also picks up a new year
 #: and, if witnesses are configured, new cosignatures.
-_ROUND_S: Final = 10.0
-_COSIGNED_S: Final = 1.0
+_IDLE_ROUND_INTERVAL_S: Final = 10.0
+_WITNESS_ROUND_INTERVAL_S: Final = 1.0
 
 
-def clock() -> datetime:
+def get_utc_now() -> datetime:
     """Return the current time as a timezone-aware UTC datetime."""
     return datetime.now(UTC)
 
 
-def run(
+def run_notary(
     engine: sa.Engine,
     settings: Settings,
     stop: threading.Event,
     *,
-    now: Callable[[], datetime] = clock,
+    now: Callable[[], datetime] = get_utc_now,
     elapsed: Callable[[], float] = time.monotonic,
 ) -> None:
     """Run as the active notary, or as a standby while another one is active, until ``stop`` is set.
@@ -50,30 +50,30 @@ def run(
         AxisError: with fault ``axis``: the database contradicts a signed checkpoint; retrying
             cannot help, and nothing more is signed.
     """
-    follower = Follower(engine, settings)
+    follower = StandbyNotary(engine, settings)
     while not stop.is_set():
         try:
             try:
-                with hold_lock(engine) as lock:
-                    _serve(engine, settings, stop, lock, now, elapsed)
+                with hold_role_lock(engine) as lock:
+                    _run_as_active_notary(engine, settings, stop, lock, now, elapsed)
             except NotaryBusyError:
                 # Another notary is active; publish its checkpoints on this machine.
-                follower.round()
-                stop.wait(_STANDBY_S)
+                follower.run_round()
+                stop.wait(_STANDBY_RETRY_S)
         except AxisError as error:
-            if error.fault is Fault.AXIS:
+            if error.fault is FaultCategory.AXIS:
                 raise
             # Work in progress was committed either fully or not at all. The next takeover continues
             # from the database.
             _LOG.warning("the notary is not active any more", extra={"code": error.code})
-            stop.wait(_STANDBY_S)
+            stop.wait(_STANDBY_RETRY_S)
 
 
-def sequence_pending(
+def sequence_pending_entries(
     engine: sa.Engine,
     settings: Settings,
     *,
-    now: Callable[[], datetime] = clock,
+    now: Callable[[], datetime] = get_utc_now,
     elapsed: Callable[[], float] = time.monotonic,
 ) -> int:
     """Add all pending entries to the log, sign one checkpoint, and return the number added.
@@ -83,38 +83,42 @@ def sequence_pending(
         DatabaseUnavailableError: the database cannot be reached.
         AxisError: nothing was signed; the code gives the reason.
     """
-    with hold_lock(engine):
-        return NotaryTerm(engine, settings, holder=_holder(), now=now, elapsed=elapsed).round()
+    with hold_role_lock(engine):
+        return ActiveNotary(
+            engine, settings, holder=_get_process_identity(), now=now, elapsed=elapsed
+        ).run_round()
 
 
-def _serve(
+def _run_as_active_notary(
     engine: sa.Engine,
     settings: Settings,
     stop: threading.Event,
-    lock: Lock,
+    lock: RoleLock,
     now: Callable[[], datetime],
     elapsed: Callable[[], float],
 ) -> None:
     # 1. Take over. From here on, the previous notary can no longer write.
-    term = NotaryTerm(engine, settings, holder=_holder(), now=now, elapsed=elapsed)
+    term = ActiveNotary(engine, settings, holder=_get_process_identity(), now=now, elapsed=elapsed)
     _LOG.info("the notary is active", extra={"epoch": term.epoch})
     # 2. Witnesses and time stamps are handled in a thread, so that their outages delay nothing
     #    here.
     with WitnessMonitor(engine, settings, now) as witnesses:
         while not stop.is_set():
             # 3. Order all pending entries, build the tree, sign and publish.
-            placed = term.round()
+            placed = term.run_round()
             if placed:
-                count("axis_entries_placed", placed)
+                increment_counter("axis_entries_placed", placed)
                 _LOG.debug("entries sequenced", extra={"count": placed})
             # 4. Wait for more. Meanwhile check that we still hold the lock and no witness
             #    contradicts the log.
-            until = elapsed() + (_COSIGNED_S if settings.notary.witnesses else _ROUND_S)
+            until = elapsed() + (
+                _WITNESS_ROUND_INTERVAL_S if settings.notary.witnesses else _IDLE_ROUND_INTERVAL_S
+            )
             while not stop.wait(settings.notary.interval_ms / 1000):
                 witnesses.check()
-                if lock.ask(has_waiting) or elapsed() >= until:
+                if lock.run_query(has_inbox_entries) or elapsed() >= until:
                     break
 
 
-def _holder() -> str:
+def _get_process_identity() -> str:
     return f"{socket.gethostname()}:{os.getpid()}"

@@ -17,19 +17,19 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
-from axis.ledger.merkle import leaf_hash, root_hash
-from axis.ledger.note import Note, NoteSigner, parse_note
-from axis.ledger.tiles import WIDTH, TileNodes
+from axis.ledger.merkle import compute_root_hash, hash_leaf
+from axis.ledger.note import NoteSigner, SignedNote, parse_note
+from axis.ledger.tiles import TILE_WIDTH, TileNodes
 from axis.services.ledger.tilefolder import TileFolder, write_durably
 from axis.store.checkpoints import (
     SignedCheckpoint,
-    add_checkpoint,
-    cosignatures_of,
-    last_checkpoint,
+    find_last_checkpoint,
+    insert_checkpoint,
+    list_cosignatures,
 )
 from axis.store.engine import transaction
-from axis.store.ledger import demand_epoch, head_size, leaves_between
-from axis.workers.notary.building import CHUNK, Builder
+from axis.store.ledger import find_log_size, list_leaves_in_range, require_notary_epoch
+from axis.workers.notary.building import LEAF_CHUNK_SIZE, MerkleTreeBuilder
 
 
 class KnownCheckpoint(NamedTuple):
@@ -41,7 +41,7 @@ class KnownCheckpoint(NamedTuple):
     where: str  #: where the checkpoint is stored
 
 
-class Publisher(Builder):
+class LogPublisher(MerkleTreeBuilder):
     """A publisher that builds and signs one log during one notary epoch."""
 
     def __init__(
@@ -75,9 +75,9 @@ class Publisher(Builder):
         self._memory = memory
         # 1. Collect the signed checkpoints; the database must have at least as many entries.
         with transaction(engine) as connection:
-            recorded = last_checkpoint(connection, log)
-            self._head = head_size(connection, log) or 0
-        checkpoints = self._known_checkpoints(recorded)
+            recorded = find_last_checkpoint(connection, log)
+            self._head = find_log_size(connection, log) or 0
+        checkpoints = self._load_known_checkpoints(recorded)
         last = max(checkpoints, key=lambda checkpoint: checkpoint.size, default=None)
         if last is not None and last.size > self._head:
             raise AxisError(
@@ -88,12 +88,12 @@ class Publisher(Builder):
         self.restore(size, last.root if last else None)
         # 3. The tree must reproduce every signed root.
         for checkpoint in checkpoints:
-            if self._root_at(checkpoint.size) != checkpoint.root:
+            if self._compute_root_at(checkpoint.size) != checkpoint.root:
                 raise AxisError("notary.rewritten", size=checkpoint.size, where=checkpoint.where)
         # 4. Record a signed checkpoint that is not in the database, after a crash or a restored
         #    backup.
         recorded_size = recorded.size if recorded else 0
-        self._compare_records(min(recorded_size, max(size - WIDTH, 0)), size)
+        self._compare_records(min(recorded_size, max(size - TILE_WIDTH, 0)), size)
         self._signed = last
         self._signed_at = recorded.signed_at if recorded else None
         is_unrecorded = last is not None and last.size > recorded_size
@@ -122,21 +122,21 @@ class Publisher(Builder):
         """
         # 1. Extend the tree. After a crash here, the correct tiles are found and kept.
         with transaction(self._engine) as connection:
-            self._head = head_size(connection, self._log) or 0
+            self._head = find_log_size(connection, self._log) or 0
         self.grow(self._head)
         if self._signed is not None and self._signed.size == self._tree.size:
             self._record_late(check_clock)
             # Witnesses cosign published checkpoints; their signature lines are added as they
             # arrive.
             with transaction(self._engine) as connection:
-                lines = cosignatures_of(connection, self._log, self._signed.size)
+                lines = list_cosignatures(connection, self._log, self._signed.size)
             self._publish(self._signed, "".join(f"{cosignature.line}\n" for cosignature in lines))
             return 0
         if not self._tree.size:
             return 0
         # 2. Lock the epoch's row, so that nobody can take over until the signature is recorded.
         with transaction(self._engine) as connection:
-            demand_epoch(connection, self._epoch)
+            require_notary_epoch(connection, self._epoch)
             now = check_clock()
             signed = self._sign()
             # 3. Store the checkpoint next to the key. From here on it is binding, even after a
@@ -156,7 +156,7 @@ class Publisher(Builder):
             origin=self._signer.verifier.name, size=self._tree.size, root=self._tree.root
         )
         text = str(checkpoint)
-        note = str(Note(text=text, signatures=(self._signer.sign(text),)))
+        note = str(SignedNote(text=text, signatures=(self._signer.sign(text),)))
         return KnownCheckpoint(checkpoint.size, checkpoint.root, note, str(self._memory))
 
     def _publish(self, signed: KnownCheckpoint, cosignatures: str = "") -> None:
@@ -165,7 +165,7 @@ class Publisher(Builder):
             self._folder.write_checkpoint(note)
 
     def _record(self, connection: sa.Connection, signed: KnownCheckpoint, now: datetime) -> None:
-        add_checkpoint(
+        insert_checkpoint(
             connection, SignedCheckpoint(self._log, signed.size, signed.root, signed.note, now)
         )
 
@@ -175,12 +175,12 @@ class Publisher(Builder):
         if unrecorded is None:
             return
         with transaction(self._engine) as connection:
-            demand_epoch(connection, self._epoch)
+            require_notary_epoch(connection, self._epoch)
             now = check_clock()
             self._record(connection, unrecorded, now)
         self._unrecorded, self._signed_at = None, now
 
-    def _known_checkpoints(self, recorded: SignedCheckpoint | None) -> list[KnownCheckpoint]:
+    def _load_known_checkpoints(self, recorded: SignedCheckpoint | None) -> list[KnownCheckpoint]:
         """Return every stored checkpoint, after verifying that our key signed it."""
         checkpoints = []
         memory = (
@@ -203,17 +203,19 @@ class Publisher(Builder):
         signatures = [
             line for line in whole.signatures if (line.name, line.key_id) == (key.name, key.key_id)
         ]
-        return str(Note(text=whole.text, signatures=tuple(signatures[:1])))
+        return str(SignedNote(text=whole.text, signatures=tuple(signatures[:1])))
 
-    def _root_at(self, size: int) -> bytes:
-        return root_hash(TileNodes(self._folder.read, self._tree.size), size)
+    def _compute_root_at(self, size: int) -> bytes:
+        return compute_root_hash(TileNodes(self._folder.read, self._tree.size), size)
 
     def _compare_records(self, start: int, stop: int) -> None:
         """Check that the database matches the tiles from index ``start`` on."""
         nodes = TileNodes(self._folder.read, stop)
         index = start
-        for leaf in leaves_between(self._engine, self._log, start, stop, chunk=CHUNK):
-            if nodes(0, index) != leaf_hash(leaf):
+        for leaf in list_leaves_in_range(
+            self._engine, self._log, start, stop, chunk=LEAF_CHUNK_SIZE
+        ):
+            if nodes(0, index) != hash_leaf(leaf):
                 raise AxisError("notary.rewritten", size=index + 1, where="the tiles")
             index += 1
         if index != stop:

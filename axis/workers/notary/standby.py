@@ -11,23 +11,23 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
-from axis.services.ledger.signing import folder_of, has_key, signer_of
+from axis.services.ledger.signing import get_tile_folder, has_signing_key, load_log_signer
 from axis.settings import Settings
-from axis.store.checkpoints import cosignatures_of, last_checkpoint
+from axis.store.checkpoints import find_last_checkpoint, list_cosignatures
 from axis.store.engine import transaction
-from axis.store.ledger import latest_log
-from axis.workers.notary.building import Builder
+from axis.store.ledger import find_latest_log
+from axis.workers.notary.building import MerkleTreeBuilder
 
 
-class Follower:
+class StandbyNotary:
     """A standby notary that copies the newest log from the database to the local folder."""
 
     def __init__(self, engine: sa.Engine, settings: Settings) -> None:
         self._engine = engine
         self._settings = settings
-        self._builder: tuple[int, Builder] | None = None
+        self._builder: tuple[int, MerkleTreeBuilder] | None = None
 
-    def round(self) -> int:
+    def run_round(self) -> int:
         """Publish the entries signed since the last round, and return their number.
 
         Raises:
@@ -36,18 +36,21 @@ class Follower:
             AxisError: ``ledger.tile-conflict``: a different tile was published here before.
             AxisError: a checkpoint is not signed by our key.
         """
-        if not has_key(self._settings):
+        if not has_signing_key(self._settings):
             return 0
         with transaction(self._engine) as connection:
-            log = latest_log(connection)
-            signed = last_checkpoint(connection, log) if log is not None else None
+            log = find_latest_log(connection)
+            signed = find_last_checkpoint(connection, log) if log is not None else None
             lines = (
-                cosignatures_of(connection, signed.log, signed.size) if signed is not None else []
+                list_cosignatures(connection, signed.log, signed.size) if signed is not None else []
             )
         if log is None or signed is None:
             return 0
         # 1. Skip what this folder already has: on a shared disk the active notary has written it.
-        folder, verifier = folder_of(self._settings, log), signer_of(self._settings, log).verifier
+        folder, verifier = (
+            get_tile_folder(self._settings, log),
+            load_log_signer(self._settings, log).verifier,
+        )
         note = folder.read_checkpoint()
         published = verify_checkpoint(note, verifier).checkpoint if note is not None else None
         before = published.size if published is not None else 0
@@ -56,7 +59,7 @@ class Follower:
         verify_checkpoint(signed.note, verifier)
         # 2. Write the tiles. After a crash here, the correct tiles are found and kept.
         if self._builder is None or self._builder[0] != log:
-            builder = Builder(self._engine, log=log, folder=folder)
+            builder = MerkleTreeBuilder(self._engine, log=log, folder=folder)
             builder.restore(before, published.root if published is not None else None)
             self._builder = (log, builder)
         builder = self._builder[1]

@@ -11,20 +11,32 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
-from axis.ledger.continuation import continuation
-from axis.ledger.entry import SealedEntry
-from axis.services.ledger.signing import folder_of, has_key, memory_of, origin_of, signer_of
+from axis.ledger.continuation import build_continuation_entry
+from axis.ledger.entry import SealedLedgerEntry
+from axis.services.ledger.signing import (
+    get_log_origin,
+    get_signer_state_file,
+    get_tile_folder,
+    has_signing_key,
+    load_log_signer,
+)
 from axis.settings import Settings
-from axis.store.checkpoints import last_checkpoint
+from axis.store.checkpoints import find_last_checkpoint
 from axis.store.engine import transaction
-from axis.store.ledger import demand_epoch, latest_log, open_log, sequence, take_over
+from axis.store.ledger import (
+    claim_notary_role,
+    find_latest_log,
+    insert_log,
+    require_notary_epoch,
+    sequence_entries,
+)
 from axis.workers.notary.clock_guard import ClockGuard
-from axis.workers.notary.publisher import Publisher
+from axis.workers.notary.publisher import LogPublisher
 
 _LOG: Final = logging.getLogger(__name__)
 
 
-class NotaryTerm:
+class ActiveNotary:
     """The active notary, which orders entries, signs checkpoints and starts each year's log."""
 
     def __init__(
@@ -40,15 +52,15 @@ class NotaryTerm:
         self._engine = engine
         self._settings = settings
         self._clock = ClockGuard(now, elapsed)
-        self._publisher: tuple[int, Publisher] | None = None
+        self._publisher: tuple[int, LogPublisher] | None = None
         self._log: int | None = None  #: the log of the current year, once it is open
         with transaction(engine) as connection:
-            self.epoch = take_over(connection, holder, now())
-        self._signs = has_key(settings)
+            self.epoch = claim_notary_role(connection, holder, now())
+        self._signs = has_signing_key(settings)
         if not self._signs:
             _LOG.warning("no signing key: entries get places, but nothing is signed")
 
-    def round(self) -> int:
+    def run_round(self) -> int:
         """Order and sign all pending entries, and return how many were added to the log.
 
         Raises:
@@ -56,13 +68,13 @@ class NotaryTerm:
         """
         # 1. Choose the log. The log of a past year is completed and signed before the next one
         #    begins.
-        log = self._current_log()
+        log = self._open_current_log()
         # 2. Order the entries, and sign after each batch, so that receipts do not wait for a long
         #    backlog.
         placed = 0
         while True:
             with transaction(self._engine) as connection:
-                moved = sequence(
+                moved = sequence_entries(
                     connection, log=log, epoch=self.epoch, limit=self._settings.notary.batch
                 )
             placed += moved.placed
@@ -70,12 +82,12 @@ class NotaryTerm:
             if moved.taken < self._settings.notary.batch:
                 return placed
 
-    def _current_log(self) -> int:
+    def _open_current_log(self) -> int:
         now = self._clock.check(signed_at=None)
         if self._log == now.year:  # nobody else opens logs during this term
             return now.year
         with transaction(self._engine) as connection:
-            latest = latest_log(connection)
+            latest = find_latest_log(connection)
         if latest == now.year:
             self._log = latest
             return latest
@@ -84,19 +96,23 @@ class NotaryTerm:
         if latest is not None:
             self._publish(latest)
         with transaction(self._engine) as connection:
-            demand_epoch(connection, self.epoch)
-            open_log(connection, now.year, self._continuation(connection, latest, now))
+            require_notary_epoch(connection, self.epoch)
+            insert_log(
+                connection, now.year, self._build_continuation_entry(connection, latest, now)
+            )
         return now.year
 
-    def _continuation(
+    def _build_continuation_entry(
         self, connection: sa.Connection, latest: int | None, now: datetime
-    ) -> SealedEntry | None:
+    ) -> SealedLedgerEntry | None:
         """Return the first entry of a new log, which refers to the end of the previous log."""
-        last = last_checkpoint(connection, latest) if latest is not None else None
+        last = find_last_checkpoint(connection, latest) if latest is not None else None
         if latest is None or last is None:
             return None
-        ended = Checkpoint(origin=origin_of(self._settings, latest), size=last.size, root=last.root)
-        return continuation(ended, origin_of(self._settings, now.year), now)
+        ended = Checkpoint(
+            origin=get_log_origin(self._settings, latest), size=last.size, root=last.root
+        )
+        return build_continuation_entry(ended, get_log_origin(self._settings, now.year), now)
 
     def _publish(self, log: int) -> None:
         if not self._signs:
@@ -106,12 +122,12 @@ class NotaryTerm:
         publisher = self._publisher[1]
         publisher.advance(lambda: self._clock.check(signed_at=publisher.signed_at))
 
-    def _open_publisher(self, log: int) -> Publisher:
-        return Publisher(
+    def _open_publisher(self, log: int) -> LogPublisher:
+        return LogPublisher(
             self._engine,
             log=log,
             epoch=self.epoch,
-            signer=signer_of(self._settings, log),
-            folder=folder_of(self._settings, log),
-            memory=memory_of(self._settings, log),
+            signer=load_log_signer(self._settings, log),
+            folder=get_tile_folder(self._settings, log),
+            memory=get_signer_state_file(self._settings, log),
         )

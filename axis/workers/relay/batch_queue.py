@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Coroutine
 from typing import Any
 
-from axis.workers.relay.batches import Examined
+from axis.workers.relay.batches import ValidatedBatch
 
 
 class BatchQueue:
@@ -23,61 +23,63 @@ class BatchQueue:
 
     def __init__(self, most: int) -> None:
         """Create a queue for at most ``most`` packages, or for one batch if that is larger."""
-        self._most = most
-        self._waiting: deque[Examined] = deque()
+        self._max_packages = most
+        self._waiting: deque[ValidatedBatch] = deque()
         self._is_busy = False
-        self._is_over = False
-        self._moved = asyncio.Condition()
+        self._is_closed = False
+        self._changed = asyncio.Condition()
 
-    async def put(self, validated: Examined) -> None:
+    async def put(self, validated: ValidatedBatch) -> None:
         """Add a batch to the queue, waiting while the queue is full."""
-        async with self._moved:
-            await self._moved.wait_for(lambda: self._has_room(len(validated.batch)))
+        async with self._changed:
+            await self._changed.wait_for(lambda: self._has_room(len(validated.batch)))
             self._waiting.append(validated)
-            self._moved.notify_all()
+            self._changed.notify_all()
 
     @property
     def is_idle(self) -> bool:
         """Whether all queued batches have been recorded and acknowledged."""
         return not self._waiting and not self._is_busy
 
-    async def until_idle(self) -> None:
+    async def wait_until_idle(self) -> None:
         """Wait until all queued batches have been recorded and acknowledged."""
-        async with self._moved:
-            await self._moved.wait_for(lambda: self.is_idle)
+        async with self._changed:
+            await self._changed.wait_for(lambda: self.is_idle)
 
-    async def take(self) -> Examined | None:
+    async def take(self) -> ValidatedBatch | None:
         """Return the waiting batches, merged if possible, or None once closed and empty.
 
         The next call marks the previous batch as finished.
         """
-        async with self._moved:
+        async with self._changed:
             self._is_busy = False
-            self._moved.notify_all()
-            await self._moved.wait_for(lambda: self._waiting or self._is_over)
+            self._changed.notify_all()
+            await self._changed.wait_for(lambda: self._waiting or self._is_closed)
             if not self._waiting:
                 return None
             first = self._waiting.popleft()
             while self._waiting and first.committed is self._waiting[0].committed is None:
                 first.join(self._waiting.popleft())
             self._is_busy = True
-            self._moved.notify_all()
+            self._changed.notify_all()
             return first
 
     async def end(self) -> None:
         """Close the queue to signal that no more batches will be added."""
-        async with self._moved:
-            self._is_over = True
-            self._moved.notify_all()
+        async with self._changed:
+            self._is_closed = True
+            self._changed.notify_all()
 
     def _has_room(self, more: int) -> bool:
         return (
             not self._waiting
-            or sum(len(validated.batch) for validated in self._waiting) + more <= self._most
+            or sum(len(validated.batch) for validated in self._waiting) + more <= self._max_packages
         )
 
 
-async def side_by_side(first: Coroutine[Any, Any, None], then: Coroutine[Any, Any, None]) -> None:
+async def run_producer_and_consumer(
+    first: Coroutine[Any, Any, None], then: Coroutine[Any, Any, None]
+) -> None:
     """Run a producer and a consumer coroutine concurrently until the consumer ends.
 
     When ``first`` ends, this waits for ``then``. If ``then`` fails, both are cancelled.

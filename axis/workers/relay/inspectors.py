@@ -12,19 +12,19 @@ from concurrent.futures import ThreadPoolExecutor
 from types import TracebackType
 from typing import Self, TypeVar
 
-from axis.envelope.limits import Limits
-from axis.envelope.package import EDXML_ONLY, Types
+from axis.envelope.limits import PackageLimits
+from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader
 from axis.errors import AxisError, Refusal
-from axis.trust.inspection.inspect import Inspection, inspect_all
-from axis.workers.relay.isolation import Budget, Pool
+from axis.trust.inspection.inspect import PackageInspection, inspect_packages
+from axis.workers.relay.isolation import InspectionBudget, InspectionProcessPool
 
 log = logging.getLogger(__name__)
 
 T = TypeVar("T")
-R = TypeVar("R")
+ResultT = TypeVar("ResultT")
 
 
-class Examiners:
+class PackageInspectors:
     """A pool of processes that inspect packages, with the threads that feed them.
 
     Args:
@@ -39,16 +39,16 @@ class Examiners:
         self,
         *,
         processes: int,
-        limits: Limits,
+        limits: PackageLimits,
         second_opinion: bool,
-        budget: Budget | None = None,
+        budget: InspectionBudget | None = None,
     ) -> None:
         self._limits = limits
         self._second_opinion = second_opinion
-        self._pool: Pool | None = None
+        self._pool: InspectionProcessPool | None = None
         self._threads: dict[bool, ThreadPoolExecutor] = {}
         if processes:
-            self._pool = Pool(
+            self._pool = InspectionProcessPool(
                 workers=processes + 1,
                 limits=limits,
                 second_opinion=second_opinion,
@@ -72,9 +72,13 @@ class Examiners:
     ) -> None:
         self.close()
 
-    def examine(
-        self, bodies: Sequence[bytes], types: Types = EDXML_ONLY, *, urgent: bool = False
-    ) -> list[Inspection | Refusal]:
+    def inspect_packages(
+        self,
+        bodies: Sequence[bytes],
+        types: MessageTypeReader = EDXML_ONLY_READER,
+        *,
+        urgent: bool = False,
+    ) -> list[PackageInspection | Refusal]:
         """Inspect packages and return the content of each, or its refusal if it is unreadable.
 
         Args:
@@ -87,9 +91,9 @@ class Examiners:
         """
         if self._pool is not None:
             return self._pool.submit_many(bodies, types, urgent=urgent)
-        return self._examine_here(bodies, types)
+        return self._inspect_in_process(bodies, types)
 
-    def warm(self, types: Types) -> None:
+    def warm(self, types: MessageTypeReader) -> None:
         """Start the inspection processes, so that the first packages do not wait for them.
 
         Raises:
@@ -98,7 +102,9 @@ class Examiners:
         if self._pool is not None:
             self._pool.warm(types)
 
-    def each(self, work: Callable[[T], R], items: Sequence[T], *, urgent: bool = False) -> list[R]:
+    def map_in_threads(
+        self, work: Callable[[T], ResultT], items: Sequence[T], *, urgent: bool = False
+    ) -> list[ResultT]:
         """Apply a function to each item in parallel threads, and return the results in order."""
         if not self._threads or len(items) == 1:
             return [work(item) for item in items]
@@ -111,15 +117,17 @@ class Examiners:
         for threads in self._threads.values():
             threads.shutdown()
 
-    def _examine_here(self, bodies: Sequence[bytes], types: Types) -> list[Inspection | Refusal]:
+    def _inspect_in_process(
+        self, bodies: Sequence[bytes], types: MessageTypeReader
+    ) -> list[PackageInspection | Refusal]:
         try:
-            results = inspect_all(
+            results = inspect_packages(
                 bodies, limits=self._limits, second_opinion=self._second_opinion, types=types
             )
         except Exception:
             # A bug that one package triggers must not stop the others.
             if len(bodies) > 1:
-                return [self._examine_here([body], types)[0] for body in bodies]
+                return [self._inspect_in_process([body], types)[0] for body in bodies]
             log.exception("a package could not be examined")
             results = [AxisError()]
         return [result.refusal if isinstance(result, AxisError) else result for result in results]

@@ -25,22 +25,24 @@ from multiprocessing.context import ForkServerProcess
 from types import TracebackType
 from typing import Final, Self
 
-from axis.envelope.limits import Limits
-from axis.envelope.package import EDXML_ONLY, Types
-from axis.errors import AxisError, Fault, Refusal
-from axis.trust.inspection.inspect import Inspection, inspect_all
-from axis.trust.inspection.slots import Places
-from axis.trust.inspection.wire import decode_answers, encode_answers
+from axis.envelope.limits import PackageLimits
+from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader
+from axis.errors import AxisError, FaultCategory, Refusal
+from axis.trust.inspection.inspect import PackageInspection, inspect_packages
+from axis.trust.inspection.slots import PrioritySlotPool
+from axis.trust.inspection.wire import decode_inspection_results, encode_inspection_results
 
-_CONTEXT: Final = multiprocessing.get_context("forkserver")
-_PRELOAD: Final = ["axis.workers.relay.isolation"]
-_CHANGING_ENVIRONMENT: Final = threading.Lock()
-_START_S: Final = 60.0  #: seconds after which a process that is not ready has failed
-_AT_ONCE: Final = 64 * 1024  #: bytes that fit in a pipe; larger payloads are sent by a thread
+_FORKSERVER_CONTEXT: Final = multiprocessing.get_context("forkserver")
+_PRELOAD_MODULES: Final = ["axis.workers.relay.isolation"]
+_ENVIRONMENT_LOCK: Final = threading.Lock()
+_START_TIMEOUT_S: Final = 60.0  #: seconds after which a process that is not ready has failed
+_PIPE_BUFFER_BYTES: Final = (
+    64 * 1024
+)  #: bytes that fit in a pipe; larger payloads are sent by a thread
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Budget:
+class InspectionBudget:
     """The resource limits for inspecting one package or a batch of small packages."""
 
     cpu_s: int = 2  #: CPU seconds, plus one for each 32 MiB
@@ -49,16 +51,16 @@ class Budget:
     packages: int = 20_000  #: packages after which a process is replaced
 
 
-class Pool:
+class InspectionProcessPool:
     """A thread-safe pool with a fixed number of processes that inspect packages."""
 
     def __init__(
         self,
         *,
         workers: int,
-        limits: Limits,
+        limits: PackageLimits,
         second_opinion: bool = True,
-        budget: Budget | None = None,
+        budget: InspectionBudget | None = None,
         kept: int = 0,
     ) -> None:
         """Create an empty pool; each process is started when it is first needed.
@@ -72,12 +74,12 @@ class Pool:
         """
         self._limits = limits
         self._second_opinion = second_opinion
-        self._budget = budget or Budget()
-        self._idle: Places[_Examiner] = Places(workers, kept=kept)
-        self._all: set[_Examiner] = set()
+        self._budget = budget or InspectionBudget()
+        self._idle: PrioritySlotPool[_InspectionProcess] = PrioritySlotPool(workers, kept=kept)
+        self._all: set[_InspectionProcess] = set()
         self._lock = threading.Lock()
         self._closed = False
-        _CONTEXT.set_forkserver_preload(_PRELOAD)
+        _FORKSERVER_CONTEXT.set_forkserver_preload(_PRELOAD_MODULES)
 
     def __enter__(self) -> Self:
         return self
@@ -90,10 +92,10 @@ class Pool:
     ) -> None:
         self.close()
 
-    def submit(self, body: bytes) -> Inspection | Refusal:
+    def submit(self, body: bytes) -> PackageInspection | Refusal:
         """Inspect a package in a pool process, waiting until a process is free.
 
-        The result is that of :func:`axis.trust.inspection.inspect.inspect`.
+        The result is that of :func:`axis.trust.inspection.inspect.inspect_package`.
 
         Raises:
             AxisError: ``examine.unavailable``: no process can be started now.
@@ -102,8 +104,12 @@ class Pool:
         return self.submit_many([body])[0]
 
     def submit_many(
-        self, bodies: Sequence[bytes], types: Types = EDXML_ONLY, *, urgent: bool = False
-    ) -> list[Inspection | Refusal]:
+        self,
+        bodies: Sequence[bytes],
+        types: MessageTypeReader = EDXML_ONLY_READER,
+        *,
+        urgent: bool = False,
+    ) -> list[PackageInspection | Refusal]:
         """Inspect several packages in one process, and return the results in order.
 
         A process keeps the message types that it started with; if they have changed, it is
@@ -118,18 +124,18 @@ class Pool:
         """
         if not bodies:
             return []
-        results = self._examine(bodies, types, urgent)
-        if not isinstance(results, _Ended):
+        results = self._inspect(bodies, types, urgent)
+        if not isinstance(results, _ProcessFailure):
             return results
         if len(bodies) > 1:
             return [self.submit_many([body], types, urgent=urgent)[0] for body in bodies]
         if not results.is_sure:
-            results = self._examine(bodies, types, urgent, anew=True)
-        return [results.refusal] if isinstance(results, _Ended) else results
+            results = self._inspect(bodies, types, urgent, anew=True)
+        return [results.refusal] if isinstance(results, _ProcessFailure) else results
 
-    def _examine(
-        self, bodies: Sequence[bytes], types: Types, urgent: bool, *, anew: bool = False
-    ) -> list[Inspection | Refusal] | _Ended:
+    def _inspect(
+        self, bodies: Sequence[bytes], types: MessageTypeReader, urgent: bool, *, anew: bool = False
+    ) -> list[PackageInspection | Refusal] | _ProcessFailure:
         """Inspect packages in a free process, or in a new process if ``anew`` is set.
 
         A new process is needed when the free process may be dead.
@@ -137,22 +143,22 @@ class Pool:
         inspector = self._idle.take(urgent=urgent)
         try:
             if inspector is not None and (anew or inspector.types != types.digest):
-                self._drop(inspector)
+                self._discard(inspector)
                 inspector = None
             if inspector is None:
                 inspector = self._start(types)
-            result = inspector.examine(bodies)
+            result = inspector.inspect_packages(bodies)
         except BaseException:
-            self._drop(inspector)
+            self._discard(inspector)
             self._idle.give(None, urgent=urgent)
             raise
         if inspector.is_spent:
-            self._drop(inspector)
+            self._discard(inspector)
             inspector = None
         self._idle.give(inspector, urgent=urgent)
         return result
 
-    def warm(self, types: Types = EDXML_ONLY) -> None:
+    def warm(self, types: MessageTypeReader = EDXML_ONLY_READER) -> None:
         """Start a process for every free slot, so that no package waits for a process to start.
 
         Raises:
@@ -171,11 +177,11 @@ class Pool:
             self._closed = True
             inspectors = list(self._all)
         for inspector in inspectors:
-            self._drop(inspector)
+            self._discard(inspector)
 
-    def _start(self, types: Types) -> _Examiner:
+    def _start(self, types: MessageTypeReader) -> _InspectionProcess:
         try:
-            inspector = _Examiner(self._limits, self._second_opinion, self._budget, types)
+            inspector = _InspectionProcess(self._limits, self._second_opinion, self._budget, types)
         except (OSError, EOFError) as error:
             raise AxisError(
                 "examine.unavailable", reason=str(error) or type(error).__name__
@@ -183,11 +189,11 @@ class Pool:
         with self._lock:
             self._all.add(inspector)
         if self._closed:
-            self._drop(inspector)
+            self._discard(inspector)
             raise AxisError("examine.unavailable", reason="the pool is closed")
         return inspector
 
-    def _drop(self, inspector: _Examiner | None) -> None:
+    def _discard(self, inspector: _InspectionProcess | None) -> None:
         if inspector is not None:
             with self._lock:
                 self._all.discard(inspector)
@@ -195,20 +201,20 @@ class Pool:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Ended:
+class _ProcessFailure:
     """The result of an inspection whose process died or was killed."""
 
     refusal: Refusal
     is_sure: bool  #: False if the process may have been killed from outside
 
 
-def _start_server() -> None:
+def _start_fork_server() -> None:
     """Start the multiprocessing fork server unless it is already running.
 
     By default, Python would let the server import from the working directory first. It would then
     mistake any folder named ``axis`` there for this package.
     """
-    with _CHANGING_ENVIRONMENT:
+    with _ENVIRONMENT_LOCK:
         before = os.environ.get("PYTHONSAFEPATH")
         os.environ["PYTHONSAFEPATH"] = "1"
         try:
@@ -220,25 +226,33 @@ def _start_server() -> None:
                 os.environ["PYTHONSAFEPATH"] = before
 
 
-class _Examiner:
+class _InspectionProcess:
     """An inspection subprocess and the pipe connected to it."""
 
-    def __init__(self, limits: Limits, second_opinion: bool, budget: Budget, types: Types) -> None:
+    def __init__(
+        self,
+        limits: PackageLimits,
+        second_opinion: bool,
+        budget: InspectionBudget,
+        types: MessageTypeReader,
+    ) -> None:
         self._budget = budget
         self.types: Final = types.digest
-        self._pipe, other = _CONTEXT.Pipe()
+        self._pipe, other = _FORKSERVER_CONTEXT.Pipe()
         with socket.socket(fileno=os.dup(self._pipe.fileno())) as end:
             # A process that does not read must not block the sending thread forever.
             longest = struct.pack("ll", math.ceil(budget.wall_s), 0)
             end.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, longest)
-        self._process: ForkServerProcess = _CONTEXT.Process(
-            target=_serve, args=(other, limits, second_opinion, budget, types), daemon=True
+        self._process: ForkServerProcess = _FORKSERVER_CONTEXT.Process(
+            target=_run_inspection_loop,
+            args=(other, limits, second_opinion, budget, types),
+            daemon=True,
         )
-        _start_server()
+        _start_fork_server()
         self._process.start()
         other.close()
         self._left = budget.packages
-        if not self._pipe.poll(_START_S):
+        if not self._pipe.poll(_START_TIMEOUT_S):
             self.end()
             raise OSError("an examining process did not start")
         self.pid: Final = int(self._pipe.recv())
@@ -248,17 +262,19 @@ class _Examiner:
         """Return whether the process has ended or is due for replacement."""
         return self._left <= 0
 
-    def examine(self, bodies: Sequence[bytes]) -> list[Inspection | Refusal] | _Ended:
+    def inspect_packages(
+        self, bodies: Sequence[bytes]
+    ) -> list[PackageInspection | Refusal] | _ProcessFailure:
         """Return the inspection results of all packages, or the reason why the process died."""
         self._left -= len(bodies)
         sender = None
-        if sum(map(len, bodies)) > _AT_ONCE:
+        if sum(map(len, bodies)) > _PIPE_BUFFER_BYTES:
             sender = threading.Thread(target=self._send, args=(bodies,), daemon=True)
             sender.start()
         else:
             self._send(bodies)
         try:
-            return self._answers(len(bodies))
+            return self._receive_results(len(bodies))
         except BaseException:
             self._left = 0
             raise
@@ -275,40 +291,44 @@ class _Examiner:
         except OSError:
             return  # the process has ended; the code that reads its response handles it
 
-    def _answers(self, expected: int) -> list[Inspection | Refusal] | _Ended:
+    def _receive_results(
+        self, expected: int
+    ) -> list[PackageInspection | Refusal] | _ProcessFailure:
         try:
             if self._pipe.poll(self._budget.wall_s):
-                return self._read(self._pipe.recv_bytes(), expected)
-            return self._ended(f"over {self._budget.wall_s:g} s")
+                return self._decode_results(self._pipe.recv_bytes(), expected)
+            return self._retire(f"over {self._budget.wall_s:g} s")
         except (EOFError, OSError):
             self._process.join(5)
             exitcode = self._process.exitcode
-            return self._ended(_cause(exitcode), is_sure=exitcode == -signal.SIGXCPU)
+            return self._retire(_describe_exit_code(exitcode), is_sure=exitcode == -signal.SIGXCPU)
 
-    def _read(self, payload: bytes, expected: int) -> list[Inspection | Refusal] | _Ended:
+    def _decode_results(
+        self, payload: bytes, expected: int
+    ) -> list[PackageInspection | Refusal] | _ProcessFailure:
         try:
-            decoded = decode_answers(payload)
+            decoded = decode_inspection_results(payload)
         except ValueError:
-            return self._ended("its examiner gave no answer")
+            return self._retire("its examiner gave no answer")
         if not decoded:
-            return self._ended("out of memory")
+            return self._retire("out of memory")
         if len(decoded) != expected:
-            return self._ended("its examiner gave no answer")
-        results: list[Inspection | Refusal] = []
+            return self._retire("its examiner gave no answer")
+        results: list[PackageInspection | Refusal] = []
         for result in decoded:
             if isinstance(result, AxisError):
-                if result.fault is Fault.AXIS:
+                if result.fault is FaultCategory.AXIS:
                     raise result
                 results.append(result.refusal)
             else:
                 results.append(result)
         return results
 
-    def _ended(self, reason: str, *, is_sure: bool = True) -> _Ended:
+    def _retire(self, reason: str, *, is_sure: bool = True) -> _ProcessFailure:
         """Retire the process, and return the refusal for the packages it was inspecting."""
         self._left = 0
         refusal = AxisError("examine.resource-limit", reason=reason).refusal
-        return _Ended(refusal=refusal, is_sure=is_sure)
+        return _ProcessFailure(refusal=refusal, is_sure=is_sure)
 
     def end(self) -> None:
         """Kill the inspection process without waiting for its results."""
@@ -318,7 +338,7 @@ class _Examiner:
         self._process.join(10)
 
 
-def _cause(exitcode: int | None) -> str:
+def _describe_exit_code(exitcode: int | None) -> str:
     if exitcode == -signal.SIGXCPU:
         return "over its time of CPU"
     if exitcode is not None and exitcode < 0:
@@ -326,34 +346,40 @@ def _cause(exitcode: int | None) -> str:
     return "its examiner died"
 
 
-def _serve(
-    pipe: Connection, limits: Limits, second_opinion: bool, budget: Budget, types: Types
+def _run_inspection_loop(
+    pipe: Connection,
+    limits: PackageLimits,
+    second_opinion: bool,
+    budget: InspectionBudget,
+    types: MessageTypeReader,
 ) -> None:
     """Inspect packages from a pipe until it closes; the main loop of an inspection process."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent process ends this one
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core dump would contain the package
     resource.setrlimit(resource.RLIMIT_AS, (budget.memory_bytes, budget.memory_bytes))
     pipe.send(os.getpid())
-    allowance = _Allowance()
-    garbage = _Garbage()
+    allowance = _CpuTimeLimiter()
+    garbage = _GarbageCollector()
     while True:
         try:
             sizes = pipe.recv()
-            bodies = list(_split(pipe.recv_bytes(), sizes))
+            bodies = list(_split_bodies(pipe.recv_bytes(), sizes))
         except (EOFError, OSError):
             return
         allowance.give(budget.cpu_s + sum(sizes) // (32 * 1024 * 1024))
         try:
-            results = inspect_all(bodies, limits=limits, second_opinion=second_opinion, types=types)
+            results = inspect_packages(
+                bodies, limits=limits, second_opinion=second_opinion, types=types
+            )
         except MemoryError:
-            pipe.send_bytes(encode_answers([]))
+            pipe.send_bytes(encode_inspection_results([]))
             return
-        pipe.send_bytes(encode_answers(results))
+        pipe.send_bytes(encode_inspection_results(results))
         del results, bodies
         garbage.collect(len(sizes), sum(sizes))
 
 
-def _split(whole: bytes, sizes: Sequence[int]) -> Iterator[bytes]:
+def _split_bodies(whole: bytes, sizes: Sequence[int]) -> Iterator[bytes]:
     if len(sizes) == 1:
         yield whole
         return
@@ -363,7 +389,7 @@ def _split(whole: bytes, sizes: Sequence[int]) -> Iterator[bytes]:
         at += size
 
 
-class _Allowance:
+class _CpuTimeLimiter:
     """A manager of the CPU time limit of the current process.
 
     Setting the limit takes 0.1 ms or more, and it counts whole seconds. So it is raised only if the
@@ -382,7 +408,7 @@ class _Allowance:
             resource.setrlimit(resource.RLIMIT_CPU, (self._until, hard))
 
 
-class _Garbage:
+class _GarbageCollector:
     """A trigger that runs garbage collection between packages instead of automatically.
 
     Automatic collection would scan the objects twice per package, which takes a tenth of the time.

@@ -21,7 +21,7 @@ from uuid import UUID
 import sqlalchemy as sa
 from msgspec.structs import replace
 
-from axis.broker.consumer import BatchConsumer, Taken
+from axis.broker.consumer import BatchConsumer, ConsumedMessage
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError
 from axis.broker.notices import (
     IntakeNotice,
@@ -30,62 +30,64 @@ from axis.broker.notices import (
     encode_result,
     parse_notice,
 )
-from axis.broker.publisher import Publisher
-from axis.broker.topology import DELIVERY_EXCHANGE, INTAKE_QUEUE, later_queue, system_queue
-from axis.delivery.admission.admit import NO_PARTS
-from axis.delivery.lanes import Lane
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import DELIVERY_EXCHANGE, INTAKE_QUEUE, get_delay_queue, get_system_queue
+from axis.delivery.admission.admit import NO_UPLOADS
+from axis.delivery.lanes import PriorityLane
 from axis.delivery.quarantine import QuarantinePolicy
-from axis.errors import AxisError, Fault
-from axis.ledger.entry import Sealer
+from axis.errors import AxisError, FaultCategory
+from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.guard import AttachmentGuard
-from axis.services.packages.commit import Committed, commit
-from axis.services.packages.detached_attachments import parts_for
-from axis.services.packages.reference_data import ReferenceSource
-from axis.services.packages.validation import Reference, ValidatedPackage, judge
-from axis.store.bodies import Bodies
+from axis.services.packages.commit import RecordedBatch, commit_batch
+from axis.services.packages.detached_attachments import load_detached_attachments
+from axis.services.packages.reference_data import ReferenceDataCache
+from axis.services.packages.validation import ReferenceData, ValidatedPackage, validate_package
+from axis.store.bodies import BodyStore
 from axis.store.deliveries import mark_offered
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.pending_packages import set_aside
-from axis.workers.relay.batches import Examined, Outcome, SetAside
-from axis.workers.relay.inspectors import Examiners
-from axis.workers.relay.stages import Stages
-from axis.workers.relay.telemetry import tell_figures
+from axis.store.pending_packages import mark_packages_set_aside
+from axis.workers.relay.batches import BatchOutcome, SetAsidePackage, ValidatedBatch
+from axis.workers.relay.inspectors import PackageInspectors
+from axis.workers.relay.stages import StageTimer
+from axis.workers.relay.telemetry import report_batch_telemetry
 
 T = TypeVar("T")
 
 log = logging.getLogger(__name__)
 
 #: Maximum number of packages and of bytes that are sent to an inspection process together.
-GROUP = 25
-GROUP_BYTES = 1024 * 1024
+MAX_GROUP_PACKAGES = 25
+MAX_GROUP_BYTES = 1024 * 1024
 
 #: Notices that are encoded and published at once, before other tasks of the event loop run.
-NOTICES = 1000
+NOTICE_CHUNK_SIZE = 1000
 
 #: Delay between retries while the database is unavailable.
 OUTAGE_PAUSE_S = 1.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Pipeline:
+class RelayPipeline:
     """The validation, recording and publishing steps of the relay for one intake lane."""
 
     engine: sa.Engine
-    bodies: Bodies
-    reference: ReferenceSource
-    examiners: Examiners
+    bodies: BodyStore
+    reference: ReferenceDataCache
+    examiners: PackageInspectors
     guard: AttachmentGuard
-    sealer: Sealer
+    sealer: EntrySealer
     consumer: BatchConsumer
-    publisher: Publisher
+    publisher: NoticePublisher
     have_queues: Callable[[frozenset[str]], Awaitable[None]]  #: declares missing system queues
     clock: Callable[[], datetime]
     urgent: bool = False  #: True for the express lane, which never waits for the normal lane
     #: Deliveries whose notices RabbitMQ has confirmed; :meth:`flush` records them later.
     offered: list[UUID] = field(default_factory=list)
 
-    async def examine(self, batch: Sequence[Taken], *, record: bool = False) -> Examined:
+    async def validate_batch(
+        self, batch: Sequence[ConsumedMessage], *, record: bool = False
+    ) -> ValidatedBatch:
         """Validate a batch, possibly while the previous batch is being recorded.
 
         With ``record``, the batch is recorded at once in the same thread, because for a few
@@ -95,11 +97,11 @@ class Pipeline:
             DatabaseUnavailableError: the reference data cannot be read; the batch is redelivered.
             BusUnavailableError: the channel is closed; the batch is redelivered.
         """
-        outcome = Outcome(began=time.perf_counter())
+        outcome = BatchOutcome(began=time.perf_counter())
 
-        def work() -> Examined:
-            validated = self._judge_all(batch, outcome)
-            examined = Examined(batch=list(batch), judged=validated, outcome=outcome)
+        def work() -> ValidatedBatch:
+            validated = self._validate_all(batch, outcome)
+            examined = ValidatedBatch(batch=list(batch), judged=validated, outcome=outcome)
             if record and validated and examined.is_one_part:
                 with suppress(Exception):
                     examined.committed = self._record(validated, outcome)
@@ -108,29 +110,29 @@ class Pipeline:
         # 1. Validate in a thread, so that heartbeats continue. A crash leaves nothing behind.
         return await asyncio.to_thread(work)
 
-    async def finish(self, examined: Examined) -> Outcome:
+    async def finish(self, examined: ValidatedBatch) -> BatchOutcome:
         """Record, answer, publish and acknowledge a validated batch, and return its outcome.
 
         Raises:
             BusUnavailableError: the channel is closed; unacknowledged notices are redelivered.
         """
         outcome, validated = examined.outcome, examined.judged
-        await self.have_queues(self.reference.queued_systems())
+        await self.have_queues(self.reference.get_queued_systems())
         # 2. Record. The verdicts are now final, and the axis is responsible for the accepted
         #    documents. After a crash the notices are redelivered, their verdicts are found, and the
         #    steps below are repeated.
         committed = examined.committed or await self._commit(validated, outcome)
         if outcome.aside:
-            await _recorded(lambda: self._record_failures(outcome.aside))
+            await _retry_on_database_outage(lambda: self._record_failures(outcome.aside))
         # 3. Answer the waiting APIs. If an answer is lost, they read the verdict from the database.
-        self._answer(committed, (package.notice for _, package in validated))
+        self._send_verdict_notices(committed, (package.notice for _, package in validated))
         # 4. Publish to the receivers' queues and wait for the confirms. The scheduler later
         #    republishes from the database any notice that RabbitMQ rejects, so one full queue
         #    delays no other receiver.
         await self._publish(committed)
         # 5. Acknowledge the intake notices. Notices that could not be validated now first go to a
         #    delay queue, so a crash between the two steps duplicates a notice but loses none.
-        await self._put_off(outcome.again)
+        await self._defer_notices(outcome.again)
         for message in outcome.parked:
             await self.consumer.park(message)
         await self.consumer.acknowledge(
@@ -139,55 +141,58 @@ class Pipeline:
         outcome.ended = time.perf_counter()
         outcome.accepted += sum(committed.verdicts.values())
         outcome.refused += len(committed.verdicts) - sum(committed.verdicts.values())
-        tell_figures(outcome, [package for _, package in validated])
+        report_batch_telemetry(outcome, [package for _, package in validated])
         return outcome
 
-    def _judge_all(
-        self, batch: Sequence[Taken], outcome: Outcome
-    ) -> list[tuple[Taken, ValidatedPackage]]:
+    def _validate_all(
+        self, batch: Sequence[ConsumedMessage], outcome: BatchOutcome
+    ) -> list[tuple[ConsumedMessage, ValidatedPackage]]:
         with outcome.stages.stage("reference"):
-            reference = self.reference.current()
-        parsed: list[tuple[Taken, IntakeNotice]] = []
+            reference = self.reference.get_current()
+        parsed: list[tuple[ConsumedMessage, IntakeNotice]] = []
         for message in batch:
             try:
-                parsed.append((message, _intake_notice(message)))
+                parsed.append((message, _parse_intake_notice(message)))
             except NoticeUnreadableError as error:
                 log.error("parked", extra={"code": error.code, "facts": dict(error.facts)})
                 outcome.parked.append(message)
         validated = []
-        groups = self.examiners.each(
-            lambda group: self._judge_each(group, reference, outcome.stages),
-            list(_grouped(parsed)),
+        groups = self.examiners.map_in_threads(
+            lambda group: self._validate_with_fallback(group, reference, outcome.stages),
+            list(_group_notices(parsed)),
             urgent=self.urgent,
         )
         results = [result for group in groups for result in group]
         for (message, notice), result in zip(parsed, results, strict=True):
             if isinstance(result, Exception):
-                self._sort_out(message, notice, result, outcome)
-            elif result.refusal is not None and result.refusal.fault is Fault.OUTAGE:
+                self._handle_failure(message, notice, result, outcome)
+            elif result.refusal is not None and result.refusal.fault is FaultCategory.OUTAGE:
                 log.warning("cannot tell yet", extra={"code": result.refusal.code})
                 outcome.again.append(message)
             elif result.refusal is not None and result.refusal.code == AxisError.code:
-                self._sort_out(message, notice, AxisError(), outcome)
+                self._handle_failure(message, notice, AxisError(), outcome)
             else:
-                if result.refusal is not None and result.refusal.fault is Fault.AXIS:
+                if result.refusal is not None and result.refusal.fault is FaultCategory.AXIS:
                     log.critical("a broken invariant", extra={"code": result.refusal.code})
                 validated.append((message, result))
         return validated
 
-    def _judge_each(
-        self, group: Sequence[tuple[Taken, IntakeNotice]], reference: Reference, stages: Stages
+    def _validate_with_fallback(
+        self,
+        group: Sequence[tuple[ConsumedMessage, IntakeNotice]],
+        reference: ReferenceData,
+        stages: StageTimer,
     ) -> Sequence[ValidatedPackage | Exception]:
         """Validate a group of packages, retrying them one by one if the group raises an error."""
         try:
-            return self._judge_group([notice for _, notice in group], reference, stages)
+            return self._validate_group([notice for _, notice in group], reference, stages)
         except Exception as error:
             if len(group) == 1:
                 return [error]
-            return [self._judge_each([pair], reference, stages)[0] for pair in group]
+            return [self._validate_with_fallback([pair], reference, stages)[0] for pair in group]
 
-    def _judge_group(
-        self, notices: Sequence[IntakeNotice], reference: Reference, stages: Stages
+    def _validate_group(
+        self, notices: Sequence[IntakeNotice], reference: ReferenceData, stages: StageTimer
     ) -> list[ValidatedPackage | Exception]:
         """Read, inspect and validate a group of packages; return a verdict or error for each."""
         bodies: dict[int, bytes] = {}
@@ -202,7 +207,7 @@ class Pipeline:
                     bodies[index] = body
         try:
             with stages.stage("examine"):
-                inspections = self.examiners.examine(
+                inspections = self.examiners.inspect_packages(
                     list(bodies.values()), reference.types, urgent=self.urgent
                 )
             inspected = dict(zip(bodies, inspections, strict=True))
@@ -210,21 +215,23 @@ class Pipeline:
             requests = (
                 (notices[index].system_id, inspection) for index, inspection in inspected.items()
             )
-            uploaded = parts_for(self.engine, requests, now=now)
+            uploaded = load_detached_attachments(self.engine, requests, now=now)
         except AxisError as error:
             return [error for _ in notices]
         policy = self.guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)
         with stages.stage("judge"):
             for index, notice in enumerate(notices):
                 if index not in results:
-                    parts = uploaded.get(notice.system_id, NO_PARTS)
-                    validated = judge(
+                    parts = uploaded.get(notice.system_id, NO_UPLOADS)
+                    validated = validate_package(
                         notice, inspected.get(index), reference, now=self.clock(), parts=parts
                     )
-                    results[index] = self._screen(validated, bodies.get(index, b""), policy)
+                    results[index] = self._screen_attachments(
+                        validated, bodies.get(index, b""), policy
+                    )
         return [results[index] for index in range(len(notices))]
 
-    def _screen(
+    def _screen_attachments(
         self, judged: ValidatedPackage, body: bytes, policy: QuarantinePolicy
     ) -> ValidatedPackage | AxisError:
         """Complete the screening of an admitted package's attachments."""
@@ -233,23 +240,23 @@ class Pipeline:
         try:
             admission = self.guard.inspect(judged.admission, body, judged.notice.system_id, policy)
         except AxisError as error:
-            if error.fault is not Fault.INPUT:
+            if error.fault is not FaultCategory.INPUT:
                 return error
             return dataclasses.replace(judged, admission=None, refusal=error.refusal)
         if admission is judged.admission:
             return judged
         return dataclasses.replace(judged, admission=admission)
 
-    def _sort_out(
-        self, taken: Taken, notice: IntakeNotice, error: Exception, outcome: Outcome
+    def _handle_failure(
+        self, taken: ConsumedMessage, notice: IntakeNotice, error: Exception, outcome: BatchOutcome
     ) -> None:
         """Retry a package later if a service is unavailable; set it aside if the axis failed."""
-        if isinstance(error, AxisError) and error.fault is Fault.OUTAGE:
+        if isinstance(error, AxisError) and error.fault is FaultCategory.OUTAGE:
             log.warning("will be tried again", extra={"code": error.code})
             outcome.again.append(taken)
             return
         cause = error.code if isinstance(error, AxisError) else type(error).__name__
-        outcome.aside.append(SetAside(taken=taken, notice=notice, cause=cause))
+        outcome.aside.append(SetAsidePackage(taken=taken, notice=notice, cause=cause))
         log.error(
             "set aside",
             exc_info=None if isinstance(error, AxisError) else error,
@@ -264,42 +271,42 @@ class Pipeline:
         Raises:
             DatabaseUnavailableError: the next call retries.
         """
-        while offered := tuple(self.offered[:NOTICES]):  # in chunks: row locks are short
-            await asyncio.to_thread(self._mark, offered)
+        while offered := tuple(self.offered[:NOTICE_CHUNK_SIZE]):  # in chunks: row locks are short
+            await asyncio.to_thread(self._mark_offered, offered)
             del self.offered[: len(offered)]
 
-    def _mark(self, offered: Sequence[UUID]) -> None:
+    def _mark_offered(self, offered: Sequence[UUID]) -> None:
         with transaction(self.engine) as connection:
             mark_offered(connection, offered, at=self.clock())
 
     async def _commit(
-        self, judged: Sequence[tuple[Taken, ValidatedPackage]], outcome: Outcome
-    ) -> Committed:
+        self, judged: Sequence[tuple[ConsumedMessage, ValidatedPackage]], outcome: BatchOutcome
+    ) -> RecordedBatch:
         """Record a batch, bisecting it on failure until the failing package is isolated."""
         if not judged:
-            return Committed(verdicts={}, deliveries=[])
+            return RecordedBatch(verdicts={}, deliveries=[])
 
         try:
-            return await _recorded(lambda: self._record(judged, outcome))
+            return await _retry_on_database_outage(lambda: self._record(judged, outcome))
         except Exception as error:
             if len(judged) == 1:
                 ((message, package),) = judged
-                self._sort_out(message, package.notice, error, outcome)
-                return Committed(verdicts={}, deliveries=[])
+                self._handle_failure(message, package.notice, error, outcome)
+                return RecordedBatch(verdicts={}, deliveries=[])
         half = len(judged) // 2
         first = await self._commit(judged[:half], outcome)
         second = await self._commit(judged[half:], outcome)
-        return Committed(
+        return RecordedBatch(
             verdicts={**first.verdicts, **second.verdicts},
             deliveries=[*first.deliveries, *second.deliveries],
             results={**first.results, **second.results},
         )
 
     def _record(
-        self, judged: Sequence[tuple[Taken, ValidatedPackage]], outcome: Outcome
-    ) -> Committed:
+        self, judged: Sequence[tuple[ConsumedMessage, ValidatedPackage]], outcome: BatchOutcome
+    ) -> RecordedBatch:
         with outcome.stages.stage("record"):
-            return commit(
+            return commit_batch(
                 self.engine,
                 [package for _, package in judged],
                 redelivered={
@@ -307,28 +314,30 @@ class Pipeline:
                 },
                 sealer=self.sealer,
                 clock=self.clock,
-                types=self.reference.types(),
+                types=self.reference.get_types(),
             )
 
-    def _record_failures(self, aside: Sequence[SetAside]) -> None:
+    def _record_failures(self, aside: Sequence[SetAsidePackage]) -> None:
         """Record packages that were set aside, so that their senders and the operator see them."""
         with transaction(self.engine) as connection:
-            set_aside(
+            mark_packages_set_aside(
                 connection, [(package.notice, package.cause) for package in aside], at=self.clock()
             )
 
-    async def _put_off(self, again: Sequence[Taken]) -> None:
+    async def _defer_notices(self, again: Sequence[ConsumedMessage]) -> None:
         """Publish notices to a delay queue; this does not count as a failed delivery in RabbitMQ.
 
         Raises:
             BusUnavailableError: the publishing channel is gone.
         """
-        lane, now = Lane.EXPRESS if self.urgent else Lane.NORMAL, self.clock()
+        lane, now = PriorityLane.EXPRESS if self.urgent else PriorityLane.NORMAL, self.clock()
         while again:
             results = await self.publisher.publish_all(
                 (
                     "",
-                    later_queue(lane, (now - _intake_notice(message).received_at).total_seconds()),
+                    get_delay_queue(
+                        lane, (now - _parse_intake_notice(message).received_at).total_seconds()
+                    ),
                     message.body,
                 )
                 for message in again
@@ -342,15 +351,15 @@ class Pipeline:
                 log.warning("waiting for RabbitMQ", extra={"notices": len(again)})
                 await asyncio.sleep(OUTAGE_PAUSE_S)
 
-    async def _publish(self, committed: Committed) -> None:
-        queued = self.reference.queued_systems()
+    async def _publish(self, committed: RecordedBatch) -> None:
+        queued = self.reference.get_queued_systems()
         notices = [notice for notice in committed.deliveries if notice[0] in queued]
-        for start in range(0, len(notices), NOTICES):
-            chunk = notices[start : start + NOTICES]
+        for start in range(0, len(notices), NOTICE_CHUNK_SIZE):
+            chunk = notices[start : start + NOTICE_CHUNK_SIZE]
             results = await self.publisher.publish_all(
                 (
                     DELIVERY_EXCHANGE,
-                    system_queue(system_id, Lane(notice.lane)),
+                    get_system_queue(system_id, PriorityLane(notice.lane)),
                     encode_notice(notice),
                 )
                 for system_id, notice in chunk
@@ -361,7 +370,9 @@ class Pipeline:
                 else:
                     log.warning("a receiver was not told", extra={"facts": dict(error.facts)})
 
-    def _answer(self, committed: Committed, notices: Iterable[IntakeNotice]) -> None:
+    def _send_verdict_notices(
+        self, committed: RecordedBatch, notices: Iterable[IntakeNotice]
+    ) -> None:
         results = []
         for notice in notices:
             accepted = committed.verdicts.get(notice.package_id)
@@ -374,10 +385,10 @@ class Pipeline:
             if result is not None:
                 verdict = replace(verdict, result=encode_result(result))
             results.append(("", notice.reply_to, encode_notice(verdict)))
-        self.publisher.tell_all(results)
+        self.publisher.publish_unconfirmed(results)
 
 
-async def _recorded(work: Callable[[], T]) -> T:
+async def _retry_on_database_outage(work: Callable[[], T]) -> T:
     """Run a function in a thread, retrying while the database is unavailable.
 
     The intake notices stay unacknowledged meanwhile, so nothing is lost however long it takes.
@@ -390,21 +401,23 @@ async def _recorded(work: Callable[[], T]) -> T:
             await asyncio.sleep(OUTAGE_PAUSE_S)
 
 
-def _intake_notice(taken: Taken) -> IntakeNotice:
+def _parse_intake_notice(taken: ConsumedMessage) -> IntakeNotice:
     notice = parse_notice(taken.body, queue=INTAKE_QUEUE)
     if not isinstance(notice, IntakeNotice):
         raise NoticeUnreadableError(queue=INTAKE_QUEUE, reason="another kind of notice")
     return notice
 
 
-def _grouped(
-    parsed: Iterable[tuple[Taken, IntakeNotice]],
-) -> Iterator[list[tuple[Taken, IntakeNotice]]]:
+def _group_notices(
+    parsed: Iterable[tuple[ConsumedMessage, IntakeNotice]],
+) -> Iterator[list[tuple[ConsumedMessage, IntakeNotice]]]:
     """Yield groups of intake notices, limited by package count and total size."""
-    group: list[tuple[Taken, IntakeNotice]] = []
+    group: list[tuple[ConsumedMessage, IntakeNotice]] = []
     size = 0
     for message, notice in parsed:
-        if group and (len(group) == GROUP or size + notice.size_bytes > GROUP_BYTES):
+        if group and (
+            len(group) == MAX_GROUP_PACKAGES or size + notice.size_bytes > MAX_GROUP_BYTES
+        ):
             yield group
             group, size = [], 0
         group.append((message, notice))

@@ -8,22 +8,24 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from axis.delivery.admission.policy import parse_policy
-from axis.envelope.limits import Limits
+from axis.envelope.limits import PackageLimits
 from axis.services.certificates.trust_source import open_trust_folder
-from axis.services.installation.resources import open_bodies, open_checked_database, open_sealer
-from axis.services.packages.reference_data import ReferenceSource
+from axis.services.installation.resources import open_body_store, open_checked_database, open_sealer
+from axis.services.packages.reference_data import ReferenceDataCache
 from axis.settings import Settings
 from axis.workers.process import run_until_signal
-from axis.workers.relay.batches import Outcome
-from axis.workers.relay.inspectors import Examiners
-from axis.workers.relay.worker import Worker
+from axis.workers.relay.batches import BatchOutcome
+from axis.workers.relay.inspectors import PackageInspectors
+from axis.workers.relay.worker import RelayWorker
 
 #: Python's thread switch interval. A worker's threads wait for servers far more often than they
 #: compute, and the default of 5 ms would be added to each of these waits.
-SWITCH_S: Final = 0.0005
+THREAD_SWITCH_INTERVAL_S: Final = 0.0005
 
 
-def open_worker(settings: Settings, *, told: Callable[[Outcome], None] | None = None) -> Worker:
+def create_relay_worker(
+    settings: Settings, *, told: Callable[[BatchOutcome], None] | None = None
+) -> RelayWorker:
     """Create a relay worker for the installation that the settings describe.
 
     Raises:
@@ -33,37 +35,37 @@ def open_worker(settings: Settings, *, told: Callable[[Outcome], None] | None = 
             one.
     """
     engine = open_checked_database(settings)
-    limits = Limits(package_bytes=settings.limits.package_bytes)
-    return Worker(
+    limits = PackageLimits(package_bytes=settings.limits.package_bytes)
+    return RelayWorker(
         settings=settings,
         engine=engine,
-        bodies=open_bodies(settings),
-        reference=ReferenceSource(
+        bodies=open_body_store(settings),
+        reference=ReferenceDataCache(
             engine,
             limits=limits,
             trust=open_trust_folder(settings),
             policy=parse_policy(settings.policy.rules),
             grace=timedelta(days=settings.directory.grace_days),
         ),
-        examiners=Examiners(
+        examiners=PackageInspectors(
             processes=settings.relay.examiners,
             limits=limits,
             second_opinion=settings.trust.second_opinion,
         ),
         sealer=open_sealer(settings),
         clock=lambda: datetime.now(UTC),
-        told=told or _ignore,
+        told=told or _ignore_outcome,
     )
 
 
-def _ignore(_outcome: Outcome) -> None:
+def _ignore_outcome(_outcome: BatchOutcome) -> None:
     """Discard a batch outcome; the default callback of a relay worker."""
 
 
-def work(settings: Settings) -> None:
+def run_relay_worker(settings: Settings) -> None:
     """Run one relay worker in this process until SIGTERM or SIGINT."""
-    sys.setswitchinterval(SWITCH_S)
-    worker = open_worker(settings)
+    sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
+    worker = create_relay_worker(settings)
 
     with worker.examiners:
         run_until_signal(worker.run)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 
 @dataclass(slots=True)
-class Stages:
+class StageTimer:
     """The CPU seconds spent in each processing stage, excluding time spent waiting."""
 
     cpu_s: dict[str, float] = field(default_factory=dict)

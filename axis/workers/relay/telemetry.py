@@ -6,17 +6,17 @@ import logging
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
-from axis.metrics import count, observe
+from axis.metrics import increment_counter, observe_histogram
 from axis.services.packages.validation import ValidatedPackage
-from axis.tracing import ROOT, is_tracing, span
-from axis.workers.relay.batches import Outcome
+from axis.tracing import ROOT_SPAN_NAME, is_tracing, record_span
+from axis.workers.relay.batches import BatchOutcome
 
 log = logging.getLogger(__name__)
 
 
-def tell_figures(outcome: Outcome, judged: Sequence[ValidatedPackage]) -> None:
+def report_batch_telemetry(outcome: BatchOutcome, judged: Sequence[ValidatedPackage]) -> None:
     """Update the metrics for a batch; log each package at level INFO, and trace it if enabled."""
-    observe("axis_batch_seconds", outcome.ended - outcome.began)
+    observe_histogram("axis_batch_seconds", outcome.ended - outcome.began)
     for verdict, number in (
         ("accepted", outcome.accepted),
         ("refused", outcome.refused),
@@ -24,12 +24,12 @@ def tell_figures(outcome: Outcome, judged: Sequence[ValidatedPackage]) -> None:
         ("parked", len(outcome.parked) + len(outcome.aside)),
     ):
         if number:
-            count("axis_packages", number, verdict=verdict)
+            increment_counter("axis_packages", number, verdict=verdict)
     for package in judged:
         if package.refusal is not None:
-            count("axis_refusals", code=package.refusal.code)
+            increment_counter("axis_refusals", code=package.refusal.code)
     if is_tracing():
-        _trace(outcome, judged)
+        _record_trace_spans(outcome, judged)
     if not log.isEnabledFor(logging.INFO):
         return
     for package in judged:
@@ -46,7 +46,7 @@ def tell_figures(outcome: Outcome, judged: Sequence[ValidatedPackage]) -> None:
         )
 
 
-def _trace(outcome: Outcome, validated: Sequence[ValidatedPackage]) -> None:
+def _record_trace_spans(outcome: BatchOutcome, validated: Sequence[ValidatedPackage]) -> None:
     ended = datetime.now(UTC)
     began = ended - timedelta(seconds=outcome.ended - outcome.began)
     for package in validated:
@@ -59,6 +59,6 @@ def _trace(outcome: Outcome, validated: Sequence[ValidatedPackage]) -> None:
             "code": package.refusal.code if package.refusal else None,
         }
         package_id = notice.package_id
-        span(ROOT, package_id, began=notice.received_at, ended=ended, **facts)
-        span("waits in the intake", package_id, began=notice.received_at, ended=began)
-        span("relay", package_id, began=began, ended=ended, size_bytes=notice.size_bytes)
+        record_span(ROOT_SPAN_NAME, package_id, began=notice.received_at, ended=ended, **facts)
+        record_span("waits in the intake", package_id, began=notice.received_at, ended=began)
+        record_span("relay", package_id, began=began, ended=ended, size_bytes=notice.size_bytes)

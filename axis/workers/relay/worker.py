@@ -12,24 +12,24 @@ from datetime import datetime
 import sqlalchemy as sa
 from aiormq.abc import AbstractConnection
 
-from axis.broker.connection import connected, open_channel
-from axis.broker.consumer import TRIES_IN_COMPANY, BatchConsumer
+from axis.broker.connection import open_channel, open_connection
+from axis.broker.consumer import MAX_BATCHED_REDELIVERIES, BatchConsumer
 from axis.broker.errors import BusUnavailableError
-from axis.broker.outage import RECONNECT_FIRST_S, outlast, pause
-from axis.broker.publisher import Publisher
-from axis.broker.topology import declare_system_queues, declare_topology, intake_queue
-from axis.delivery.lanes import Lane
-from axis.ledger.entry import Sealer
+from axis.broker.outage import RECONNECT_INITIAL_S, run_with_reconnect, sleep_unless_stopped
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import declare_system_queues, declare_topology, get_intake_queue
+from axis.delivery.lanes import PriorityLane
+from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.guard import AttachmentGuard
 from axis.services.attachments.inspection.signatures import SignatureChecker
-from axis.services.packages.reference_data import ReferenceSource
+from axis.services.packages.reference_data import ReferenceDataCache
 from axis.settings import Settings
-from axis.store.bodies import Bodies
+from axis.store.bodies import BodyStore
 from axis.store.errors import DatabaseUnavailableError
-from axis.workers.relay.batch_queue import BatchQueue, side_by_side
-from axis.workers.relay.batches import Outcome
-from axis.workers.relay.inspectors import Examiners
-from axis.workers.relay.pipeline import GROUP, Pipeline
+from axis.workers.relay.batch_queue import BatchQueue, run_producer_and_consumer
+from axis.workers.relay.batches import BatchOutcome
+from axis.workers.relay.inspectors import PackageInspectors
+from axis.workers.relay.pipeline import MAX_GROUP_PACKAGES, RelayPipeline
 
 log = logging.getLogger(__name__)
 
@@ -37,17 +37,17 @@ FLUSH_INTERVAL_S = 2.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Worker:
+class RelayWorker:
     """A relay worker and the resources that outlive its connection to RabbitMQ."""
 
     settings: Settings
     engine: sa.Engine
-    bodies: Bodies
-    reference: ReferenceSource
-    examiners: Examiners
-    sealer: Sealer
+    bodies: BodyStore
+    reference: ReferenceDataCache
+    examiners: PackageInspectors
+    sealer: EntrySealer
     clock: Callable[[], datetime]
-    told: Callable[[Outcome], None]
+    told: Callable[[BatchOutcome], None]
 
     async def run(self, stop: asyncio.Event) -> None:
         """Process the intake queues until ``stop`` is set, waiting during outages.
@@ -55,23 +55,23 @@ class Worker:
         Raises:
             AxisError: with fault AXIS or INPUT, for errors that waiting does not resolve.
         """
-        await outlast(self._session, stop)
+        await run_with_reconnect(self._run_session, stop)
 
-    async def _session(self, stop: asyncio.Event) -> None:
+    async def _run_session(self, stop: asyncio.Event) -> None:
         amqp = self.settings.amqp
         async with (
-            connected(amqp.url, name="axis relay, consumes") as consuming,
-            connected(amqp.url, name="axis relay, publishes") as publishing,
+            open_connection(amqp.url, name="axis relay, consumes") as consuming,
+            open_connection(amqp.url, name="axis relay, publishes") as publishing,
         ):
             channel = await open_channel(publishing, confirms=True)
             await declare_topology(channel)
-            publisher = Publisher(
+            publisher = NoticePublisher(
                 channel,
                 window=amqp.publish_window,
                 timeout_s=amqp.publish_timeout_s,
                 telling=await open_channel(publishing, confirms=False),
             )
-            reference = await asyncio.to_thread(self.reference.current)
+            reference = await asyncio.to_thread(self.reference.get_current)
             await asyncio.to_thread(self.examiners.warm, reference.types)
             declared: set[str] = set()
 
@@ -80,14 +80,16 @@ class Worker:
                     await declare_system_queues(channel, sorted(missing))
                     declared.update(missing)
 
-            await have_queues(self.reference.queued_systems())
+            await have_queues(self.reference.get_queued_systems())
             # Each lane has its own task, so that urgent packages do not wait until a circular to
             # every commune has been recorded. If one fails, both end and the session starts again.
             finished = asyncio.Event()
-            stop_forwarder = asyncio.create_task(_pass_on(stop, finished))
+            stop_forwarder = asyncio.create_task(_forward_event(stop, finished))
             lanes = [
-                asyncio.create_task(self._lane(lane, consuming, publisher, have_queues, finished))
-                for lane in Lane
+                asyncio.create_task(
+                    self._run_lane(lane, consuming, publisher, have_queues, finished)
+                )
+                for lane in PriorityLane
             ]
             try:
                 await asyncio.wait(lanes, return_when=asyncio.FIRST_COMPLETED)
@@ -101,11 +103,11 @@ class Worker:
             if channel.is_closed:
                 raise BusUnavailableError(reason="the publishing channel was closed")
 
-    async def _lane(
+    async def _run_lane(
         self,
-        lane: Lane,
+        lane: PriorityLane,
         consuming: AbstractConnection,
-        publisher: Publisher,
+        publisher: NoticePublisher,
         have_queues: Callable[[frozenset[str]], Awaitable[None]],
         stop: asyncio.Event,
     ) -> None:
@@ -113,7 +115,7 @@ class Worker:
         relay = self.settings.relay
         consumer = BatchConsumer(
             await open_channel(consuming, confirms=False),
-            intake_queue(lane),
+            get_intake_queue(lane),
             prefetch=relay.prefetch,
         )
         checker = SignatureChecker(
@@ -123,7 +125,7 @@ class Worker:
             trust=self.reference.trust,
             clock=self.clock,
         )
-        pipeline = Pipeline(
+        pipeline = RelayPipeline(
             engine=self.engine,
             bodies=self.bodies,
             reference=self.reference,
@@ -134,50 +136,58 @@ class Worker:
             publisher=publisher,
             have_queues=have_queues,
             clock=self.clock,
-            urgent=lane is Lane.EXPRESS,
+            urgent=lane is PriorityLane.EXPRESS,
         )
         await consumer.start()
         with closing(checker):
-            async with _flushing(pipeline):
+            async with _flush_periodically(pipeline):
                 queue = BatchQueue(relay.batch)
-                await side_by_side(
-                    self._examine(pipeline, consumer, queue, stop),
-                    self._finish(pipeline, queue, stop),
+                await run_producer_and_consumer(
+                    self._validate_batches(pipeline, consumer, queue, stop),
+                    self._finish_batches(pipeline, queue, stop),
                 )
 
-    async def _examine(
-        self, pipeline: Pipeline, consumer: BatchConsumer, queue: BatchQueue, stop: asyncio.Event
+    async def _validate_batches(
+        self,
+        pipeline: RelayPipeline,
+        consumer: BatchConsumer,
+        queue: BatchQueue,
+        stop: asyncio.Event,
     ) -> None:
         relay = self.settings.relay
         try:
-            async for batch in consumer.batches(
+            async for batch in consumer.iter_batches(
                 size=relay.batch, gather_s=relay.gather_ms / 1000, stop=stop
             ):
-                is_suspect = batch[0].tries > TRIES_IN_COMPANY
+                is_suspect = batch[0].tries > MAX_BATCHED_REDELIVERIES
                 # A small batch is examined and recorded in one step, while the next one fills.
-                is_small = len(batch) < min(GROUP, relay.batch)
+                is_small = len(batch) < min(MAX_GROUP_PACKAGES, relay.batch)
                 if is_small or is_suspect:  # a suspect batch may crash the worker; drain first
-                    await queue.until_idle()
-                await queue.put(await pipeline.examine(batch, record=is_small))
+                    await queue.wait_until_idle()
+                await queue.put(await pipeline.validate_batch(batch, record=is_small))
                 if is_suspect:
-                    await queue.until_idle()  # take the next message only after this one is done
+                    await (
+                        queue.wait_until_idle()
+                    )  # take the next message only after this one is done
         finally:
             await queue.end()
 
-    async def _finish(self, pipeline: Pipeline, queue: BatchQueue, stop: asyncio.Event) -> None:
+    async def _finish_batches(
+        self, pipeline: RelayPipeline, queue: BatchQueue, stop: asyncio.Event
+    ) -> None:
         while (validated := await queue.take()) is not None:
             deferred = 0
-            for part in validated.parts():
+            for part in validated.split():
                 outcome = await pipeline.finish(part)
                 self.told(outcome)
                 deferred += len(outcome.again)
             if deferred == len(validated.batch):
                 # Something that every package needs is unavailable, such as the body store.
-                await pause(stop, RECONNECT_FIRST_S)
+                await sleep_unless_stopped(stop, RECONNECT_INITIAL_S)
 
 
 @asynccontextmanager
-async def _flushing(pipeline: Pipeline) -> AsyncIterator[None]:
+async def _flush_periodically(pipeline: RelayPipeline) -> AsyncIterator[None]:
     """Flush a pipeline periodically during the block, in case no further batch does so."""
 
     async def flush() -> None:
@@ -197,6 +207,6 @@ async def _flushing(pipeline: Pipeline) -> AsyncIterator[None]:
             await pipeline.flush()
 
 
-async def _pass_on(event: asyncio.Event, to: asyncio.Event) -> None:
+async def _forward_event(event: asyncio.Event, to: asyncio.Event) -> None:
     await event.wait()
     to.set()

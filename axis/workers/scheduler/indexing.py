@@ -8,32 +8,32 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.services.reports.statistics.counting import Counter
-from axis.services.search.indexing import Filler
+from axis.services.reports.statistics.counting import HourlyAggregator
+from axis.services.search.indexing import SearchIndexer
 
 
 @dataclass(slots=True, kw_only=True)
-class Follower:
+class IndexingJob:
     """A job that adds new packages and deliveries to the search index and hourly statistics."""
 
     engine: sa.Engine
     clock: Callable[[], datetime]
-    _filler: Filler = field(init=False)
-    _counter: Counter = field(init=False)
+    _filler: SearchIndexer = field(init=False)
+    _counter: HourlyAggregator = field(init=False)
 
     def __post_init__(self) -> None:
         """Create the search indexer and the statistics aggregator.
 
         Both resume from their position in the database.
         """
-        self._filler = Filler(self.engine)
-        self._counter = Counter(self.engine)
+        self._filler = SearchIndexer(self.engine)
+        self._counter = HourlyAggregator(self.engine)
 
-    def round(self) -> None:
+    def run_round(self) -> None:
         """Index and count the packages and deliveries recorded since the last round.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.
         """
-        self._filler.round(self.clock())
-        self._counter.round(self.clock())
+        self._filler.run_round(self.clock())
+        self._counter.run_round(self.clock())

@@ -15,12 +15,12 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import Refusal
-from axis.services.attachments.cleanup import Collected, collect
+from axis.services.attachments.cleanup import AttachmentCleanupResult, clean_up_attachments
 from axis.services.certificates import revocation
 from axis.services.certificates.trust_source import open_trust_source
 from axis.settings import Settings
-from axis.store.alarms import alarms, end_alarms, raise_alarm
-from axis.store.bodies import open_bodies
+from axis.store.alarms import mark_alarms_ended, save_alarm, select_alarms
+from axis.store.bodies import open_configured_body_store
 from axis.store.engine import transaction
 
 log = logging.getLogger(__name__)
@@ -28,10 +28,10 @@ log = logging.getLogger(__name__)
 #: How often OCSP responses that are due are fetched. Real responses last only a few hours, and a
 #: newly registered certificate cannot sign until it has one.
 OCSP_EVERY_S: Final = 60.0
-_NO_RESPONSE: Final = "certificate.answer-not-fetched"
+_OCSP_FETCH_FAILED_CODE: Final = "certificate.answer-not-fetched"
 
 
-class Upkeep:
+class MaintenanceJob:
     """A job that refreshes revocation data and removes unused attachments."""
 
     def __init__(
@@ -44,15 +44,15 @@ class Upkeep:
         #: For each certificate without a good response: the last delay (s) and the next attempt.
         self._retries: dict[bytes, tuple[float, datetime]] = {}
 
-    def round(self) -> None:
+    def run_round(self) -> None:
         """Run the hourly maintenance once; failed steps are retried in the next round.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
         """
         self.fetch_revocation_lists()
-        revocation.delete_expired(self._trust, self.settings, now=self.clock())
-        self.collect()
+        revocation.purge_expired_revocation_data(self._trust, self.settings, now=self.clock())
+        self.remove_unused_attachments()
 
     def fetch_revocation_lists(self) -> int:
         """Fetch the revocation lists named in the settings; return how many were stored."""
@@ -64,7 +64,7 @@ class Upkeep:
         self._update_alarms("certificate.list-not-fetched", failed, fetched)
         return sum(result.outcome == "taken" for result in results)
 
-    def fetch_ocsp_answers(self) -> int:
+    def fetch_ocsp_responses(self) -> int:
         """Fetch the OCSP responses that are due; return how many certificates were queried.
 
         After a failure the delay for that certificate doubles, up to ``[trust] fetch_every_s``.
@@ -88,20 +88,26 @@ class Upkeep:
             if result.outcome == "revoked":
                 log.warning("a certificate was revoked", extra={"sha256": result.sha256.hex()})
         failed = {
-            _name(result.sha256): result.refusal for result in results if result.refusal is not None
+            _format_alarm_subject(result.sha256): result.refusal
+            for result in results
+            if result.refusal is not None
         }
         # An alarm also ends if another process fetched the response, or it is no longer needed.
         with transaction(self.engine) as connection:
-            raised = {alarm.subject for alarm in alarms(connection) if alarm.code == _NO_RESPONSE}
-        ended = raised - failed.keys() - set(map(_name, waiting))
-        self._update_alarms(_NO_RESPONSE, failed, sorted(ended))
+            raised = {
+                alarm.subject
+                for alarm in select_alarms(connection)
+                if alarm.code == _OCSP_FETCH_FAILED_CODE
+            }
+        ended = raised - failed.keys() - set(map(_format_alarm_subject, waiting))
+        self._update_alarms(_OCSP_FETCH_FAILED_CODE, failed, sorted(ended))
         return sum(result.outcome != "fresh" for result in results)
 
-    def collect(self) -> Collected:
+    def remove_unused_attachments(self) -> AttachmentCleanupResult:
         """Remove attachments that no package refers to, and abandoned uploads."""
-        return collect(
+        return clean_up_attachments(
             self.engine,
-            open_bodies(self.settings),
+            open_configured_body_store(self.settings),
             self.settings.parts,
             now=self.clock(),
         )
@@ -110,8 +116,8 @@ class Upkeep:
         now = self.clock()
         with transaction(self.engine) as connection:
             for subject, refusal in failed.items():
-                raise_alarm(connection, refusal, subject, at=now)
-            end_alarms(connection, code, fetched, at=now)
+                save_alarm(connection, refusal, subject, at=now)
+            mark_alarms_ended(connection, code, fetched, at=now)
         for subject, refusal in failed.items():
             log.error(
                 "alarm",
@@ -119,5 +125,5 @@ class Upkeep:
             )
 
 
-def _name(sha256: bytes) -> str:
+def _format_alarm_subject(sha256: bytes) -> str:
     return f"sha256:{sha256.hex()}"

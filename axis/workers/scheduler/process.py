@@ -15,49 +15,51 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, UnsafeQueueError
-from axis.broker.outage import pause
-from axis.broker.publisher import Publisher
+from axis.broker.outage import sleep_unless_stopped
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_system_queues, declare_topology
-from axis.delivery.workdays import Workdays
+from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.ledger.errors import NotaryBusyError
-from axis.operations.alerts.watch import Watch
-from axis.services.accounts.access_log_days import close_days
+from axis.operations.alerts.watch import HealthMonitor
+from axis.services.accounts.access_log_days import record_daily_digests
 from axis.services.attachments.inspection.quarantine import apply_recent_blocks
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.certificates.trust_source import open_trust_source
-from axis.services.deliveries.due import Due
-from axis.services.deliveries.notification import Notifier, systems_to_notify
-from axis.services.installation.resources import open_bodies, open_sealer
-from axis.services.packages.pending import LOOK_EVERY, Resubmission
+from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.deliveries.notification import DeliveryNotifier, list_systems_to_notify
+from axis.services.installation.resources import open_body_store, open_sealer
+from axis.services.packages.pending import PARKED_CHECK_ROUNDS, PackageResubmitter
 from axis.services.systems.connection_checks import send_due_checks
 from axis.settings import Settings
 from axis.store.engine import open_engine, transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.lock import hold_lock
-from axis.store.systems import queued_systems
+from axis.store.lock import hold_role_lock
+from axis.store.systems import list_queued_systems
 from axis.workers.process import run_until_signal
-from axis.workers.scheduler.indexing import Follower
-from axis.workers.scheduler.maintenance import OCSP_EVERY_S, Upkeep
+from axis.workers.scheduler.indexing import IndexingJob
+from axis.workers.scheduler.maintenance import OCSP_EVERY_S, MaintenanceJob
 from axis.workers.scheduler.reports import ReportScheduler
 
 log = logging.getLogger(__name__)
 
-_STANDBY_S: Final = 2.0  #: how often a standby tries to get the lock
-_FIRST_WATCH_S: Final = 10.0  #: delay before the first checks, while other processes start
+_STANDBY_RETRY_S: Final = 2.0  #: how often a standby tries to get the lock
+_FIRST_ALERT_CHECK_DELAY_S: Final = (
+    10.0  #: delay before the first checks, while other processes start
+)
 
 
-class Clock:
+class SchedulerProcess:
     """The scheduler process, which runs periodic tasks while it holds the database lock."""
 
     def __init__(
         self,
         engine: sa.Engine,
         settings: Settings,
-        sealer: Sealer,
+        sealer: EntrySealer,
         *,
         clock: Callable[[], datetime] = lambda: datetime.now(UTC),
     ) -> None:
@@ -65,11 +67,11 @@ class Clock:
         self._settings = settings
         self._sealer = sealer
         self._clock = clock
-        days = Workdays.of(settings.workdays)
-        self._due = Due(
+        days = WorkdayCalendar.from_settings(settings.workdays)
+        self._due = DeliveryScheduler(
             engine=engine, settings=settings.clock, sealer=sealer, clock=clock, days=days
         )
-        self._resubmission = Resubmission(engine=engine, amqp=settings.amqp, clock=clock)
+        self._resubmission = PackageResubmitter(engine=engine, amqp=settings.amqp, clock=clock)
         self._rounds = 0
         self._declared: frozenset[str] = frozenset()  #: systems whose queues were declared
 
@@ -77,30 +79,30 @@ class Clock:
         """Run the scheduler until ``stop`` is set, standing by while another holds the lock."""
         while not stop.is_set():
             try:
-                with hold_lock(self._engine, "clock") as lock:
-                    async with self._slow_work():
+                with hold_role_lock(self._engine, "clock") as lock:
+                    async with self._run_background_tasks():
                         while not stop.is_set():
-                            await self.round()
-                            await pause(stop, self._settings.clock.interval_s)
+                            await self.run_round()
+                            await sleep_unless_stopped(stop, self._settings.clock.interval_s)
                             await asyncio.to_thread(lock.check)
             except NotaryBusyError:
-                await pause(stop, _STANDBY_S)
+                await sleep_unless_stopped(stop, _STANDBY_RETRY_S)
             except DatabaseUnavailableError as error:
                 log.warning("waiting for the database", extra={"facts": dict(error.facts)})
-                await pause(stop, _STANDBY_S)
+                await sleep_unless_stopped(stop, _STANDBY_RETRY_S)
 
     @asynccontextmanager
-    async def _slow_work(self) -> AsyncIterator[None]:
+    async def _run_background_tasks(self) -> AsyncIterator[None]:
         """Run the slow background tasks while this process is the active scheduler."""
         settings = self._settings
-        upkeep = Upkeep(engine=self._engine, settings=settings, clock=self._clock)
-        follower = Follower(engine=self._engine, clock=self._clock)
+        upkeep = MaintenanceJob(engine=self._engine, settings=settings, clock=self._clock)
+        follower = IndexingJob(engine=self._engine, clock=self._clock)
         reports = ReportScheduler(engine=self._engine, settings=settings, clock=self._clock)
 
         checker = SignatureChecker(
             engine=self._engine,
             settings=settings,
-            bodies=open_bodies(settings),
+            bodies=open_body_store(settings),
             trust=open_trust_source(self._engine, settings),
             clock=self._clock,
         )
@@ -113,34 +115,42 @@ class Clock:
                 pass
 
         async def maintain() -> None:
-            await asyncio.to_thread(close_days, self._engine, self._sealer, now=self._clock())
-            await asyncio.to_thread(upkeep.round)
+            await asyncio.to_thread(
+                record_daily_digests, self._engine, self._sealer, now=self._clock()
+            )
+            await asyncio.to_thread(upkeep.run_round)
 
         async def fetch_responses() -> None:
-            await asyncio.to_thread(upkeep.fetch_ocsp_answers)
+            await asyncio.to_thread(upkeep.fetch_ocsp_responses)
 
         async def index_and_count() -> None:
-            await asyncio.to_thread(follower.round)
+            await asyncio.to_thread(follower.run_round)
 
         async def write_reports() -> None:
             # After an outage there is much to catch up on; the pause leaves time for other tasks.
-            while await asyncio.to_thread(reports.round):  # noqa: ASYNC110  not a busy wait
+            while await asyncio.to_thread(reports.run_round):  # noqa: ASYNC110  not a busy wait
                 await asyncio.sleep(1)
 
         works = [
-            _repeat("upkeep", maintain, every_s=settings.trust.fetch_every_s),
-            _repeat(
+            _run_periodically("upkeep", maintain, every_s=settings.trust.fetch_every_s),
+            _run_periodically(
                 "OCSP", fetch_responses, every_s=min(OCSP_EVERY_S, settings.trust.fetch_every_s)
             ),
-            _repeat("search and counts", index_and_count, every_s=settings.clock.interval_s),
-            _repeat("attachments", check_attachments, every_s=settings.attachments.every_s),
-            _repeat("reports", write_reports, every_s=settings.reports.every_s),
+            _run_periodically(
+                "search and counts", index_and_count, every_s=settings.clock.interval_s
+            ),
+            _run_periodically(
+                "attachments", check_attachments, every_s=settings.attachments.every_s
+            ),
+            _run_periodically("reports", write_reports, every_s=settings.reports.every_s),
         ]
         if settings.alerts.every_s > 0:
-            watch = Watch(self._engine, settings, clock=self._clock)
-            first_s = min(settings.alerts.every_s, _FIRST_WATCH_S)
+            watch = HealthMonitor(self._engine, settings, clock=self._clock)
+            first_s = min(settings.alerts.every_s, _FIRST_ALERT_CHECK_DELAY_S)
             works.append(
-                _repeat("alerts", watch.round, every_s=settings.alerts.every_s, first_s=first_s)
+                _run_periodically(
+                    "alerts", watch.run_once, every_s=settings.alerts.every_s, first_s=first_s
+                )
             )
         tasks = [asyncio.create_task(work) for work in works]
         try:
@@ -151,18 +161,18 @@ class Clock:
             await asyncio.gather(*tasks, return_exceptions=True)
             await asyncio.to_thread(checker.close)
 
-    async def round(self) -> None:
+    async def run_round(self) -> None:
         """Run once all scheduled work that is due now.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.
         """
-        await asyncio.to_thread(self._due.round)
+        await asyncio.to_thread(self._due.run_round)
         await asyncio.to_thread(
             send_due_checks, self._engine, self._settings.clock, now=self._clock()
         )
         try:
-            await self._resubmission.round()
+            await self._resubmission.run_round()
             await self.notify()
         except BusUnavailableError as error:
             log.warning("waiting for RabbitMQ", extra={"facts": dict(error.facts)})
@@ -179,36 +189,36 @@ class Clock:
             BusUnavailableError: RabbitMQ cannot be reached.
             DatabaseUnavailableError: the database cannot be reached.
         """
-        systems, is_due = await asyncio.to_thread(self._queued)
+        systems, is_due = await asyncio.to_thread(self._load_queued_systems)
         self._rounds += 1
-        is_declared = systems <= self._declared and self._rounds % LOOK_EVERY
+        is_declared = systems <= self._declared and self._rounds % PARKED_CHECK_ROUNDS
         if not systems or (is_declared and not is_due):
             return 0
-        async with self._notifier(systems) as notifier:
+        async with self._open_notifier(systems) as notifier:
             self._declared = systems
-            return await notifier.round(systems)
+            return await notifier.run_round(systems)
 
-    def _queued(self) -> tuple[frozenset[str], bool]:
+    def _load_queued_systems(self) -> tuple[frozenset[str], bool]:
         """Return the systems that are notified through queues, and whether any notice is due."""
         with transaction(self._engine) as connection:
-            systems = queued_systems(connection)
+            systems = list_queued_systems(connection)
             return systems, bool(
                 systems
-                and systems_to_notify(
+                and list_systems_to_notify(
                     connection, systems, settings=self._settings.clock, now=self._clock()
                 )
             )
 
     @asynccontextmanager
-    async def _notifier(self, systems: frozenset[str]) -> AsyncIterator[Notifier]:
+    async def _open_notifier(self, systems: frozenset[str]) -> AsyncIterator[DeliveryNotifier]:
         amqp = self._settings.amqp
-        async with connected(amqp.url, name="axis clock") as connection:
+        async with open_connection(amqp.url, name="axis clock") as connection:
             channel = await open_channel(connection, confirms=True)
             await declare_topology(channel)
             await declare_system_queues(channel, sorted(systems))
-            yield Notifier(
+            yield DeliveryNotifier(
                 engine=self._engine,
-                publisher=Publisher(
+                publisher=NoticePublisher(
                     channel, window=amqp.publish_window, timeout_s=amqp.publish_timeout_s
                 ),
                 channel=channel,
@@ -218,13 +228,13 @@ class Clock:
             )
 
 
-def work(settings: Settings) -> None:
+def run_scheduler(settings: Settings) -> None:
     """Run the scheduler in this process until SIGTERM or SIGINT."""
-    clock = Clock(open_engine(settings.database_url), settings, open_sealer(settings))
+    clock = SchedulerProcess(open_engine(settings.database_url), settings, open_sealer(settings))
     run_until_signal(clock.run)
 
 
-async def _repeat(
+async def _run_periodically(
     name: str, work: Callable[[], Awaitable[object]], *, every_s: float, first_s: float = 0.0
 ) -> None:
     """Run a task at a fixed interval, starting after ``first_s`` seconds and logging failures."""

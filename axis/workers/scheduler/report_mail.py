@@ -9,22 +9,22 @@ from pathlib import Path
 from typing import Final
 
 from axis.errors import AxisError
-from axis.operations.alerts.send import Sender
-from axis.services.reports.rendering import Form
-from axis.services.reports.schedule import Entry
+from axis.operations.alerts.send import AlertSender
+from axis.services.reports.rendering import ReportFormat
+from axis.services.reports.schedule import ReportScheduleEntry
 from axis.settings import Settings
 from axis.store.reports import ReportFile
 
-_TYPES: Final = {
-    Form.JSON: ("application", "jsonl"),
-    Form.CSV: ("text", "csv"),
-    Form.HTML: ("text", "html"),
-    Form.PDF: ("application", "pdf"),
-    Form.XLSX: ("application", "vnd.openxmlformats-officedocument.spreadsheetml.sheet"),
+_MIME_TYPES: Final = {
+    ReportFormat.JSON: ("application", "jsonl"),
+    ReportFormat.CSV: ("text", "csv"),
+    ReportFormat.HTML: ("text", "html"),
+    ReportFormat.PDF: ("application", "pdf"),
+    ReportFormat.XLSX: ("application", "vnd.openxmlformats-officedocument.spreadsheetml.sheet"),
 }
 
 
-def mail_file(file: ReportFile, entry: Entry, settings: Settings) -> None:
+def mail_report_file(file: ReportFile, entry: ReportScheduleEntry, settings: Settings) -> None:
     """Email a report file through the mail server configured in ``[alerts]``.
 
     A repeated email has the same Message-ID.
@@ -53,6 +53,6 @@ def mail_file(file: ReportFile, entry: Entry, settings: Settings) -> None:
     )
     mail["Auto-Submitted"] = "auto-generated"  # RFC 3834: suppresses automatic replies
     mail.set_content(f"{path.name}\nSHA-256 {file.digest.hex()}\n")
-    maintype, subtype = _TYPES[Form(file.form)]
+    maintype, subtype = _MIME_TYPES[ReportFormat(file.form)]
     mail.add_attachment(content, maintype=maintype, subtype=subtype, filename=path.name)
-    Sender(settings).hand_over(mail)
+    AlertSender(settings).submit_mail(mail)

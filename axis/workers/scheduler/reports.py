@@ -15,42 +15,50 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.workdays import VIETNAM, Workdays
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
 from axis.errors import AxisError
-from axis.services.reports.closing import close, take
-from axis.services.reports.days import close_day, take_day
-from axis.services.reports.errors import ScheduleWrongError
-from axis.services.reports.files import put_file
-from axis.services.reports.periods import Kind, Period, last_closed, parse_period, period_of
-from axis.services.reports.rendering import Form, write
-from axis.services.reports.schedule import SETTLE, Entry, entry_of
-from axis.services.reports.scope import Scope, scope_of
-from axis.services.reports.sheets import Sheet, day_sheet_of, sheet_of
+from axis.services.reports.closing import close_period, get_period_report
+from axis.services.reports.days import close_daily_report, get_daily_report
+from axis.services.reports.errors import InvalidScheduleError
+from axis.services.reports.files import write_report_file
+from axis.services.reports.periods import (
+    PeriodKind,
+    ReportingPeriod,
+    get_last_closable_period,
+    get_period_containing,
+    parse_period,
+)
+from axis.services.reports.rendering import ReportFormat, render_report
+from axis.services.reports.schedule import CLOSING_DELAY, ReportScheduleEntry, parse_schedule_entry
+from axis.services.reports.scope import ReportScope, resolve_report_scope
+from axis.services.reports.sheets import ReportSheet, build_daily_sheet, build_period_sheet
 from axis.settings import Settings
-from axis.store.alarms import end_alarms, raise_alarm
+from axis.store.alarms import mark_alarms_ended, save_alarm
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.reports import (
     ReportFile,
-    add_file,
-    first_judged,
-    last_kept,
-    last_written,
-    mark_mailed,
-    unmailed,
+    find_first_verdict_time,
+    find_last_closed_period,
+    find_last_written_period,
+    find_unmailed_report_file,
+    insert_report_file,
+    mark_report_mailed,
 )
-from axis.workers.scheduler.report_mail import mail_file
+from axis.workers.scheduler.report_mail import mail_report_file
 
 log = logging.getLogger(__name__)
 
-MAIL_AGAIN: Final = timedelta(minutes=5)  #: wait after the mail server refused a message
-MAILED_FOR: Final = timedelta(days=7)  #: messages that could not be sent for this long are dropped
+MAIL_RETRY_DELAY: Final = timedelta(minutes=5)  #: wait after the mail server refused a message
+MAX_MAIL_AGE: Final = timedelta(
+    days=7
+)  #: messages that could not be sent for this long are dropped
 #: SQL patterns for the period keys of each kind.
-LOOKS: Final = {
-    Kind.DAILY: "____-__-__",
-    Kind.WEEKLY: "____-W__",
-    Kind.MONTHLY: "____-__",
+PERIOD_KEY_PATTERNS: Final = {
+    PeriodKind.DAILY: "____-__-__",
+    PeriodKind.WEEKLY: "____-W__",
+    PeriodKind.MONTHLY: "____-__",
 }
 
 
@@ -64,18 +72,18 @@ class ReportScheduler:
     engine: sa.Engine
     settings: Settings
     clock: Callable[[], datetime]
-    days: Workdays = field(init=False)
-    _entries: list[Entry] = field(init=False, default_factory=list)
-    _wrong: list[ScheduleWrongError] = field(init=False, default_factory=list)
+    days: WorkdayCalendar = field(init=False)
+    _entries: list[ReportScheduleEntry] = field(init=False, default_factory=list)
+    _wrong: list[InvalidScheduleError] = field(init=False, default_factory=list)
     _has_reported_errors: bool = field(init=False, default=False)
     _mail_at: datetime = field(init=False, default=datetime.min.replace(tzinfo=UTC))
 
     def __post_init__(self) -> None:
         """Read the schedule; invalid entries are skipped and raise an alarm."""
-        self.days = Workdays.of(self.settings.workdays)
-        self._entries, self._wrong = read_schedule(self.settings)
+        self.days = WorkdayCalendar.from_settings(self.settings.workdays)
+        self._entries, self._wrong = read_report_schedule(self.settings)
 
-    def round(self) -> int:
+    def run_round(self) -> int:
         """Close one period of each kind, write one file per schedule entry, and mail one file.
 
         Returns:
@@ -88,7 +96,7 @@ class ReportScheduler:
             self._report_schedule_errors()
         now = self.clock()
         return (
-            sum(self._close_next(kind, now) for kind in Kind)
+            sum(self._close_next(kind, now) for kind in PeriodKind)
             + sum(
                 self._write_next(entry, form, now)
                 for entry in self._entries
@@ -97,44 +105,48 @@ class ReportScheduler:
             + self._mail_next(now)
         )
 
-    def _close_next(self, kind: Kind, now: datetime) -> int:
+    def _close_next(self, kind: PeriodKind, now: datetime) -> int:
         with transaction(self.engine) as connection:
-            last = last_kept(connection, like=LOOKS[kind])
-            first = None if last else first_judged(connection)
+            last = find_last_closed_period(connection, like=PERIOD_KEY_PATTERNS[kind])
+            first = None if last else find_first_verdict_time(connection)
         if last is not None:
             period = parse_period(kind, last).next()
         elif first is None:
             return 0
-        elif kind is Kind.DAILY:  # days long past are skipped: their causes are no longer known
-            period = last_closed(kind, now - SETTLE, self.days)
+        elif (
+            kind is PeriodKind.DAILY
+        ):  # days long past are skipped: their causes are no longer known
+            period = get_last_closable_period(kind, now - CLOSING_DELAY, self.days)
         else:
-            period = period_of(kind, first.astimezone(VIETNAM).date())
-        if period.closes_at(self.days) + SETTLE > now:
+            period = get_period_containing(kind, first.astimezone(VIETNAM_TIMEZONE).date())
+        if period.closes_at(self.days) + CLOSING_DELAY > now:
             return 0
-        if kind is Kind.DAILY:
-            close_day(self.engine, period, now=now)
+        if kind is PeriodKind.DAILY:
+            close_daily_report(self.engine, period, now=now)
         else:
-            close(self.engine, period, now=now, express=self._express, days=self.days)
+            close_period(self.engine, period, now=now, express=self._express, days=self.days)
         return 1
 
-    def _write_next(self, entry: Entry, form: Form, now: datetime) -> int:
+    def _write_next(self, entry: ReportScheduleEntry, form: ReportFormat, now: datetime) -> int:
         with transaction(self.engine) as connection:
-            last = last_written(connection, entry.name, form.value, like=LOOKS[entry.kind])
-        period = entry.next_due(last, now, self.days)
+            last = find_last_written_period(
+                connection, entry.name, form.value, like=PERIOD_KEY_PATTERNS[entry.kind]
+            )
+        period = entry.find_next_due(last, now, self.days)
         if period is None:
             return 0
         try:
-            sheet = self._sheet(entry, period, now)
-            path = self.settings.path(entry.folder) / entry.file_of(period, form)
-            content = write(sheet, form)
-            put_file(path, content)
+            sheet = self._build_sheet(entry, period, now)
+            path = self.settings.path(entry.folder) / entry.get_file_name(period, form)
+            content = render_report(sheet, form)
+            write_report_file(path, content)
         except DatabaseUnavailableError:
             raise
         except AxisError as error:  # missing folder or office; continue with the other files
-            self._alarm(error, entry.name)
+            self._raise_alarm(error, entry.name)
             return 0
         with transaction(self.engine) as connection:
-            add_file(
+            insert_report_file(
                 connection,
                 ReportFile(
                     name=entry.name,
@@ -145,7 +157,7 @@ class ReportScheduler:
                     written_at=now,
                 ),
             )
-            end_alarms(connection, "report.file-unwritable", [entry.name], at=now)
+            mark_alarms_ended(connection, "report.file-unwritable", [entry.name], at=now)
         log.info("a report was written", extra={"report": entry.name, "period": period.key})
         return 1
 
@@ -154,36 +166,40 @@ class ReportScheduler:
         if not wanted or now < self._mail_at:
             return 0
         with transaction(self.engine) as connection:
-            file = unmailed(connection, wanted, since=now - MAILED_FOR)
+            file = find_unmailed_report_file(connection, wanted, since=now - MAX_MAIL_AGE)
         if file is None:
             return 0
         try:
-            mail_file(file, wanted[file.name], self.settings)
+            mail_report_file(file, wanted[file.name], self.settings)
         except AxisError as error:
-            self._mail_at = now + MAIL_AGAIN
-            self._alarm(error, file.name)
+            self._mail_at = now + MAIL_RETRY_DELAY
+            self._raise_alarm(error, file.name)
             return 0
         # After a crash here it is sent again, with the same Message-ID.
         with transaction(self.engine) as connection:
-            mark_mailed(connection, file, at=now)
+            mark_report_mailed(connection, file, at=now)
             for code in ("alert.mail-unsent", "report.file-unwritable"):
-                end_alarms(connection, code, [file.name], at=now)
+                mark_alarms_ended(connection, code, [file.name], at=now)
         return 1
 
-    def _sheet(self, entry: Entry, period: Period, now: datetime) -> Sheet:
-        scope = self._scope(entry, period)
-        if entry.kind is Kind.DAILY:
-            day = take_day(self.engine, period, now=now)
-            return day_sheet_of(day, period, scope=scope, by=entry.by, lang=entry.lang)
-        report = take(self.engine, period, now=now, express=self._express, days=self.days)
-        return sheet_of(report, period, scope=scope, by=entry.by, lang=entry.lang)
+    def _build_sheet(
+        self, entry: ReportScheduleEntry, period: ReportingPeriod, now: datetime
+    ) -> ReportSheet:
+        scope = self._resolve_scope(entry, period)
+        if entry.kind is PeriodKind.DAILY:
+            day = get_daily_report(self.engine, period, now=now)
+            return build_daily_sheet(day, period, scope=scope, by=entry.by, lang=entry.lang)
+        report = get_period_report(
+            self.engine, period, now=now, express=self._express, days=self.days
+        )
+        return build_period_sheet(report, period, scope=scope, by=entry.by, lang=entry.lang)
 
-    def _scope(self, entry: Entry, period: Period) -> Scope:
+    def _resolve_scope(self, entry: ReportScheduleEntry, period: ReportingPeriod) -> ReportScope:
         directory = None
         if entry.office or entry.province:
             with transaction(self.engine) as connection:
                 directory = load_directory(connection)
-        return scope_of(
+        return resolve_report_scope(
             directory,
             at=period.end - timedelta(microseconds=1),
             office=entry.office,
@@ -193,15 +209,15 @@ class ReportScheduler:
 
     def _report_schedule_errors(self) -> None:
         for error in self._wrong:
-            self._alarm(error, str(error.refusal.facts["name"]))
+            self._raise_alarm(error, str(error.refusal.facts["name"]))
         valid_names = [entry.name for entry in self._entries]
         with transaction(self.engine) as connection:
-            end_alarms(connection, ScheduleWrongError.code, valid_names, at=self.clock())
+            mark_alarms_ended(connection, InvalidScheduleError.code, valid_names, at=self.clock())
         self._has_reported_errors = True
 
-    def _alarm(self, error: AxisError, subject: str) -> None:
+    def _raise_alarm(self, error: AxisError, subject: str) -> None:
         with transaction(self.engine) as connection:
-            raise_alarm(connection, error.refusal, subject, at=self.clock())
+            save_alarm(connection, error.refusal, subject, at=self.clock())
         log.error("a report waits", extra={"report": subject, "code": error.code})
 
     @property
@@ -209,16 +225,18 @@ class ReportScheduler:
         return timedelta(minutes=self.settings.clock.late_express_minutes)
 
 
-def read_schedule(settings: Settings) -> tuple[list[Entry], list[ScheduleWrongError]]:
+def read_report_schedule(
+    settings: Settings,
+) -> tuple[list[ReportScheduleEntry], list[InvalidScheduleError]]:
     """Return the valid entries of the report schedule, and an error for each invalid entry."""
-    entries: dict[str, Entry] = {}
+    entries: dict[str, ReportScheduleEntry] = {}
     errors = []
     for text in settings.reports.schedule:
         try:
-            entry = entry_of(text)
+            entry = parse_schedule_entry(text)
             if entry.name in entries:
-                raise ScheduleWrongError(name=entry.name, reason="name: one of its own")
+                raise InvalidScheduleError(name=entry.name, reason="name: one of its own")
             entries[entry.name] = entry
-        except ScheduleWrongError as error:
+        except InvalidScheduleError as error:
             errors.append(error)
     return list(entries.values()), errors

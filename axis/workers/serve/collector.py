@@ -13,24 +13,30 @@ import sqlalchemy as sa
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
-from axis.metrics import SHOWN
-from axis.operations.doctor.broker import Broker, look
-from axis.operations.doctor.disks import free_space
-from axis.operations.doctor.values import ORDER, Verdict
-from axis.services.systems.reachability import silent_systems
+from axis.metrics import SCRAPE_TIME_METRICS
+from axis.operations.doctor.broker import BrokerState, read_broker_state
+from axis.operations.doctor.disks import get_free_space
+from axis.operations.doctor.values import STATUS_ORDER, CheckStatus
+from axis.services.systems.reachability import list_silent_systems
 from axis.settings import Settings
-from axis.store.alarms import alarms, check_results, waiting_messages
-from axis.store.checks import failing, oldest_untold, parked, server_of, unsigned
+from axis.store.alarms import count_pending_alerts, list_check_results, select_alarms
+from axis.store.checks import (
+    count_parked_by_reason,
+    find_oldest_unnotified,
+    list_failing_systems,
+    select_notary_backlog,
+    select_server_info,
+)
 from axis.store.engine import transaction
-from axis.store.systems import queued_systems
+from axis.store.systems import list_queued_systems
 
 #: One sample: name of the metric, values of its labels, value.
-Figure = tuple[str, tuple[str, ...], float]
+MetricSample = tuple[str, tuple[str, ...], float]
 
 
-class Figures(Collector):
+class AxisMetricsCollector(Collector):
     """A Prometheus collector that caches its samples for ``records_s`` seconds."""
 
     def __init__(self, settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> None:
@@ -39,16 +45,20 @@ class Figures(Collector):
         self._now = now
         self._lock = threading.Lock()
         self._read_at = float("-inf")
-        self._figures: list[Figure] = []
+        self._samples: list[MetricSample] = []
 
     def collect(self) -> Iterator[GaugeMetricFamily]:
         """Return all metrics with their samples."""
         with self._lock:
             if time.monotonic() - self._read_at >= self._settings.metrics.records_s:
-                self._figures = [*self._of_records(), *self._of_broker(), *self._of_disks()]
+                self._samples = [
+                    *self._read_database_metrics(),
+                    *self._read_broker_metrics(),
+                    *self._read_disk_metrics(),
+                ]
                 self._read_at = time.monotonic()
-            samples = list(self._figures)
-        for metric in SHOWN:
+            samples = list(self._samples)
+        for metric in SCRAPE_TIME_METRICS:
             family = GaugeMetricFamily(metric.name, metric.en, labels=metric.labels)
             for name, labels, value in samples:
                 if name == metric.name:
@@ -57,43 +67,46 @@ class Figures(Collector):
 
     def describe(self) -> list[GaugeMetricFamily]:
         """Return the metric descriptions without querying any samples."""
-        return [GaugeMetricFamily(metric.name, metric.en, labels=metric.labels) for metric in SHOWN]
+        return [
+            GaugeMetricFamily(metric.name, metric.en, labels=metric.labels)
+            for metric in SCRAPE_TIME_METRICS
+        ]
 
-    def _of_records(self) -> list[Figure]:
-        found: list[Figure] = []
+    def _read_database_metrics(self) -> list[MetricSample]:
+        found: list[MetricSample] = []
         now = self._now()
         try:
             with transaction(self._engine) as connection:
-                for name, state in (("parked", State.PARKED), ("held", State.HELD)):
+                for name, state in (("parked", DeliveryState.PARKED), ("held", DeliveryState.HELD)):
                     found += [
                         (f"axis_deliveries_{name}", (group.reason,), group.deliveries)
-                        for group in parked(connection, state)
+                        for group in count_parked_by_reason(connection, state)
                     ]
-                systems = sorted(queued_systems(connection))
-                for lane, oldest in oldest_untold(connection, systems).items():
+                systems = sorted(list_queued_systems(connection))
+                for lane, oldest in find_oldest_unnotified(connection, systems).items():
                     waited = (now - oldest).total_seconds()
                     found.append(("axis_delivery_untold_seconds", (lane.value,), waited))
-                ways = Counter(system.way for system in failing(connection))
+                ways = Counter(system.way for system in list_failing_systems(connection))
                 found += [("axis_systems_failing", (way,), ways[way]) for way in sorted(ways)]
-                silent = silent_systems(connection, self._settings.clock, now=now)
+                silent = list_silent_systems(connection, self._settings.clock, now=now)
                 offices = sum(system.offices for system in silent)
                 found.append(("axis_offices_silent", (), offices))
-                behind = unsigned(connection)
+                behind = select_notary_backlog(connection)
                 late = (now - behind.oldest).total_seconds() if behind.oldest else 0.0
                 found.append(("axis_ledger_unsigned_entries", (), behind.entries))
                 found.append(("axis_ledger_unsigned_seconds", (), late))
-                codes = Counter(alarm.code for alarm in alarms(connection))
+                codes = Counter(alarm.code for alarm in select_alarms(connection))
                 found += [("axis_alarms", (code,), codes[code]) for code in sorted(codes)]
-                results = check_results(connection)
+                results = list_check_results(connection)
                 for result in results:
-                    index = ORDER.index(Verdict(result.verdict))
+                    index = STATUS_ORDER.index(CheckStatus(result.verdict))
                     found.append(("axis_check_verdict", (result.name,), index))
                 if results:
                     age = (now - max(result.at for result in results)).total_seconds()
                     found.append(("axis_check_age_seconds", (), age))
-                waiting = waiting_messages(connection)
+                waiting = count_pending_alerts(connection)
                 found.append(("axis_alert_messages_waiting", (), waiting))
-                server = server_of(connection)
+                server = select_server_info(connection)
                 if server is not None:
                     found.append(("axis_database_connections", (), server.connections))
                     found.append(("axis_database_connections_most", (), server.most))
@@ -101,18 +114,18 @@ class Figures(Collector):
             return [("axis_database_up", (), 0)]
         return [("axis_database_up", (), 1), *found]
 
-    def _of_broker(self) -> list[Figure]:
+    def _read_broker_metrics(self) -> list[MetricSample]:
         try:
-            broker: Broker = look(self._settings, self._engine, self._now)
+            broker: BrokerState = read_broker_state(self._settings, self._engine, self._now)
         except AxisError:
             return [("axis_broker_up", (), 0)]
-        found: list[Figure] = [("axis_broker_up", (), 1 if broker.takes else 0)]
+        found: list[MetricSample] = [("axis_broker_up", (), 1 if broker.takes else 0)]
         for queue, seen in broker.queues.items():
             found.append(("axis_queue_messages", (queue,), seen.messages))
             found.append(("axis_queue_consumers", (queue,), seen.consumers))
         return found
 
-    def _of_disks(self) -> list[Figure]:
+    def _read_disk_metrics(self) -> list[MetricSample]:
         settings = self._settings
         places = {
             "bodies": settings.path(settings.bodies.path),
@@ -120,6 +133,6 @@ class Figures(Collector):
             "home": Path(settings.home).absolute(),
         }
         return [
-            ("axis_disk_free_bytes", (name,), free_space(path).free_bytes)
+            ("axis_disk_free_bytes", (name,), get_free_space(path).free_bytes)
             for name, path in places.items()
         ]

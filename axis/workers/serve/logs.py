@@ -16,96 +16,115 @@ from typing import Final, TextIO
 import msgspec
 
 from axis.errors import AxisError
-from axis.formats.sanitizing import escape_unseen, one_line, visible
+from axis.formats.sanitizing import escape_nonprintable, strip_control_chars, to_single_line
 from axis.sections import LogSettings
 
-_FORMATS: Final = ("text", "json")
-_LEVELS: Final = ("debug", "info", "warning", "error", "critical")
+_LOG_FORMATS: Final = ("text", "json")
+_LOG_LEVELS: Final = ("debug", "info", "warning", "error", "critical")
 #: Attributes of every log record; all others are fields of the event.
-_PLAIN: Final = frozenset(vars(logging.makeLogRecord({}))) | {"message", "asctime", "taskName"}
-_SAID: Final = "error when creating transport"
+_STANDARD_RECORD_FIELDS: Final = frozenset(vars(logging.makeLogRecord({}))) | {
+    "message",
+    "asctime",
+    "taskName",
+}
+_RECONNECT_ERROR_PREFIX: Final = "error when creating transport"
 #: Libraries for which only the last line of a traceback is useful.
-_BRIEF: Final = ("aiormq", "aio_pika", "asyncio", "psycopg", "sqlalchemy", "uvicorn", "httpx")
+_BRIEF_TRACEBACK_LOGGERS: Final = (
+    "aiormq",
+    "aio_pika",
+    "asyncio",
+    "psycopg",
+    "sqlalchemy",
+    "uvicorn",
+    "httpx",
+)
 
 
-def begin_logging(settings: LogSettings, process: str) -> None:
+def configure_logging(settings: LogSettings, process: str) -> None:
     """Configure logging for this process, labelling each line with the process name.
 
     Raises:
         AxisError: ``settings.invalid``: the format or level is unknown.
     """
     for key, value, known in (
-        ("format", settings.format, _FORMATS),
-        ("level", settings.level, _LEVELS),
+        ("format", settings.format, _LOG_FORMATS),
+        ("level", settings.level, _LOG_LEVELS),
     ):
         if value not in known:
             reason = f"[logs] {key} = {value!r}; there are: {', '.join(known)}"
             raise AxisError("settings.invalid", source="[logs]", reason=reason)
-    handler = _Handler(sys.stderr)
-    handler.setFormatter(_Json(process) if settings.format == "json" else _Text(process))
+    handler = _AxisLogHandler(sys.stderr)
+    handler.setFormatter(
+        _JsonLogFormatter(process) if settings.format == "json" else _TextLogFormatter(process)
+    )
     root = logging.getLogger()
-    for before in [existing for existing in root.handlers if isinstance(existing, _Handler)]:
+    for before in [existing for existing in root.handlers if isinstance(existing, _AxisLogHandler)]:
         root.removeHandler(before)
     root.addHandler(handler)
     root.setLevel(settings.level.upper())
-    for name in _BRIEF:  # below warnings they only log their internals
+    for name in _BRIEF_TRACEBACK_LOGGERS:  # below warnings they only log their internals
         logging.getLogger(name).setLevel(max(root.level, logging.WARNING))
 
 
-class _Handler(logging.StreamHandler[TextIO]):
+class _AxisLogHandler(logging.StreamHandler[TextIO]):
     """A log handler that is replaced on reconfiguration, unlike third-party handlers."""
 
     def filter(self, record: logging.LogRecord) -> bool:
         """Drop the libraries' messages about failed reconnections, which the axis logs itself."""
-        is_duplicate = record.name.startswith("aiormq") and str(record.msg).startswith(_SAID)
+        is_duplicate = record.name.startswith("aiormq") and str(record.msg).startswith(
+            _RECONNECT_ERROR_PREFIX
+        )
         return not is_duplicate and bool(super().filter(record))
 
 
-class _Lines(logging.Formatter):
+class _BaseLogFormatter(logging.Formatter):
     def __init__(self, process: str) -> None:
         super().__init__()
         self.process = process
 
-    def facts(self, record: logging.LogRecord) -> dict[str, object]:
-        found = {k: v for k, v in vars(record).items() if k not in _PLAIN}
+    def get_fields(self, record: logging.LogRecord) -> dict[str, object]:
+        found = {k: v for k, v in vars(record).items() if k not in _STANDARD_RECORD_FIELDS}
         if record.exc_info and record.exc_info[1] is not None:
             error = record.exc_info[1]
             found["error"] = f"{type(error).__name__}: {error}".split("\n", 1)[0][:300]
-            if not record.name.startswith(_BRIEF):
+            if not record.name.startswith(_BRIEF_TRACEBACK_LOGGERS):
                 found["trace"] = self.formatException(record.exc_info)
         return found
 
     @staticmethod
-    def at(record: logging.LogRecord) -> str:
+    def format_timestamp(record: logging.LogRecord) -> str:
         timestamp = datetime.fromtimestamp(record.created, UTC)
         return timestamp.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-class _Json(_Lines):
+class _JsonLogFormatter(_BaseLogFormatter):
     def format(self, record: logging.LogRecord) -> str:
         event: dict[str, object] = {
-            "at": self.at(record),
+            "at": self.format_timestamp(record),
             "level": record.levelname.lower(),
             "process": self.process,
             "logger": record.name,
             "event": record.getMessage(),
-            **self.facts(record),
+            **self.get_fields(record),
         }
-        return escape_unseen(msgspec.json.encode(event, enc_hook=str).decode())
+        return escape_nonprintable(msgspec.json.encode(event, enc_hook=str).decode())
 
 
-class _Text(_Lines):
+class _TextLogFormatter(_BaseLogFormatter):
     def format(self, record: logging.LogRecord) -> str:
-        facts = self.facts(record)
+        facts = self.get_fields(record)
         trace = facts.pop("trace", None)
-        fields = " ".join(f"{name}={_shown(value)}" for name, value in facts.items())
-        line = f"{self.at(record)} {record.levelname.lower()} {self.process}: {record.getMessage()}"
-        line = one_line(f"{line} {fields}".rstrip())
-        return f"{line}\n{indent(visible(str(trace)), '  ')}" if trace else line
+        fields = " ".join(f"{name}={_format_field_value(value)}" for name, value in facts.items())
+        line = (
+            f"{self.format_timestamp(record)} {record.levelname.lower()} {self.process}: "
+            f"{record.getMessage()}"
+        )
+        line = to_single_line(f"{line} {fields}".rstrip())
+        return f"{line}\n{indent(strip_control_chars(str(trace)), '  ')}" if trace else line
 
 
-def _shown(value: object) -> str:
+def _format_field_value(value: object) -> str:
     if isinstance(value, dict):
-        return ",".join(f"{k}:{_shown(v)}" for k, v in value.items())
+        return ",".join(f"{k}:{_format_field_value(v)}" for k, v in value.items())
     text = str(value)
     return text if text.isprintable() and " " not in text else repr(text)

@@ -16,13 +16,13 @@ from prometheus_client.multiprocess import MultiProcessCollector
 
 from axis.sections import MetricSettings
 from axis.settings import Settings
-from axis.store.engine import open_reader
-from axis.workers.serve.collector import Figures
+from axis.store.engine import open_read_only_engine
+from axis.workers.serve.collector import AxisMetricsCollector
 from axis.workers.serve.errors import MetricsAddressError
 
 
 @contextmanager
-def serving(settings: Settings) -> Iterator[int]:
+def start_metrics_server(settings: Settings) -> Iterator[int]:
     """Serve ``/metrics`` for the duration of the block, and yield the port.
 
     Raises:
@@ -33,15 +33,15 @@ def serving(settings: Settings) -> Iterator[int]:
     folder.mkdir(parents=True, exist_ok=True)
     registry = CollectorRegistry()
     MultiProcessCollector(registry, path=str(folder))  # type: ignore[no-untyped-call]
-    engine = open_reader(settings.database_url)
+    engine = open_read_only_engine(settings.database_url)
     if metrics.records:
-        registry.register(Figures(settings, engine, lambda: datetime.now(UTC)))
+        registry.register(AxisMetricsCollector(settings, engine, lambda: datetime.now(UTC)))
     try:
         server, thread = start_http_server(metrics.port, metrics.host, registry=registry)
     except OSError as error:
-        raise _taken(metrics, error) from error
+        raise _build_address_error(metrics, error) from error
     # Only after listening succeeded, because another process may be serving these files.
-    forget_dead(folder)
+    remove_stale_metric_files(folder)
     try:
         yield int(server.server_port)
     finally:
@@ -51,7 +51,7 @@ def serving(settings: Settings) -> Iterator[int]:
         engine.dispose()
 
 
-def check_address(settings: MetricSettings) -> None:
+def check_metrics_address(settings: MetricSettings) -> None:
     """Check that the metrics server can listen on its address.
 
     Raises:
@@ -61,10 +61,10 @@ def check_address(settings: MetricSettings) -> None:
     try:
         socket.create_server((settings.host, settings.port), family=family).close()
     except OSError as error:
-        raise _taken(settings, error) from error
+        raise _build_address_error(settings, error) from error
 
 
-def work(settings: Settings, *, told: Callable[[int], None] | None = None) -> None:
+def run_metrics_server(settings: Settings, *, told: Callable[[int], None] | None = None) -> None:
     """Serve metrics until SIGTERM or SIGINT.
 
     ``told`` is called with the port once the server listens.
@@ -72,18 +72,18 @@ def work(settings: Settings, *, told: Callable[[int], None] | None = None) -> No
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
-    with serving(settings) as port:
+    with start_metrics_server(settings) as port:
         if told is not None:
             told(port)
         stop.wait()
 
 
-def _taken(settings: MetricSettings, error: OSError) -> MetricsAddressError:
+def _build_address_error(settings: MetricSettings, error: OSError) -> MetricsAddressError:
     reason = error.strerror or str(error)
     return MetricsAddressError(host=settings.host, port=settings.port, reason=reason)
 
 
-def forget_dead(folder: Path) -> None:
+def remove_stale_metric_files(folder: Path) -> None:
     """Delete the metric files of processes that have exited.
 
     This runs when the server starts. Prometheus treats the lower values as a counter reset, as
@@ -91,11 +91,11 @@ def forget_dead(folder: Path) -> None:
     """
     for path in folder.glob("*_*.db"):
         number = path.stem.rpartition("_")[2]
-        if number.isdigit() and not _is_alive(int(number)):
+        if number.isdigit() and not _is_process_alive(int(number)):
             path.unlink(missing_ok=True)
 
 
-def _is_alive(pid: int) -> bool:
+def _is_process_alive(pid: int) -> bool:
     try:
         os.kill(pid, 0)
     except ProcessLookupError:

@@ -9,34 +9,34 @@ from typing import Final
 
 import msgspec
 
-from axis.formats.decoding import decode
-from axis.formats.forms import as_saved
+from axis.formats.decoding import decode_text
+from axis.formats.forms import resolve_saved_path
 from axis.services.installation.key_files import (
-    make_notary_key,
-    make_salt_key,
-    replace_private,
+    create_notary_key,
+    create_salt_key,
+    replace_private_file,
     write_key_file,
 )
-from axis.services.ledger.signing import has_key
-from axis.services.systems.webhooks.keys import make_courier_key
-from axis.settings import RUNNING, Settings
-from axis.store.engine import check_durability, open_engine
-from axis.store.migrate import upgrade
+from axis.services.ledger.signing import has_signing_key
+from axis.services.systems.webhooks.keys import create_webhook_key
+from axis.settings import RUNNING_SETTINGS_FILE, Settings
+from axis.store.engine import open_engine, require_durability
+from axis.store.migrate import upgrade_schema
 from axis.trust.access.sealing import KEY_BYTES
 
 #: Settings lines written by earlier releases that would override the current private RabbitMQ. They
 #: hold the old address with a generated password, and an empty management API address.
-_OF_EARLIER_BROKER: Final = re.compile(
+_LEGACY_BROKER_LINES: Final = re.compile(
     r'^(url = "amqp://axis:[\w-]{24}@127\.0\.0\.1:(?!5672/)\d+/"|management = "")\n', re.MULTILINE
 )
 
-_NEW_FILE: Final = """\
+_NEW_CONFIG_HEADER: Final = """\
 # Settings of this axis. `./run docs` builds a page with every key, settings.html.
 # A change counts from the next start.
 """
 
 
-def prepare(settings: Settings) -> None:
+def prepare_installation(settings: Settings) -> None:
     """Create the missing tables, folders and keys of an installation, replacing nothing.
 
     Raises:
@@ -48,8 +48,8 @@ def prepare(settings: Settings) -> None:
         settings.path(name).mkdir(parents=True, exist_ok=True)
     engine = open_engine(settings.database_url)
     try:
-        upgrade(engine)
-        check_durability(engine)
+        upgrade_schema(engine)
+        require_durability(engine)
     finally:
         engine.dispose()
     access = settings.path(settings.access.key)
@@ -57,29 +57,29 @@ def prepare(settings: Settings) -> None:
         write_key_file(access, secrets.token_bytes(KEY_BYTES))
     salt = settings.path(settings.notary.salt_key)
     if not salt.exists():
-        make_salt_key(salt)
+        create_salt_key(salt)
     courier = settings.path(settings.courier.key)
     if not courier.exists():
-        make_courier_key(courier)
-    if not has_key(settings):
-        make_notary_key(settings.path(settings.notary.key))
+        create_webhook_key(courier)
+    if not has_signing_key(settings):
+        create_notary_key(settings.path(settings.notary.key))
 
 
-def tell_commands(settings: Settings) -> Path:
+def write_running_settings(settings: Settings) -> Path:
     """Write the settings that let other commands find a private RabbitMQ; return the path.
 
     The path is for ``--config``. Users edit that file, so it is created if missing. Otherwise only
     the lines that earlier releases wrote about their private RabbitMQ are removed.
     """
-    config = as_saved(settings.path("axis.toml"))
+    config = resolve_saved_path(settings.path("axis.toml"))
     if config.exists():
-        text = decode(config.read_bytes()).text
-        kept = _OF_EARLIER_BROKER.sub("", text)
+        text = decode_text(config.read_bytes()).text
+        kept = _LEGACY_BROKER_LINES.sub("", text)
         if kept != text:
-            replace_private(config, kept.encode())
+            replace_private_file(config, kept.encode())
     else:
-        replace_private(config, _NEW_FILE.encode())
+        replace_private_file(config, _NEW_CONFIG_HEADER.encode())
     home = str(Path(settings.home).absolute())
     content = msgspec.toml.encode(msgspec.structs.replace(settings, home=home))
-    replace_private(config.with_name(RUNNING), content)
+    replace_private_file(config.with_name(RUNNING_SETTINGS_FILE), content)
     return config

@@ -34,53 +34,53 @@ class AdapterProcesses(Protocol):
 def serve_notary(settings: Settings) -> None:
     """Run the notary in this process until SIGTERM or SIGINT."""
     from axis.store.engine import open_engine
-    from axis.workers.notary.process import run
+    from axis.workers.notary.process import run_notary
 
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
-    run(open_engine(settings.database_url), settings, stop)
+    run_notary(open_engine(settings.database_url), settings, stop)
 
 
-def serve_courier(settings: Settings) -> None:
+def serve_webhook_sender(settings: Settings) -> None:
     """Run the webhook sender in this process until SIGTERM or SIGINT."""
-    from axis.workers.webhooks.process import work
+    from axis.workers.webhooks.process import run_webhook_sender
 
-    work(settings)
+    run_webhook_sender(settings)
 
 
 def serve_metrics(settings: Settings) -> None:
     """Serve metrics to Prometheus in this process until SIGTERM or SIGINT."""
-    from axis.workers.serve.metrics import work
+    from axis.workers.serve.metrics import run_metrics_server
 
-    work(settings)
+    run_metrics_server(settings)
 
 
-def processes_of(
+def get_process_targets(
     settings: Settings, adapters: AdapterProcesses, *, listening: Event | None = None
 ) -> dict[str, Callable[[Settings], None]]:
     """Return the entry points of all processes of an axis, by name.
 
     The gateway sets ``listening`` when it is ready.
     """
-    from axis.workers.relay.run import work
-    from axis.workers.scheduler.process import work as serve_clock
+    from axis.workers.relay.run import run_relay_worker
+    from axis.workers.scheduler.process import run_scheduler
 
     targets: dict[str, Callable[[Settings], None]] = {
         "notary": serve_notary,
-        "clock": serve_clock,
+        "clock": run_scheduler,
         "gateway": partial(adapters.serve_gateway, listening=listening),
         "hub": adapters.serve_hub,
     }
     if settings.metrics.port:
         targets["metrics"] = serve_metrics
-    targets |= processes_on_demand(settings, adapters)
+    targets |= get_on_demand_targets(settings, adapters)
     for number in range(settings.relay.workers):
-        targets[f"relay-{number}"] = work
+        targets[f"relay-{number}"] = run_relay_worker
     return targets
 
 
-def processes_on_demand(
+def get_on_demand_targets(
     settings: Settings, adapters: AdapterProcesses, engine: Engine | None = None
 ) -> dict[str, Callable[[Settings], None]]:
     """Return the optional processes for which the database has work now, by name.
@@ -89,17 +89,17 @@ def processes_on_demand(
     ``engine``, which keeps its connection open.
     """
     from axis.store.engine import open_engine, transaction
-    from axis.store.peers import peers
+    from axis.store.peers import select_peers
     from axis.store.webhooks import list_webhooks
 
     database = engine or open_engine(settings.database_url)
     targets: dict[str, Callable[[Settings], None]] = {}
     try:
         with transaction(database) as connection:
-            if peers(connection):
+            if select_peers(connection):
                 targets["peers"] = adapters.serve_peers
             if list_webhooks(connection):
-                targets["courier"] = serve_courier
+                targets["courier"] = serve_webhook_sender
     except AxisError:
         return {}  # tried again at the next call
     finally:

@@ -14,29 +14,29 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError
 from axis.broker.topology import declare_topology
 from axis.errors import Refusal
-from axis.formats.sanitizing import one_line
-from axis.metrics import begin_counting
+from axis.formats.sanitizing import to_single_line
+from axis.metrics import start_metrics
 from axis.settings import Settings
 from axis.store.bodies.errors import BodyStoreFullError
-from axis.store.bodies.opening import check_bodies
-from axis.store.engine import check_durability, open_engine
+from axis.store.bodies.opening import check_bucket_safety
+from axis.store.engine import open_engine, require_durability
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.migrate import check
-from axis.tracing import begin_tracing
-from axis.workers.process import keep_files_private
-from axis.workers.serve.logs import begin_logging
+from axis.store.migrate import check_schema_revision
+from axis.tracing import start_tracing
+from axis.workers.process import restrict_file_permissions
+from axis.workers.serve.logs import configure_logging
 
-_FIRST_S: Final = 0.5
-_MOST_S: Final = 10.0
+_INITIAL_RETRY_DELAY_S: Final = 0.5
+_MAX_RETRY_DELAY_S: Final = 10.0
 #: Timeout of the queue check. Each process waits for RabbitMQ later, while doing its other work.
-_ASK_S: Final = 5.0
+_QUEUE_CHECK_TIMEOUT_S: Final = 5.0
 
 
-def begin(
+def initialize_process(
     settings: Settings,
     process: str,
     *,
@@ -59,15 +59,15 @@ def begin(
         AxisError: ``settings.invalid``: the settings of the log are wrong.
         AxisError: ``telemetry.absent``: tracing is enabled, but the library is not installed.
     """
-    keep_files_private()
-    begin_logging(settings.logs, process)
+    restrict_file_permissions()
+    configure_logging(settings.logs, process)
     if settings.metrics.port:
-        begin_counting(settings.path(settings.metrics.folder), process)
+        start_metrics(settings.path(settings.metrics.folder), process)
     if settings.telemetry.endpoint:
-        begin_tracing(settings.telemetry.endpoint, process)
-    await_database(settings, process, sleep=sleep)
+        start_tracing(settings.telemetry.endpoint, process)
+    wait_for_database(settings, process, sleep=sleep)
     with suppress(BodyStoreFullError):  # an outage is reported when the store is used
-        check_bodies(settings)
+        check_bucket_safety(settings)
     with suppress(BusUnavailableError, TimeoutError):
         asyncio.run(check_queues(settings))
 
@@ -80,13 +80,13 @@ async def check_queues(settings: Settings) -> None:
         BusUnavailableError, TimeoutError: RabbitMQ is unavailable.
     """
     async with (
-        asyncio.timeout(_ASK_S),
-        connected(settings.amqp.url, name="axis, looks at the queues") as connection,
+        asyncio.timeout(_QUEUE_CHECK_TIMEOUT_S),
+        open_connection(settings.amqp.url, name="axis, looks at the queues") as connection,
     ):
         await declare_topology(await open_channel(connection, confirms=False))
 
 
-def await_database(
+def wait_for_database(
     settings: Settings,
     process: str,
     *,
@@ -106,19 +106,19 @@ def await_database(
         AxisError: ``store.unsafe``: a commit could be lost.
     """
     engine = open_engine(settings.database_url)
-    pause_s, is_waiting = _FIRST_S, False
+    pause_s, is_waiting = _INITIAL_RETRY_DELAY_S, False
     try:
         while True:
             try:
-                check_durability(engine)
+                require_durability(engine)
                 if tables:
-                    check(engine)
+                    check_schema_revision(engine)
             except DatabaseUnavailableError as error:
                 if not is_waiting:
-                    _say(process, "waits", error.refusal)
+                    _print_error_line(process, "waits", error.refusal)
                 is_waiting = True
                 sleep(pause_s)
-                pause_s = min(pause_s * 2, _MOST_S)
+                pause_s = min(pause_s * 2, _MAX_RETRY_DELAY_S)
             else:
                 break
     finally:
@@ -128,12 +128,12 @@ def await_database(
         sys.stderr.flush()
 
 
-def say_refusal(process: str, refusal: Refusal) -> None:
+def log_startup_error(process: str, refusal: Refusal) -> None:
     """Log on one line why a process cannot start."""
-    _say(process, "does not start", refusal)
+    _print_error_line(process, "does not start", refusal)
 
 
-def _say(process: str, what: str, refusal: Refusal) -> None:
+def _print_error_line(process: str, what: str, refusal: Refusal) -> None:
     text = f"{refusal.code}: {refusal.text()} → {refusal.hint()}"
-    sys.stderr.write(one_line(f"axis {process} {what}: {text}") + "\n")
+    sys.stderr.write(to_single_line(f"axis {process} {what}: {text}") + "\n")
     sys.stderr.flush()

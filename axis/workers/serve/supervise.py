@@ -19,25 +19,25 @@ from multiprocessing.process import BaseProcess
 
 from axis.errors import AxisError
 from axis.settings import Settings
-from axis.workers.serve.startup import say_refusal
+from axis.workers.serve.startup import log_startup_error
 
 log = logging.getLogger(__name__)
 
 #: The importable function that each process runs, by process name.
-Targets = Mapping[str, Callable[[Settings], None]]
+ProcessTargets = Mapping[str, Callable[[Settings], None]]
 
 WATCH_INTERVAL_S = 0.2
-LOOK_INTERVAL_S = 10.0
-RESTART_MOST_S = 30.0
+ON_DEMAND_CHECK_INTERVAL_S = 10.0
+MAX_RESTART_DELAY_S = 30.0
 STOP_TIMEOUT_S = 20.0
 #: After running this long, a process is restarted without back-off.
-STEADY_S = 10.0
+STABLE_UPTIME_S = 10.0
 #: The exit code of a process that has logged why it cannot work.
-REFUSED = 3
+STARTUP_ERROR_EXIT_CODE = 3
 
 
 @dataclass(slots=True)
-class _Kept:
+class _SupervisedProcess:
     target: Callable[[Settings], None]
     process: BaseProcess
     started: float
@@ -45,24 +45,24 @@ class _Kept:
     due: float | None = None  #: time of the next start; None while it runs
 
 
-class Supervisor:
+class ProcessSupervisor:
     """A supervisor that keeps named processes running and restarts them with back-off."""
 
     def __init__(
         self,
         settings: Settings,
-        targets: Targets,
+        targets: ProcessTargets,
         *,
         before: Callable[[Settings, str], None] | None = None,
-        on_demand: Callable[[Settings], Targets] | None = None,
+        on_demand: Callable[[Settings], ProcessTargets] | None = None,
     ) -> None:
         """Store the processes to run, without starting them.
 
         Args:
             settings: passed to each process.
             targets: the importable function that each process runs, by process name.
-            before: runs first in each process, such as :func:`axis.workers.serve.startup.begin`;
-                importable.
+            before: runs first in each process, such as
+                :func:`axis.workers.serve.startup.initialize_process`; importable.
             on_demand: called periodically; returns further processes that are needed now.
         """
         self._settings = settings
@@ -70,7 +70,7 @@ class Supervisor:
         self._context = multiprocessing.get_context("spawn")
         self._targets = targets
         self._on_demand = on_demand
-        self._kept: dict[str, _Kept] = {}
+        self._children: dict[str, _SupervisedProcess] = {}
 
     def start(self) -> None:
         """Start all supervised processes."""
@@ -82,28 +82,28 @@ class Supervisor:
         ``also`` is called periodically; an exception from it ends the loop.
         """
         wanted: dict[str, Callable[[Settings], None]] = {}
-        on_demand = self._on_demand or _nothing
+        on_demand = self._on_demand or _get_no_targets
 
         def look() -> None:
-            while not stop.wait(LOOK_INTERVAL_S):
+            while not stop.wait(ON_DEMAND_CHECK_INTERVAL_S):
                 wanted.update(on_demand(self._settings))
 
         # In a thread, because an unavailable database would block the restarts.
         threading.Thread(target=look, name="looks for work", daemon=True).start()
         while not stop.wait(WATCH_INTERVAL_S):
-            self.mend()
+            self.restart_exited()
             if also is not None:
                 also()
-            new = wanted.keys() - self._kept.keys()
+            new = wanted.keys() - self._children.keys()
             self._start({name: wanted[name] for name in sorted(new)})
 
-    def mend(self) -> None:
+    def restart_exited(self) -> None:
         """Check every process once, and restart exited processes whose back-off has elapsed."""
         now = time.monotonic()
-        for name, child in self._kept.items():
+        for name, child in self._children.items():
             if child.due is None and not child.process.is_alive():
-                steady = now - child.started > STEADY_S
-                child.pause_s = 0.1 if steady else min(child.pause_s * 2, RESTART_MOST_S)
+                steady = now - child.started > STABLE_UPTIME_S
+                child.pause_s = 0.1 if steady else min(child.pause_s * 2, MAX_RESTART_DELAY_S)
                 child.due = now + child.pause_s
                 log.error(
                     "a process died",
@@ -113,45 +113,45 @@ class Supervisor:
                 child.process, child.started = self._spawn(name, child.target), now
                 child.due = None
 
-    def _start(self, targets: Targets) -> None:
+    def _start(self, targets: ProcessTargets) -> None:
         for name, target in targets.items():
-            self._kept[name] = _Kept(
+            self._children[name] = _SupervisedProcess(
                 target=target, process=self._spawn(name, target), started=time.monotonic()
             )
 
     def stop(self) -> None:
         """Stop all processes: first with SIGTERM, then with SIGKILL."""
-        for child in self._kept.values():
+        for child in self._children.values():
             child.process.terminate()
         until = time.monotonic() + STOP_TIMEOUT_S
-        for child in self._kept.values():
+        for child in self._children.values():
             child.process.join(max(0.1, until - time.monotonic()))
             if child.process.is_alive():
                 child.process.kill()
                 child.process.join()
-        self._kept.clear()
+        self._children.clear()
 
     def process_ids(self) -> Mapping[str, int]:
         """Return the ids of the running processes, by name."""
         return {
             name: child.process.pid
-            for name, child in self._kept.items()
+            for name, child in self._children.items()
             if child.process.pid and child.process.is_alive()
         }
 
     def _spawn(self, name: str, target: Callable[[Settings], None]) -> BaseProcess:
         arguments = (target, self._settings, name, self._before)
-        process = self._context.Process(target=_run_below, args=arguments, name=name)
+        process = self._context.Process(target=_run_child_process, args=arguments, name=name)
         process.start()
         return process
 
 
-def _nothing(_settings: Settings) -> Targets:
+def _get_no_targets(_settings: Settings) -> ProcessTargets:
     """Return no on-demand processes; the default callback of a supervisor."""
     return {}
 
 
-def _run_below(
+def _run_child_process(
     target: Callable[[Settings], None],
     settings: Settings,
     name: str,
@@ -176,5 +176,5 @@ def _run_below(
             before(settings, name)
         target(settings)
     except AxisError as error:
-        say_refusal(name, error.refusal)
-        sys.exit(REFUSED)
+        log_startup_error(name, error.refusal)
+        sys.exit(STARTUP_ERROR_EXIT_CODE)

@@ -15,26 +15,26 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.broker.connection import connected, open_channel
-from axis.broker.consumer import BatchConsumer, Taken
+from axis.broker.connection import open_channel, open_connection
+from axis.broker.consumer import BatchConsumer, ConsumedMessage
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError, UnsafeQueueError
 from axis.broker.notices import DeliveryNotice, parse_delivery_notice
-from axis.broker.outage import pause
-from axis.broker.topology import declare_system_queues, declare_topology, system_queue
-from axis.delivery.lanes import Lane
+from axis.broker.outage import sleep_unless_stopped
+from axis.broker.topology import declare_system_queues, declare_topology, get_system_queue
+from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError
 from axis.settings import Settings
 from axis.store.engine import transaction
-from axis.store.webhooks import note_pushes
+from axis.store.webhooks import save_webhook_pushes
 
 log = logging.getLogger(__name__)
 
-_AGAIN_S: Final = 2.0
-_BATCH: Final = 200
-_GATHER_S: Final = 0.02
+_RETRY_DELAY_S: Final = 2.0
+_BATCH_SIZE: Final = 200
+_BATCH_WAIT_S: Final = 0.02
 
 
-class Listener:
+class WebhookQueueListener:
     """A consumer of the delivery queues of systems that have a webhook."""
 
     def __init__(
@@ -45,7 +45,7 @@ class Listener:
         self._clock = clock
         self._systems: frozenset[str] = frozenset()
         self._changed = asyncio.Event()
-        self._news = asyncio.Event()
+        self._recorded = asyncio.Event()
 
     def follow(self, systems: Collection[str]) -> None:
         """Consume the queues of these systems from now on."""
@@ -55,11 +55,11 @@ class Listener:
 
     async def wait(self, seconds: float, stop: asyncio.Event) -> None:
         """Wait until new notifications are recorded, the timeout expires, or ``stop`` is set."""
-        waiting = {asyncio.ensure_future(self._news.wait()), asyncio.ensure_future(stop.wait())}
+        waiting = {asyncio.ensure_future(self._recorded.wait()), asyncio.ensure_future(stop.wait())}
         await asyncio.wait(waiting, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
         for task in waiting:
             task.cancel()
-        self._news.clear()
+        self._recorded.clear()
 
     async def run(self, stop: asyncio.Event) -> None:
         """Consume the queues until ``stop`` is set, reconnecting after an outage.
@@ -75,19 +75,19 @@ class Listener:
                 await self._listen(self._systems, stop)
             except (BusUnavailableError, UnsafeQueueError, OSError) as error:
                 log.warning("the queues cannot be listened to", extra={"reason": str(error)})
-                await asyncio.sleep(_AGAIN_S)
+                await asyncio.sleep(_RETRY_DELAY_S)
 
     async def _listen(self, systems: frozenset[str], stop: asyncio.Event) -> None:
-        async with connected(self._settings.amqp.url, name="axis courier") as connection:
+        async with open_connection(self._settings.amqp.url, name="axis courier") as connection:
             channel = await open_channel(connection, confirms=False)
             await declare_topology(channel)
             await declare_system_queues(channel, sorted(systems))
             tasks: list[asyncio.Task[object]] = [asyncio.create_task(self._changed.wait())]
             try:
                 for system_id in sorted(systems):
-                    for lane in Lane:
-                        queue = system_queue(system_id, lane)
-                        consumer = BatchConsumer(channel, queue, prefetch=_BATCH)
+                    for lane in PriorityLane:
+                        queue = get_system_queue(system_id, lane)
+                        consumer = BatchConsumer(channel, queue, prefetch=_BATCH_SIZE)
                         await consumer.start()
                         work = self._consume(consumer, system_id, queue, stop)
                         tasks.append(asyncio.create_task(work))
@@ -102,25 +102,27 @@ class Listener:
     async def _consume(
         self, consumer: BatchConsumer, system_id: str, queue: str, stop: asyncio.Event
     ) -> None:
-        async for batch in consumer.batches(size=_BATCH, gather_s=_GATHER_S, stop=stop):
+        async for batch in consumer.iter_batches(
+            size=_BATCH_SIZE, gather_s=_BATCH_WAIT_S, stop=stop
+        ):
             notices: list[DeliveryNotice] = []
             for message in batch:
                 with suppress(NoticeUnreadableError):
                     notices.append(parse_delivery_notice(message.body, queue=queue))
             # While the database is unavailable, keep the messages unacknowledged: closing the
             # connection would count as a failed delivery of each.
-            while not await self._is_recorded(system_id, notices):
-                await pause(stop, _AGAIN_S)
+            while not await self._try_record(system_id, notices):
+                await sleep_unless_stopped(stop, _RETRY_DELAY_S)
                 if stop.is_set():
                     return
             # The notifications are now in the database. After an earlier crash, RabbitMQ redelivers
             # the messages.
             await self.acknowledge(consumer, batch)
-            self._news.set()
+            self._recorded.set()
 
-    async def _is_recorded(self, system_id: str, notices: Sequence[DeliveryNotice]) -> bool:
+    async def _try_record(self, system_id: str, notices: Sequence[DeliveryNotice]) -> bool:
         try:
-            await asyncio.to_thread(self.write_down, system_id, notices)
+            await asyncio.to_thread(self.record_notifications, system_id, notices)
         except AxisError as error:
             log.warning("waiting for the database", extra={"code": error.code})
             return False
@@ -129,13 +131,13 @@ class Listener:
             log.exception("notices were not recorded", extra={"system": system_id})
         return True
 
-    def write_down(self, system_id: str, notices: Sequence[DeliveryNotice]) -> None:
+    def record_notifications(self, system_id: str, notices: Sequence[DeliveryNotice]) -> None:
         """Record the deliveries that a system is to be notified of."""
         with transaction(self._engine) as connection:
             ids = [notice.delivery_id for notice in notices]
-            note_pushes(connection, system_id, ids, at=self._clock())
+            save_webhook_pushes(connection, system_id, ids, at=self._clock())
 
-    async def acknowledge(self, consumer: BatchConsumer, batch: Sequence[Taken]) -> None:
+    async def acknowledge(self, consumer: BatchConsumer, batch: Sequence[ConsumedMessage]) -> None:
         """Acknowledge messages one by one, because other queues share the channel."""
         for message in batch:
             await consumer.acknowledge_one(message)

@@ -22,42 +22,52 @@ from uuid import UUID, uuid4
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from axis.delivery.backoff import WELL, Circuit, Health, circuit, failed
+from axis.delivery.backoff import (
+    HEALTHY,
+    CircuitState,
+    NotificationHealth,
+    get_circuit_state,
+    register_failure,
+)
 from axis.delivery.values import ListedDelivery
 from axis.errors import AxisError
-from axis.metrics import count
-from axis.services.deliveries.notification import chance, pace_of
-from axis.services.systems.webhooks.keys import read_courier_key
-from axis.services.systems.webhooks.notice import Notice, name_delivery, sign_notice
-from axis.services.systems.webhooks.transport import Reach
+from axis.metrics import increment_counter
+from axis.services.deliveries.notification import build_retry_policy, generate_jitter
+from axis.services.systems.webhooks.keys import read_webhook_key
+from axis.services.systems.webhooks.notice import (
+    WebhookNotification,
+    build_delivery_summary,
+    sign_notification,
+)
+from axis.services.systems.webhooks.transport import WebhookClient
 from axis.settings import Settings
 from axis.store.engine import open_engine, transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.webhooks import (
-    Webhook,
-    claim_pushes,
-    due_systems,
+    WebhookRecord,
+    claim_webhook_pushes,
+    delete_webhook_health,
+    insert_missed_pushes,
+    list_systems_with_due_pushes,
+    list_webhook_health,
     list_webhooks,
-    mark_failed,
-    mark_told,
-    note_missed,
-    recover_webhook,
+    mark_pushes_delivered,
+    mark_pushes_failed,
     save_webhook_health,
-    webhook_healths,
 )
-from axis.tracing import is_tracing, span
+from axis.tracing import is_tracing, record_span
 from axis.workers.process import run_until_signal
-from axis.workers.webhooks.listen import Listener
+from axis.workers.webhooks.listen import WebhookQueueListener
 
 log = logging.getLogger(__name__)
 
 #: Maximum number of a system's deliveries missed by the queues that one transaction records.
-MISSED: Final = 1000
+MAX_MISSED_PER_ROUND: Final = 1000
 #: Maximum number of endpoints that are notified concurrently.
-AT_ONCE: Final = 64
+MAX_CONCURRENT_ENDPOINTS: Final = 64
 
 
-class Courier:
+class WebhookSender:
     """A worker that sends webhook notifications to the systems' endpoints."""
 
     def __init__(
@@ -73,14 +83,14 @@ class Courier:
         self._settings = courier
         self._key = key
         self._clock = clock
-        self._reach = Reach(
+        self._client = WebhookClient(
             allow=courier.allow,
             timeout_s=courier.timeout_s,
             ca=settings.path(courier.ca) if courier.ca else None,
         )
-        self._listener = Listener(settings, engine, clock)
+        self._listener = WebhookQueueListener(settings, engine, clock)
         self._pushing: dict[str, asyncio.Task[None]] = {}
-        self._turns = asyncio.Semaphore(AT_ONCE)
+        self._semaphore = asyncio.Semaphore(MAX_CONCURRENT_ENDPOINTS)
         self._ending = False
 
     async def run(self, stop: asyncio.Event) -> None:
@@ -89,7 +99,7 @@ class Courier:
         try:
             while not stop.is_set():
                 try:
-                    await self.round()
+                    await self.run_round()
                 except DatabaseUnavailableError as error:
                     log.warning("waiting for the database", extra={"facts": dict(error.facts)})
                 await self._listener.wait(self._settings.look_s, stop)
@@ -102,53 +112,59 @@ class Courier:
             for task in self._pushing.values():
                 task.cancel()
             await asyncio.gather(listening, *self._pushing.values(), return_exceptions=True)
-            await self._reach.close()
+            await self._client.close()
 
-    async def round(self, *, wait: bool = False) -> None:
+    async def run_round(self, *, wait: bool = False) -> None:
         """Start sending the due notifications; with ``wait``, return once they have been sent.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.
         """
-        webhooks, due, health = await asyncio.to_thread(self._look)
+        webhooks, due, health = await asyncio.to_thread(self._load_due_work)
         self._listener.follow(webhooks)
         for system_id in due:
             task = self._pushing.get(system_id)
             if task is None or task.done():
-                work = self._serve(webhooks[system_id], health.get(system_id, WELL))
+                work = self._notify_endpoint(webhooks[system_id], health.get(system_id, HEALTHY))
                 self._pushing[system_id] = asyncio.create_task(work)
         if wait:
             await asyncio.gather(*self._pushing.values())
 
-    def _look(self) -> tuple[dict[str, Webhook], list[str], dict[str, Health]]:
+    def _load_due_work(
+        self,
+    ) -> tuple[dict[str, WebhookRecord], list[str], dict[str, NotificationHealth]]:
         """Record deliveries that the queues missed; return webhooks, due systems and health."""
         now = self._clock()
         with transaction(self._engine) as connection:
             webhooks = {webhook.system_id: webhook for webhook in list_webhooks(connection)}
             for system_id in webhooks:
-                note_missed(connection, system_id, at=now, limit=MISSED)
+                insert_missed_pushes(connection, system_id, at=now, limit=MAX_MISSED_PER_ROUND)
             due = [
-                system_id for system_id in due_systems(connection, now=now) if system_id in webhooks
+                system_id
+                for system_id in list_systems_with_due_pushes(connection, now=now)
+                if system_id in webhooks
             ]
-            return webhooks, due, dict(webhook_healths(connection))
+            return webhooks, due, dict(list_webhook_health(connection))
 
-    async def _serve(self, webhook: Webhook, health: Health) -> None:
+    async def _notify_endpoint(self, webhook: WebhookRecord, health: NotificationHealth) -> None:
         """Send notifications to one endpoint until none are due or a request fails."""
         try:
-            async with self._turns:
+            async with self._semaphore:
                 while not self._ending:
-                    after = await self._push_some(webhook, health)
+                    after = await self._push_batch(webhook, health)
                     if after is None:
                         return
                     health = after
         except DatabaseUnavailableError as error:
             log.warning("waiting for the database", extra={"facts": dict(error.facts)})
 
-    async def _push_some(self, webhook: Webhook, health: Health) -> Health | None:
-        state = circuit(health, now=self._clock())
-        if state is Circuit.OPEN:
+    async def _push_batch(
+        self, webhook: WebhookRecord, health: NotificationHealth
+    ) -> NotificationHealth | None:
+        state = get_circuit_state(health, now=self._clock())
+        if state is CircuitState.OPEN:
             return None
-        limit = 1 if state is Circuit.HALF_OPEN else self._settings.batch
+        limit = 1 if state is CircuitState.HALF_OPEN else self._settings.batch
         # 2. Claim. During the lease, no other webhook sender handles these deliveries.
         until = self._clock() + timedelta(seconds=self._settings.lease_s)
         claimed = await asyncio.to_thread(self._claim, webhook.system_id, until, limit)
@@ -162,10 +178,10 @@ class Courier:
             return None
         # 4. Record.
         await asyncio.to_thread(self._record_accepted, webhook, claimed, until, health, status)
-        return WELL
+        return HEALTHY
 
     async def push(
-        self, webhook: Webhook, claimed: Sequence[ListedDelivery], *, test: bool = False
+        self, webhook: WebhookRecord, claimed: Sequence[ListedDelivery], *, test: bool = False
     ) -> int:
         """Send one webhook notification and return the HTTP status, which is always 2xx.
 
@@ -174,36 +190,38 @@ class Courier:
             AxisError: ``webhook.address``: the endpoint has an address that is not allowed.
         """
         now = self._clock()
-        notice = Notice(
+        notice = WebhookNotification(
             notice_id=uuid4(),
             type="test" if test else "deliveries.waiting",
             system_id=webhook.system_id,
             sent_at=now,
-            deliveries=[name_delivery(waiting) for waiting in claimed],
+            deliveries=[build_delivery_summary(waiting) for waiting in claimed],
         )
-        return await self._reach.push(sign_notice(notice, webhook.url, self._key, now=now))
+        return await self._client.push(sign_notification(notice, webhook.url, self._key, now=now))
 
     async def close(self) -> None:
         """Close the HTTP connections; needed only if :meth:`run` is not used."""
-        await self._reach.close()
+        await self._client.close()
 
     def _claim(self, system_id: str, until: datetime, limit: int) -> Sequence[ListedDelivery]:
         with transaction(self._engine) as connection:
-            return claim_pushes(connection, system_id, now=self._clock(), until=until, limit=limit)
+            return claim_webhook_pushes(
+                connection, system_id, now=self._clock(), until=until, limit=limit
+            )
 
     def _record_accepted(
         self,
-        webhook: Webhook,
+        webhook: WebhookRecord,
         claimed: Sequence[ListedDelivery],
         until: datetime,
-        health: Health,
+        health: NotificationHealth,
         answer: int,
     ) -> None:
-        count("axis_pushes", outcome="taken")
+        increment_counter("axis_pushes", outcome="taken")
         if is_tracing():
             for waiting in claimed:
                 delivery = waiting.delivery
-                span(
+                record_span(
                     "until pushed",
                     delivery.package_id,
                     began=delivery.routed_at,
@@ -212,22 +230,32 @@ class Courier:
                     system=webhook.system_id,
                 )
         with transaction(self._engine) as connection:
-            mark_told(
-                connection, _ids(claimed), until=until, at=self._clock(), answer=f"HTTP {answer}"
+            mark_pushes_delivered(
+                connection,
+                _get_delivery_ids(claimed),
+                until=until,
+                at=self._clock(),
+                answer=f"HTTP {answer}",
             )
-            if health != WELL:
-                recover_webhook(connection, webhook.system_id)
+            if health != HEALTHY:
+                delete_webhook_health(connection, webhook.system_id)
 
     def _record_failed(
-        self, webhook: Webhook, claimed: Sequence[ListedDelivery], health: Health, error: AxisError
+        self,
+        webhook: WebhookRecord,
+        claimed: Sequence[ListedDelivery],
+        health: NotificationHealth,
+        error: AxisError,
     ) -> None:
         now = self._clock()
-        worse = failed(health, pace_of(self._settings), now=now, chance=chance)
+        worse = register_failure(
+            health, build_retry_policy(self._settings), now=now, chance=generate_jitter
+        )
         reason = str(error.facts.get("reason") or error.code)
-        count("axis_pushes", outcome="failed")
+        increment_counter("axis_pushes", outcome="failed")
         with transaction(self._engine) as connection:
             due = worse.next_try_at or now
-            mark_failed(connection, _ids(claimed), due=due, answer=reason)
+            mark_pushes_failed(connection, _get_delivery_ids(claimed), due=due, answer=reason)
             save_webhook_health(connection, webhook.system_id, worse, reason)
         log.warning(
             "an endpoint takes nothing",
@@ -235,20 +263,22 @@ class Courier:
         )
 
 
-async def push_test(engine: sa.Engine, settings: Settings, webhook: Webhook) -> int:
+async def send_test_notification(
+    engine: sa.Engine, settings: Settings, webhook: WebhookRecord
+) -> int:
     """Send a test notification to a webhook and return the HTTP status, which is always 2xx.
 
     Raises:
-        AxisError: see :meth:`Courier.push`.
+        AxisError: see :meth:`WebhookSender.push`.
     """
-    sender = Courier(engine, settings, read_courier_key(settings.path(settings.courier.key)))
+    sender = WebhookSender(engine, settings, read_webhook_key(settings.path(settings.courier.key)))
     try:
         return await sender.push(webhook, [], test=True)
     finally:
         await sender.close()
 
 
-def work(settings: Settings) -> None:
+def run_webhook_sender(settings: Settings) -> None:
     """Run the webhook sender in this process until SIGTERM or SIGINT.
 
     Raises:
@@ -256,9 +286,9 @@ def work(settings: Settings) -> None:
             one.
     """
     engine = open_engine(settings.database_url)
-    key = read_courier_key(settings.path(settings.courier.key))
-    run_until_signal(Courier(engine, settings, key).run)
+    key = read_webhook_key(settings.path(settings.courier.key))
+    run_until_signal(WebhookSender(engine, settings, key).run)
 
 
-def _ids(claimed: Sequence[ListedDelivery]) -> list[UUID]:
+def _get_delivery_ids(claimed: Sequence[ListedDelivery]) -> list[UUID]:
     return [waiting.delivery.id for waiting in claimed]

@@ -12,8 +12,8 @@ from click.testing import CliRunner, Result
 from cryptography.hazmat.primitives.serialization import Encoding
 from msgspec import structs
 
-from axis.trust.material import load_material
-from cli import axis as command
+from axis.trust.material import load_trust_material
+from cli import axis
 from tests.support.running_axis import Running
 
 UNSERVED = "000.09.09.H41"
@@ -24,7 +24,7 @@ def config(world: Running, tmp_path: Path) -> Path:
     path = tmp_path / "axis.toml"
     anchors = tmp_path / "anchors"  # as authorities publish them: DER, in files named .cer
     anchors.mkdir()
-    for number, root in enumerate(load_material(world.anchors).anchors):
+    for number, root in enumerate(load_trust_material(world.anchors).anchors):
         (anchors / f"{number}.cer").write_bytes(root.public_bytes(Encoding.DER))
     settings = structs.replace(
         world.axis.settings,
@@ -41,7 +41,7 @@ def config(world: Running, tmp_path: Path) -> Path:
 
 def call(config: Path | None, *words: str) -> Result:
     given = ["--config", str(config)] if config else []
-    return CliRunner().invoke(command, ["--lang", "en", *given, *words])
+    return CliRunner().invoke(axis, ["--lang", "en", *given, *words])
 
 
 def bundle_of(world: Running, config: Path, tmp_path: Path, office: str = UNSERVED) -> Path:

@@ -14,8 +14,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 from adapters.agent import receiving, sending
-from adapters.agent.run import Agent
-from adapters.agent.spool import Delivery, Job, Spool
+from adapters.agent.run import OfficeAgent
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.client import Client
 
 SENDING = ("kept", "spooled", "brought", "submitted", "accepted", "named", "laid", "cleared")
@@ -39,25 +39,25 @@ def after(owner: object, name: str) -> None:
 
 def after_put(is_it: Callable[[object], bool]) -> None:
     """Die when a matching value has been saved in the spool."""
-    real = Spool.put
+    real = AgentSpool.put
 
-    def put(self: Spool, value: object, **more: object) -> None:
+    def put(self: AgentSpool, value: object, **more: object) -> None:
         real(self, value, **more)
         if is_it(value):
             if self._connection.in_transaction:
                 self._connection.execute("commit")
             die()
 
-    Spool.put = put
+    AgentSpool.put = put
 
 
 def crash_at(point: str) -> None:
     """Patch the agent so that it dies at the point."""
-    job = lambda state: lambda item: isinstance(item, Job) and item.state == state  # noqa: E731
-    came = lambda state: lambda item: isinstance(item, Delivery) and item.state == state  # noqa: E731
+    job = lambda state: lambda item: isinstance(item, SendJob) and item.state == state  # noqa: E731
+    came = lambda state: lambda item: isinstance(item, SpooledDelivery) and item.state == state  # noqa: E731
     match point:
         case "kept":
-            after(sending, "make_job")
+            after(sending, "create_send_job")
         case "spooled":
             after_put(job("ready"))
         case "brought":
@@ -67,19 +67,19 @@ def crash_at(point: str) -> None:
         case "accepted":
             after_put(job("accepted"))
         case "named":
-            after_put(lambda item: isinstance(item, Job) and item.target is not None)
+            after_put(lambda item: isinstance(item, SendJob) and item.target is not None)
         case "laid":
-            after(sending, "lay")
+            after(sending, "create_folder_atomically")
         case "cleared":
-            after(sending.Sender, "_clear")
+            after(sending.OutboxSender, "_clear")
         case "known":
             after_put(came("known"))
         case "fetched":
-            after(receiving.Receiver, "_fetch")
+            after(receiving.InboxReceiver, "_fetch")
         case "fixed":
             after_put(came("kept"))
         case "appeared":
-            after(receiving, "lay")
+            after(receiving, "create_folder_atomically")
         case "shown":
             after_put(came("shown"))
         case "confirmed":
@@ -87,17 +87,17 @@ def crash_at(point: str) -> None:
         case "written":
             after_put(came("confirmed"))
         case "receipted":
-            after(receiving, "report_job")
+            after(receiving, "create_status_job")
 
 
 def work(home: Path) -> None:
-    agent = Agent(home)
+    agent = OfficeAgent(home)
     end = time.monotonic() + 60
-    with agent.sending() as sender, agent.receiving() as receiver:
+    with agent.open_sender() as sender, agent.open_receiver() as receiver:
         number = 0
         while time.monotonic() < end:
-            sender.round(clock=number * 100.0)
-            receiver.round(wait_s=0)
+            sender.run_once(clock=number * 100.0)
+            receiver.run_once(wait_s=0)
             number += 1
             time.sleep(0.02)
 

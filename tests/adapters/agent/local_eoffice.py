@@ -14,23 +14,23 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from adapters.agent.run import Agent
-from adapters.agent.settings import VxpSettings
-from adapters.agent.vxp_endpoint import secret_of, system_of
+from adapters.agent.run import OfficeAgent
+from adapters.agent.settings import AgentVxpSettings
+from adapters.agent.vxp_endpoint import get_vxp_system_id, load_or_create_secret
 from tests.support.agent import Office
 from tests.support.paths import CHECKOUT
 from tests.support.running_axis import free_port
 from tests.support.vxp_client import JavaClient
 
 #: Settings for tests: the axis is queried for every list.
-SETTINGS = VxpSettings(ask_s=0)
+SETTINGS = AgentVxpSettings(ask_s=0)
 
 
 @contextmanager
 def working(office: Office) -> Iterator[JavaClient]:
     """Run the agent in threads; yields the eOffice's client."""
     port = free_port()
-    agent = Agent(office.home, listen=f"127.0.0.1:{port}")
+    agent = OfficeAgent(office.home, listen=f"127.0.0.1:{port}")
     stop, failed = threading.Event(), []
 
     def run() -> None:
@@ -77,7 +77,9 @@ def process(office: Office, port: int) -> Iterator[Callable[[], None]]:
 def client_of(office: Office, port: int) -> JavaClient:
     settings = office.agent.settings
     return JavaClient(
-        f"http://127.0.0.1:{port}", system_of(settings), secret_of(settings, office.home)
+        f"http://127.0.0.1:{port}",
+        get_vxp_system_id(settings),
+        load_or_create_secret(settings, office.home),
     )
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from adapters.agent.spool import Delivery, Job
+from adapters.agent.spool import SendJob, SpooledDelivery
 from tests.adapters.agent.crashing import SENDING, TAKING
 from tests.support.agent import FORM, Office, is_done, jobs
 from tests.support.forks import Fork
@@ -52,9 +52,9 @@ def test_an_agent_killed_while_it_takes_shows_once(
     came = receiver.only("inbox")
     assert (came / "công văn.pdf").read_bytes() == b"%PDF-1.7"
     assert list(came.glob("bien-nhan-*.tlog-proof"))
-    with receiver.agent.spool() as spool:
-        assert [delivery.state for delivery in spool.all(Delivery)] == ["done"]
-        assert [job.name for job in spool.all(Job)] == ["01"]
+    with receiver.agent.open_spool() as spool:
+        assert [delivery.state for delivery in spool.list_all(SpooledDelivery)] == ["done"]
+        assert [job.name for job in spool.list_all(SendJob)] == ["01"]
     with sender.world.client("vpcp") as client:
         (package,) = client.sent()
         assert package.recipients[0].state == "confirmed"

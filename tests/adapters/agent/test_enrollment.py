@@ -17,16 +17,16 @@ import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding
 from msgspec import structs
 
-from adapters.agent import enrollment as enrol
-from adapters.agent.run import Agent
+from adapters.agent import enrollment
+from adapters.agent.run import OfficeAgent
 from adapters.client.errors import ProblemError
 from axis.errors import AxisError
-from axis.services.systems.enrollment.request import read_request, statement
-from axis.services.systems.enrollment.steps import offer
+from axis.services.systems.enrollment.request import build_proof_payload, verify_enrollment_request
+from axis.services.systems.enrollment.steps import offer_enrollment
 from axis.store.engine import transaction
 from axis.store.tables.access import ACCESS_TOKEN
 from axis.trust.keys import write_key
-from axis.trust.pki import KeyKind, issue
+from axis.trust.pki import KeyKind, issue_certificate
 from tests.adapters.agent.commands import UNSERVED, bundle_of, call, listed, rows, wait_until
 from tests.support.agent import FORM, Office, is_done, open_office
 from tests.support.documents import H41
@@ -90,55 +90,55 @@ def paper_to(code: str) -> bytes:
 def test_an_office_with_a_certificate_of_its_own_enrols_with_it(
     world: Running, config: Path, tmp_path: Path
 ) -> None:
-    key, certificate = issue(
+    key, certificate = issue_certificate(
         world.anchors, name="xã", code=UNSERVED, now=datetime.now(UTC), kind=KeyKind.RSA2048
     )
     write_key(tmp_path / "own.key", key)
     (tmp_path / "own.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
-    bundle = enrol.read_bundle(bundle_of(world, config, tmp_path))
-    own = enrol.Own(certificate=tmp_path / "own.pem", key=tmp_path / "own.key")
+    bundle = enrollment.read_bundle(bundle_of(world, config, tmp_path))
+    own = enrollment.ExistingCredentials(certificate=tmp_path / "own.pem", key=tmp_path / "own.key")
     with pytest.raises(AxisError) as waits:
-        enrol.enroll(tmp_path / "xa", bundle, own=own)
+        enrollment.enroll_office(tmp_path / "xa", bundle, own=own)
     (asked,) = listed(config)
     assert asked["has_certificate"]
     words = ("enrollment", "approve", asked["id"], "--fingerprint")
     assert call(config, *words, str(waits.value.facts["fingerprint"])).exit_code == 0
-    enrol.enroll(tmp_path / "xa", bundle, own=own)
-    agent = Agent(tmp_path / "xa")
+    enrollment.enroll_office(tmp_path / "xa", bundle, own=own)
+    agent = OfficeAgent(tmp_path / "xa")
     assert agent.signer.certificate.sha256 == certificate.sha256
 
 
 def test_a_code_is_the_first_keys_and_ends(world: Running, config: Path, tmp_path: Path) -> None:
     path = bundle_of(world, config, tmp_path)
-    bundle = enrol.read_bundle(path)
+    bundle = enrollment.read_bundle(path)
     with pytest.raises(AxisError, match="waits"):
-        enrol.enroll(tmp_path / "first", bundle)
+        enrollment.enroll_office(tmp_path / "first", bundle)
     with pytest.raises(ProblemError) as thief:
-        enrol.enroll(tmp_path / "second", bundle)
+        enrollment.enroll_office(tmp_path / "second", bundle)
     assert thief.value.code == "enrollment.used"
     with pytest.raises(ProblemError) as guess:
-        enrol.enroll(tmp_path / "third", structs.replace(bundle, code="axe_guess"))
+        enrollment.enroll_office(tmp_path / "third", structs.replace(bundle, code="axe_guess"))
     assert guess.value.code == "enrollment.unknown"
     (asked,) = listed(config)
     said = call(config, "enrollment", "reject", asked["id"], "--yes", "--why", "không rõ ai xin")
     assert said.exit_code == 0
     with pytest.raises(ProblemError) as no:
-        enrol.enroll(tmp_path / "first", bundle)
+        enrollment.enroll_office(tmp_path / "first", bundle)
     assert no.value.code == "enrollment.rejected"
     assert "không rõ ai xin" in no.value.problem.title
     assert "không rõ ai xin" in no.value.refusal.text("en")  # which the command prints
     path.write_text("[")
     with pytest.raises(AxisError) as broken:
-        enrol.read_bundle(path)
+        enrollment.read_bundle(path)
     assert broken.value.code == "agent.bundle"
 
 
 def test_an_agent_keeps_its_token_whatever_is_lost_and_renews_it(
     world: Running, config: Path, tmp_path: Path
 ) -> None:
-    bundle, home = enrol.read_bundle(bundle_of(world, config, tmp_path)), tmp_path / "xa"
+    bundle, home = enrollment.read_bundle(bundle_of(world, config, tmp_path)), tmp_path / "xa"
     with pytest.raises(AxisError) as waits:
-        enrol.enroll(home, bundle)
+        enrollment.enroll_office(home, bundle)
     (asked,) = listed(config)
     approved = call(
         config,
@@ -147,13 +147,13 @@ def test_an_agent_keeps_its_token_whatever_is_lost_and_renews_it(
     )
     assert "agent-000-09-09-h41" in approved.stderr  # the system that it is let into
     # 1. The answer was lost, and the command is given again.
-    enrol.enroll(home, bundle)
+    enrollment.enroll_office(home, bundle)
     first = (home / "keys/token").read_text()
     (home / "agent.toml").unlink()
-    enrol.enroll(home, bundle)
+    enrollment.enroll_office(home, bundle)
     assert (home / "keys/token").read_text() == first
     # 2. Most of its time is over.
-    agent = Agent(home)
+    agent = OfficeAgent(home)
     agent.renew_credentials()
     assert (home / "keys/token").read_text() == first
     with transaction(world.axis.engine) as connection:
@@ -164,7 +164,7 @@ def test_an_agent_keeps_its_token_whatever_is_lost_and_renews_it(
     assert (home / "keys/token").read_text() != first
     assert (home / "keys/token").stat().st_mode & 0o077 == 0
     lasting, end = datetime.now(UTC) + timedelta(days=360), time.monotonic() + 60
-    with agent.spool() as spool, agent.client(spool) as client:
+    with agent.open_spool() as spool, agent.create_client(spool) as client:
         # The APIs know a token for up to a second as it was.
         while (me := client.me()).expires_at is None or me.expires_at < lasting:
             assert time.monotonic() < end, me
@@ -178,17 +178,17 @@ def test_an_agent_keeps_its_token_whatever_is_lost_and_renews_it(
 def test_a_request_that_does_not_prove_its_key_is_refused(
     world: Running, config: Path, tmp_path: Path, flaw: str
 ) -> None:
-    bundle = enrol.read_bundle(bundle_of(world, config, tmp_path))
-    key = enrol._own_key(tmp_path / "office.key")
-    token = enrol.own_token(tmp_path / "token")
-    asking = enrol._asking_for_certificate(key, bundle, token)
+    bundle = enrollment.read_bundle(bundle_of(world, config, tmp_path))
+    key = enrollment._load_or_create_key(tmp_path / "office.key")
+    token = enrollment.load_or_create_token(tmp_path / "token")
+    asking = enrollment._build_request_with_csr(key, bundle, token)
     now = datetime.now(UTC)
     match flaw:
         case "old":
             now = datetime(2031, 1, 1, tzinfo=UTC)
         case "other-key":
-            other = enrol._own_key(tmp_path / "other.key")
-            asking["request"] = enrol._asking_for_certificate(other, bundle, token)["request"]
+            other = enrollment._load_or_create_key(tmp_path / "other.key")
+            asking["request"] = enrollment._build_request_with_csr(other, bundle, token)["request"]
         case "other-token":
             asking["token_sha256"] = "00" * 32
         case "no-request":
@@ -198,14 +198,14 @@ def test_a_request_that_does_not_prove_its_key_is_refused(
         case "no-time":
             asking["at"] = "yesterday"
     with pytest.raises(AxisError) as caught:
-        read_request(certificate=None, now=now, **asking)
+        verify_enrollment_request(certificate=None, now=now, **asking)
     assert caught.value.code == "enrollment.request"
-    assert statement("a", "b").startswith(b"axis enrolment v1\n")
+    assert build_proof_payload("a", "b").startswith(b"axis enrolment v1\n")
 
 
 def test_a_bundle_is_for_an_office_that_exists(world: Running) -> None:
     with pytest.raises(AxisError) as caught:
-        offer(
+        offer_enrollment(
             world.axis.engine,
             office_code="X99",
             system_id="x",
@@ -237,9 +237,9 @@ def test_an_agent_runs_as_a_process_and_ends_when_it_is_told(
     assert agent.wait(120) == 0
 
 
-def is_admitted(agent: Agent) -> bool:
+def is_admitted(agent: OfficeAgent) -> bool:
     """Return whether the gateway, which caches tokens for a second, knows the agent's."""
-    with suppress(ProblemError), agent.spool() as spool, agent.client(spool) as client:
+    with suppress(ProblemError), agent.open_spool() as spool, agent.create_client(spool) as client:
         return client.me().system_id == "agent-000-09-09-h41"
     return False
 
@@ -252,26 +252,28 @@ def test_an_enrolled_folder_gets_a_new_key_and_token_only_after_the_approval(
     def read_credentials() -> list[bytes]:
         return [path.read_bytes() for path in sorted(home.glob("keys/[ot]*"))]
 
-    def enroll_again(own: enrol.Own | None) -> list[bytes]:
+    def enroll_again(own: enrollment.ExistingCredentials | None) -> list[bytes]:
         (home / "agent.toml").unlink(missing_ok=True)
         path = bundle_of(world, config, tmp_path)
-        bundle, before = enrol.read_bundle(path), read_credentials()
+        bundle, before = enrollment.read_bundle(path), read_credentials()
         path.unlink()
         with pytest.raises(AxisError, match="waits"):
-            enrol.enroll(home, bundle, own=own)
+            enrollment.enroll_office(home, bundle, own=own)
         assert not before or read_credentials() == before
         (asked,) = (row for row in listed(config) if row["state"] == "requested")
         proof = ("--fingerprint", asked["fingerprint"], "--authority", str(world.anchors))
         assert call(config, "enrollment", "approve", asked["id"], *proof).exit_code == 0
-        enrol.enroll(home, bundle, own=own)
-        agent = Agent(home)
+        enrollment.enroll_office(home, bundle, own=own)
+        agent = OfficeAgent(home)
         wait_until(lambda: is_admitted(agent))
         return [agent.signer.certificate.spki_sha256, (home / "keys/token").read_bytes()]
 
-    key, certificate = issue(world.anchors, name="xã", code=UNSERVED, now=datetime.now(UTC))
+    key, certificate = issue_certificate(
+        world.anchors, name="xã", code=UNSERVED, now=datetime.now(UTC)
+    )
     write_key(tmp_path / "own.key", key)
     (tmp_path / "own.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
-    own = enrol.Own(certificate=tmp_path / "own.pem", key=tmp_path / "own.key")
+    own = enrollment.ExistingCredentials(certificate=tmp_path / "own.pem", key=tmp_path / "own.key")
     keys_and_tokens = [*enroll_again(None), *enroll_again(None), *enroll_again(own)]
     assert len(set(keys_and_tokens)) == 6
     assert not list(home.glob("keys/pending-*"))

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 import cli
-from adapters.agent.run import Agent
+from adapters.agent.run import OfficeAgent
 from axis.errors import AxisError
 from tests.support.agent import FORM, Office
 from tests.support.paths import CHECKOUT
@@ -37,7 +37,7 @@ def fill_disk(disk: Path) -> None:
 def try_full_disk(source: Path, disk: Path) -> None:
     """Run in the namespace; an assertion that fails ends the process with an error."""
     home = shutil.copytree(source, disk / "agent")
-    agent = Agent(home)
+    agent = OfficeAgent(home)
     fill_disk(disk)
     for words in (["list"], ["status", "1/CV", "03"], ["vxp", "--new"]):
         code, output = run_command("agent", *words, "--folder", home)
@@ -87,9 +87,9 @@ def test_commands_report_a_full_disk_and_the_agent_recovers(sender: Office, tmp_
 
 
 def test_a_command_leaves_the_folder_that_a_running_agent_is_building(sender: Office) -> None:
-    unfinished = sender.agent.places.making / "document"
+    unfinished = sender.agent.places.staging / "document"
     unfinished.mkdir()
-    assert Agent(sender.home).places.making.exists()
+    assert OfficeAgent(sender.home).places.staging.exists()
     assert unfinished.exists()
 
 

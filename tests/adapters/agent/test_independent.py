@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from adapters.agent.folders import Places
-from adapters.agent.reporting import find_delivery, report_files
-from adapters.agent.retry import is_final
-from adapters.agent.spool import Delivery, Job, Spool
+from adapters.agent.folders import AgentFolders
+from adapters.agent.reporting import find_delivery, scan_status_files
+from adapters.agent.retry import is_permanent_error
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.client.errors import ProblemError
-from adapters.client.problem import Problem
+from adapters.client.problem import ProblemDetails
 from axis.envelope.values import StatusCode
 from tests.support.agent import FORM, Office, is_done, jobs
 from tests.support.documents import G22, document, package
@@ -22,37 +22,37 @@ SHA256 = "ab" * 32
 
 
 @pytest.fixture
-def places(tmp_path: Path) -> Places:
-    found = Places(tmp_path)
+def places(tmp_path: Path) -> AgentFolders:
+    found = AgentFolders(tmp_path)
     found.prepare()
     return found
 
 
-def asked(places: Places, spool: Spool) -> list[tuple[str, StatusCode]]:
-    found = report_files(places, spool, now_s=time.time() + 60, settle_s=2)
+def asked(places: AgentFolders, spool: AgentSpool) -> list[tuple[str, StatusCode]]:
+    found = scan_status_files(places, spool, now_s=time.time() + 60, settle_s=2)
     return [(delivery.id, code) for delivery, code, _, _ in found]
 
 
-def test_a_status_beside_an_old_document_is_read(places: Places) -> None:
+def test_a_status_beside_an_old_document_is_read(places: AgentFolders) -> None:
     folder = places.inbox / "2026-11-20 G22 7816-VPCP"
     folder.mkdir()
     (folder / "06.txt").write_text("đã xong", encoding="utf-8")
-    with Spool(places.state / "spool.db") as spool:
-        with spool.together():
+    with AgentSpool(places.state / "spool.db") as spool:
+        with spool.transaction():
             about = {"sign": "7816/VPCP"}
-            spool.put(Delivery(id="first", state="done", target=folder.name, about=about))
+            spool.put(SpooledDelivery(id="first", state="done", target=folder.name, about=about))
             for number in range(1200):
-                spool.put(Delivery(id=f"later {number}", state="done"))
+                spool.put(SpooledDelivery(id=f"later {number}", state="done"))
         assert asked(places, spool) == [("first", StatusCode.COMPLETED)]
         assert find_delivery(spool, "7816/VPCP").id == "first"
 
 
-def test_a_status_file_without_a_document_is_told_why(places: Places) -> None:
+def test_a_status_file_without_a_document_is_told_why(places: AgentFolders) -> None:
     (places.inbox / "khác").mkdir()
     files = [places.inbox / "03.txt", places.inbox / "khác/06.txt"]
     for file in files:
         file.write_text("x", encoding="utf-8")
-    with Spool(places.state / "spool.db") as spool:
+    with AgentSpool(places.state / "spool.db") as spool:
         assert asked(places, spool) == []
         for file in files:
             text = file.with_name(f"trang-thai-{file.stem}-bi-tu-choi.txt")
@@ -95,30 +95,30 @@ def test_a_status_about_a_status_is_told_why(sender: Office, receiver: Office) -
 def test_what_fails_in_a_way_that_nobody_foresaw_hinders_no_other(
     sender: Office, receiver: Office
 ) -> None:
-    with sender.agent.spool() as spool:  # its bytes are missing
-        spool.put(Job(id="broken", name="hỏng", sha256=SHA256))
+    with sender.agent.open_spool() as spool:  # its bytes are missing
+        spool.put(SendJob(id="broken", name="hỏng", sha256=SHA256))
     sender.drop("a.edxml", package(document(1)))
     sender.send(until=lambda: bool(sender.names("sent")) and not sender.names("outbox"))
-    with sender.agent.spool() as spool:
-        broken = spool.find(Job, "broken")
+    with sender.agent.open_spool() as spool:
+        broken = spool.find(SendJob, "broken")
     assert broken is not None
     assert (broken.state, broken.tries > 0) == ("ready", True)
-    with receiver.agent.spool() as spool:  # its data are invalid
-        spool.put(Delivery(id="broken"))
+    with receiver.agent.open_spool() as spool:  # its data are invalid
+        spool.put(SpooledDelivery(id="broken"))
     receiver.take(until=lambda: bool(receiver.names("inbox")))
 
 
 def test_a_404_that_is_not_an_axis_ends_no_delivery(receiver: Office) -> None:
     settings = receiver.home / "agent.toml"
     text = settings.read_text(encoding="utf-8")
-    delivery = Delivery(id="0" * 32, state="agreed", facts={"sha256": SHA256})
-    with receiver.agent.spool() as spool:
+    delivery = SpooledDelivery(id="0" * 32, state="agreed", facts={"sha256": SHA256})
+    with receiver.agent.open_spool() as spool:
         spool.put(delivery)
         with proxy_without_axis() as url:
             settings.write_text(text.replace(receiver.world.url, url), encoding="utf-8")
-            with receiver.agent.receiving() as taking:
+            with receiver.agent.open_receiver() as taking:
                 assert taking.settle() == 0
-        found = spool.find(Delivery, delivery.id)
+        found = spool.find(SpooledDelivery, delivery.id)
     assert found is not None
     assert (found.state, found.tries) == ("agreed", 1)
 
@@ -127,8 +127,8 @@ def test_what_the_axis_offers_again_is_taken_again(receiver: Office, world: Runn
     with world.client("vpcp") as client:
         client.submit(world.axis.sign(G22, package(document(1))))
         (sent,) = client.sent()
-    with receiver.agent.spool() as spool:  # it was set aside when we fetched it
-        spool.put(Delivery(id=str(sent.recipients[0].delivery_id), state="gone"))
+    with receiver.agent.open_spool() as spool:  # it was set aside when we fetched it
+        spool.put(SpooledDelivery(id=str(sent.recipients[0].delivery_id), state="gone"))
     receiver.take(until=lambda: is_done(receiver))
     assert len(receiver.names("inbox")) == 1
 
@@ -146,4 +146,4 @@ def test_what_the_axis_offers_again_is_taken_again(receiver: Office, world: Runn
 def test_only_an_answer_of_the_axis_about_a_package_refuses_it(
     status: int, code: str, final: bool
 ) -> None:
-    assert is_final(ProblemError(Problem(status=status, code=code))) is final
+    assert is_permanent_error(ProblemError(ProblemDetails(status=status, code=code))) is final

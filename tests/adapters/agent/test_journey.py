@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from axis.envelope.writer import encode
+from axis.envelope.writer import encode_package
 from tests.support.agent import FORM, Office, is_done, jobs
 from tests.support.documents import G22, H41, document, package
 
@@ -93,7 +93,7 @@ def test_a_large_file_travels_apart_and_arrives_whole(sender: Office, receiver: 
 
 
 def test_a_status_form_is_sent_too(sender: Office, receiver: Office) -> None:
-    sender.drop("a.edxml", encode(document(1), {"1": PDF}))
+    sender.drop("a.edxml", encode_package(document(1), {"1": PDF}))
     sender.send(until=lambda: bool(sender.names("sent")))
     receiver.take(until=lambda: is_done(receiver))
     about = '[[about]]\norgan_id = "000.00.00.G22"\ncode = "1/VPCP-TTĐT"\n'

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from adapters.agent.file_names import MOST_BYTES, safe_name
+from adapters.agent.file_names import MAX_NAME_BYTES, make_safe_file_name
 from tests.adapters.agent.windows import is_reserved
 
 NAMES = {
@@ -43,12 +43,12 @@ NAMES = {
 
 @pytest.mark.parametrize("name", [name for name in NAMES if "\u0302" not in name])
 def test_a_name_is_safe_and_stays_readable(name: str) -> None:
-    assert safe_name(name, otherwise="tep") == NAMES[name]
+    assert make_safe_file_name(name, otherwise="tep") == NAMES[name]
 
 
 def test_a_name_is_written_in_composed_letters() -> None:
     decomposed = unicodedata.normalize("NFD", "Quyết định.pdf")
-    assert safe_name(decomposed, otherwise="tep") == "Quyết định.pdf"
+    assert make_safe_file_name(decomposed, otherwise="tep") == "Quyết định.pdf"
 
 
 def test_names_that_a_disk_takes_for_one_are_told_apart() -> None:
@@ -59,18 +59,18 @@ def test_names_that_a_disk_takes_for_one_are_told_apart() -> None:
         "ban-ve.pdf",
         unicodedata.normalize("NFD", "bản vẽ.pdf"),
     ):
-        found.append(safe_name(name, otherwise="tep", taken=found))
+        found.append(make_safe_file_name(name, otherwise="tep", taken=found))
     assert found == ["Bản vẽ.pdf", "bản VẼ (2).PDF", "ban-ve.pdf", "bản vẽ (3).pdf"]
 
 
 @given(st.text(max_size=400), st.lists(st.text(max_size=20), max_size=5))
 def test_whatever_a_sender_writes_is_one_name_in_the_folder(name: str, taken: list[str]) -> None:
-    found = safe_name(name, otherwise="tep", taken=taken)
+    found = make_safe_file_name(name, otherwise="tep", taken=taken)
     assert found not in {"", ".", ".."}
     assert found not in taken
     assert not set(found) & set('/\\:*?"<>|')
-    assert len(found.encode()) <= MOST_BYTES
+    assert len(found.encode()) <= MAX_NAME_BYTES
     assert all(unicodedata.category(letter)[0] != "C" for letter in found)
-    assert safe_name(found, otherwise="tep") == found
+    assert make_safe_file_name(found, otherwise="tep") == found
     assert not is_reserved(found)
     assert found == found.rstrip(" .")

@@ -11,14 +11,14 @@ from datetime import UTC, datetime
 import pytest
 from click.testing import CliRunner
 
-from adapters.agent.compose import MOST_BYTES, make_job
-from adapters.agent.outbox import Drop
-from adapters.agent.sending import Sender
-from axis.envelope.package import parse
+from adapters.agent.compose import MAX_FILE_BYTES, create_send_job
+from adapters.agent.outbox import OutboxItem
+from adapters.agent.sending import OutboxSender
+from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope
 from axis.trust.errors import TokenUnavailableError
 from axis.trust.sign import Signer
-from cli import axis as command
+from cli import axis
 from tests.adapters.agent.outbox_files import WHOLE, text_of
 from tests.support.agent import FORM, Office
 
@@ -30,12 +30,12 @@ def test_a_document_without_a_form_is_sent_once_its_note_is_filled_in(sender: Of
     note = sender.home / "outbox/tờ trình.chua-gui.txt"
     sender.send(until=note.exists)
     folder = ("--folder", str(sender.home))
-    listed = CliRunner().invoke(command, ["agent", "list", *folder, "--json"])
+    listed = CliRunner().invoke(axis, ["agent", "list", *folder, "--json"])
     (row,) = map(json.loads, listed.output.splitlines())
     assert (row["name"], row["code"]) == ("tờ trình", "agent.no-form")
-    shown = CliRunner().invoke(command, ["agent", "list", *folder])
+    shown = CliRunner().invoke(axis, ["agent", "list", *folder])
     assert "outbox 1, sent 0, rejected 0, inbox 0, suspect 0" in shown.output
-    examined = CliRunner().invoke(command, ["agent", "doctor", *folder])
+    examined = CliRunner().invoke(axis, ["agent", "doctor", *folder])
     assert "outbox 1, sent 0" in examined.output
 
     text = note.read_text(encoding="utf-8-sig").replace('[""]', '["000.00.00.H41"]')
@@ -68,7 +68,9 @@ def test_a_folder_from_sent_recalls_its_document(sender: Office, receiver: Offic
     sender.drop("b.toml", FORM + recall)
     sender.send(until=lambda: len(sender.names("sent")) == 2 and bool(sender.names("rejected")))
     assert "agent.no-earlier-document" in text_of(sender, "rejected/*/ly-do.txt")
-    packages = [parse(path.read_bytes()).envelope for path in sender.home.glob("sent/*/goi-*")]
+    packages = [
+        parse_package(path.read_bytes()).envelope for path in sender.home.glob("sent/*/goi-*")
+    ]
     changes = [each for each in packages if isinstance(each, DocumentEnvelope) and each.business]
     recalled = {each.business.document_id for each in changes if each.business}
     assert "000.00.00.G22,2026/03/02,7816/VPCP-TTĐT" in recalled
@@ -116,10 +118,10 @@ def test_a_key_that_is_away_is_told_beside_the_document(sender: Office) -> None:
     def no_key() -> Signer:
         raise TokenUnavailableError(reason="–")
 
-    with agent.spool() as spool, agent.client(spool) as client:
-        way = Sender(agent.settings, agent.places, spool, client, no_key)
-        way.round(clock=0)
-        way.round(clock=100)
+    with agent.open_spool() as spool, agent.create_client(spool) as client:
+        way = OutboxSender(agent.settings, agent.places, spool, client, no_key)
+        way.run_once(clock=0)
+        way.run_once(clock=100)
     assert "key.token-unavailable" in text_of(sender, "outbox/*.chua-gui.txt")
     sender.send(until=lambda: bool(sender.names("sent")) and not sender.names("outbox"))
 
@@ -127,11 +129,11 @@ def test_a_key_that_is_away_is_told_beside_the_document(sender: Office) -> None:
 def test_what_is_on_its_way_for_long_has_a_note(
     sender: Office, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("adapters.agent.sending.FORM_WAITS_S", 0)
+    monkeypatch.setattr("adapters.agent.sending.ATTACHMENT_WAIT_S", 0)
     sender.drop("a.pdf", WHOLE)
     sender.drop("a.toml", FORM)
-    with sender.agent.sending() as way:
-        assert [way.take(clock=number * 100.0) for number in range(3)] == [1, 0, 0]
+    with sender.agent.open_sender() as way:
+        assert [way.queue_outbox_items(clock=number * 100.0) for number in range(3)] == [1, 0, 0]
         assert "agent.sending" in text_of(sender, "outbox/*.chua-gui.txt")
     sender.send(until=lambda: bool(sender.names("sent")) and not sender.names("outbox"))
 
@@ -139,12 +141,12 @@ def test_what_is_on_its_way_for_long_has_a_note(
 def test_too_much_is_refused_before_it_is_read(sender: Office) -> None:
     sender.drop("a.toml", FORM)
     with sender.drop("a.bin", b"").open("wb") as file:
-        file.truncate(MOST_BYTES + 1)  # it takes no room on the disk
+        file.truncate(MAX_FILE_BYTES + 1)  # it takes no room on the disk
     for number in range(501):
         sender.drop(f"b/{number}.txt", b"x")
     sender.drop("b/b.toml", FORM)
     drops = [
-        Drop(name=name, paths=(form,), form=form, others=tuple(others))
+        OutboxItem(name=name, paths=(form,), form=form, others=tuple(others))
         for name, form, others in (
             ("a", sender.home / "outbox/a.toml", [sender.home / "outbox/a.bin"]),
             ("b", sender.home / "outbox/b/b.toml", (sender.home / "outbox/b").glob("*.txt")),
@@ -152,7 +154,7 @@ def test_too_much_is_refused_before_it_is_read(sender: Office) -> None:
     ]
     agent = sender.agent
     jobs = [
-        make_job(drop, agent.settings, agent.places, agent.signer, now=datetime.now(UTC))
+        create_send_job(drop, agent.settings, agent.places, agent.signer, now=datetime.now(UTC))
         for drop in drops
     ]
     codes = [job.told.code for job in jobs if job.told]
@@ -163,25 +165,25 @@ def test_large_files_are_never_read_into_memory(
     sender: Office, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """What is over ``apart_bytes`` travels apart, and so does what is too much together."""
-    monkeypatch.setattr("adapters.agent.compose._MOST_INSIDE", 12_000)
+    monkeypatch.setattr("adapters.agent.compose._MAX_INLINE_BYTES", 12_000)
     sender.drop("a/a.toml", FORM)
     sizes = {"a.bin": 48 * 1024**2, "b.bin": 7_000, "c.bin": 6_000, "d.bin": 5_000}
     for name, size in sizes.items():
         with sender.drop(f"a/{name}", b"").open("wb") as file:
             file.truncate(size)
     form, others = sender.home / "outbox/a/a.toml", [sender.home / "outbox/a" / n for n in sizes]
-    drop = Drop(name="a", paths=(form, *others), form=form, others=tuple(others))
+    drop = OutboxItem(name="a", paths=(form, *others), form=form, others=tuple(others))
     agent = sender.agent
     signer = agent.signer
     tracemalloc.start()
-    job = make_job(drop, agent.settings, agent.places, signer, now=datetime.now(UTC))
+    job = create_send_job(drop, agent.settings, agent.places, signer, now=datetime.now(UTC))
     peak = tracemalloc.get_traced_memory()[1]
     tracemalloc.stop()
     assert peak < 8 * 1024**2
     kept = [(agent.places.bytes / part).stat().st_size for part in job.parts]
     assert kept == [7_000, 48 * 1024**2]
     assert job.sha256 is not None
-    package = parse((agent.places.bytes / job.sha256).read_bytes(), attachments_apart=True)
+    package = parse_package((agent.places.bytes / job.sha256).read_bytes(), attachments_apart=True)
     assert isinstance(package.envelope, DocumentEnvelope)
     assert [reference.attachment_name for reference in package.envelope.manifest] == list(sizes)
     assert [each.size_bytes for each in package.envelope.attachments] == [6_000, 5_000]

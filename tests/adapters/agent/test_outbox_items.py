@@ -11,22 +11,22 @@ from pathlib import Path
 
 import pytest
 
-from adapters.agent.file_names import format_day
-from adapters.agent.notes import NOTE, show_notes
-from adapters.agent.outbox import Drop, Held, Looks
+from adapters.agent.file_names import format_local_date
+from adapters.agent.notes import NOTE_SUFFIX, sync_outbox_notes
+from adapters.agent.outbox import BlockedOutboxItem, OutboxItem, OutboxScanner
 from adapters.agent.spool import StaffNote
-from adapters.agent.staff_notes import question, refused
+from adapters.agent.staff_notes import render_blank_form, render_refusal_note
 from tests.adapters.agent.outbox_files import WHOLE, put
 
 FORM = b'recipients = ["H41"]\nnumber = "1"\nnotation = "BC"\nsubject = "x"\nsigner = "y"\n'
 
 
-def look(outbox: Path, *times: float) -> tuple[list[Drop], list[Held]]:
+def look(outbox: Path, *times: float) -> tuple[list[OutboxItem], list[BlockedOutboxItem]]:
     """Return what is found at the last of some times."""
-    looks = Looks(outbox, settle_s=2)
-    looks.look(0, busy=())
+    looks = OutboxScanner(outbox, settle_s=2)
+    looks.scan(0, busy=())
     for now in times:
-        found = looks.look(now, busy=())
+        found = looks.scan(now, busy=())
     return found
 
 
@@ -108,16 +108,16 @@ def test_what_the_agent_wrote_is_no_attachment_when_a_folder_comes_back(tmp_path
 def test_a_received_document_is_passed_on_with_a_new_form(tmp_path: Path) -> None:
     put(tmp_path, {"a/x.pdf": WHOLE, "a/goi-tin.edxml": b"<edXML/>"})
     assert held(tmp_path) == {"a": "agent.no-form"}
-    put(tmp_path, {f"a{NOTE}": FORM})
+    put(tmp_path, {f"a{NOTE_SUFFIX}": FORM})
     assert attachments(tmp_path) == {"a": {"x.pdf"}}
 
 
 def test_a_note_beside_a_filled_form_has_a_name_of_its_own(tmp_path: Path) -> None:
-    put(tmp_path, {"a.pdf": b"", f"a{NOTE}": FORM})
+    put(tmp_path, {"a.pdf": b"", f"a{NOTE_SUFFIX}": FORM})
     assert held(tmp_path) == {"a": "agent.empty-file"}
-    show_notes(tmp_path, {"a": b"empty"})
-    assert (tmp_path / f"a{NOTE}").read_bytes() == FORM
-    assert (tmp_path / f"a (2){NOTE}").read_bytes() == b"empty"
+    sync_outbox_notes(tmp_path, {"a": b"empty"})
+    assert (tmp_path / f"a{NOTE_SUFFIX}").read_bytes() == FORM
+    assert (tmp_path / f"a (2){NOTE_SUFFIX}").read_bytes() == b"empty"
     assert held(tmp_path) == {"a": "agent.empty-file"}
     put(tmp_path, {"a.pdf": WHOLE, "a.toml": FORM})
     assert held(tmp_path) == {"a": "agent.several"}
@@ -213,33 +213,33 @@ def test_an_empty_folder_and_an_odd_name_are_held(tmp_path: Path) -> None:
 def test_the_question_becomes_the_form_when_it_is_filled_in(tmp_path: Path) -> None:
     put(tmp_path, {"a.signed.pdf": WHOLE})
     _, (files,) = look(tmp_path, 1000)
-    text = question(StaffNote(code="", text="–", hint=""), "vi")
-    show_notes(tmp_path, {files.name: text})
-    note = tmp_path / f"a.signed{NOTE}"
+    text = render_blank_form(StaffNote(code="", text="–", hint=""), "vi")
+    sync_outbox_notes(tmp_path, {files.name: text})
+    note = tmp_path / f"a.signed{NOTE_SUFFIX}"
     assert held(tmp_path) == {"a.signed": "agent.no-form"}
     # Half filled in: what was written stays.
     half = text.replace(b'[""]', b'["H41"]')
     note.write_bytes(half)
-    show_notes(tmp_path, {files.name: text})
+    sync_outbox_notes(tmp_path, {files.name: text})
     assert note.read_bytes() == half
     assert held(tmp_path) == {"a.signed": "agent.no-form"}
     note.write_bytes(half.replace(b'""', b'"x"').decode("utf-8-sig").encode("utf-16"))
     assert attachments(tmp_path) == {"a.signed": {"a.signed.pdf"}}
-    show_notes(tmp_path, {})
+    sync_outbox_notes(tmp_path, {})
     assert note.exists()
 
 
 def test_notes_go_when_nothing_is_held(tmp_path: Path) -> None:
     name = "ờ" * 100  # with the ending more than a disk allows
-    show_notes(tmp_path, {name: b"x", "b": b"y"})
+    sync_outbox_notes(tmp_path, {name: b"x", "b": b"y"})
     assert len(list(tmp_path.iterdir())) == 2
-    show_notes(tmp_path, {"b": None, "c": None})
-    assert [path.name for path in tmp_path.iterdir()] == [f"b{NOTE}"]
+    sync_outbox_notes(tmp_path, {"b": None, "c": None})
+    assert [path.name for path in tmp_path.iterdir()] == [f"b{NOTE_SUFFIX}"]
 
 
 def test_a_refusal_adds_no_line_to_the_note_for_staff() -> None:
     told = StaffNote(code="x", text="a\x1b[2J\u202e\nLý do: khác", hint="b\u2028Mã lỗi: y")
-    for note in (refused(told, "vi"), question(told, "vi")):
+    for note in (render_refusal_note(told, "vi"), render_blank_form(told, "vi")):
         lines = note.decode("utf-8-sig").split("\r\n")
         assert all(map(str.isprintable, lines))
         assert not any(line.startswith(("Lý do: khác", "Mã lỗi: y")) for line in lines)
@@ -278,5 +278,5 @@ def test_other_letters_with_similar_names_do_not_hold_a_letter(tmp_path: Path) -
 
 
 def test_folders_are_named_by_the_day_in_vietnam() -> None:
-    assert format_day("2026-03-01T16:59:59Z") == "2026-03-01"
-    assert format_day("2026-03-01T17:00:00+00:00") == "2026-03-02"
+    assert format_local_date("2026-03-01T16:59:59Z") == "2026-03-01"
+    assert format_local_date("2026-03-01T17:00:00+00:00") == "2026-03-02"

@@ -15,9 +15,9 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from adapters.agent.settings import AgentSettings, VxpSettings
+from adapters.agent.settings import AgentSettings, AgentVxpSettings
 from axis.errors import AxisError
-from axis.services.ledger.signing import folder_of
+from axis.services.ledger.signing import get_tile_folder
 from tests.adapters.agent.commands import UNSERVED, call, config, listed
 from tests.adapters.agent.local_eoffice import working
 from tests.support.agent import Office, is_done, jobs
@@ -74,7 +74,7 @@ def test_the_page_from_enrolment_to_an_eoffice(
     run(enroll, "axis agent enroll")
     for file in (world.anchors / "crls").iterdir():  # a real axis publishes them by HTTP
         (home / "trust/crls" / file.name).write_bytes(file.read_bytes())
-    while folder_of(world.axis.settings, datetime.now(UTC).year).read_checkpoint() is None:
+    while get_tile_folder(world.axis.settings, datetime.now(UTC).year).read_checkpoint() is None:
         time.sleep(0.01)  # the notary signs its first checkpoint after the first entries
     assert "wrong" not in run(next(commands), "axis agent doctor")
     assert next(commands) == "axis agent run --folder /srv/truc"
@@ -132,7 +132,7 @@ def test_the_page_from_enrolment_to_an_eoffice(
 
 
 def test_the_page_names_every_setting() -> None:
-    for kind in (AgentSettings, VxpSettings):
+    for kind in (AgentSettings, AgentVxpSettings):
         names = [field.name for field in msgspec.structs.fields(kind)]
         unnamed = {"verdict_s", "vxp"}
         assert [name for name in names if f"`{name}`" not in PAGE and name not in unnamed] == []

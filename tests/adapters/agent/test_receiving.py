@@ -16,22 +16,22 @@ import pytest
 from click.testing import CliRunner
 from msgspec import structs
 
-from adapters.agent.compose import make_job
-from adapters.agent.folders import lay
-from adapters.agent.outbox import Drop
-from adapters.agent.run import Agent
-from adapters.agent.sending import Sender
+from adapters.agent.compose import create_send_job
+from adapters.agent.folders import create_folder_atomically
+from adapters.agent.outbox import OutboxItem
+from adapters.agent.run import OfficeAgent
+from adapters.agent.sending import OutboxSender
 from adapters.agent.settings import load_agent_settings
-from adapters.agent.spool import Delivery
-from adapters.agent.unpack import unpack
-from axis.envelope.lint import lint
-from axis.envelope.reader import read
+from adapters.agent.spool import SpooledDelivery
+from adapters.agent.unpack import extract_attachments
+from axis.envelope.lint import lint_package
+from axis.envelope.reader import read_envelope
 from axis.envelope.tree import parse_tree
 from axis.envelope.unzip import ZipLimits
 from axis.envelope.values import ManifestReference
-from axis.envelope.writer import encode
+from axis.envelope.writer import encode_package
 from axis.errors import AxisError
-from cli import axis as command
+from cli import axis
 from tests.support.agent import FORM, Office, is_done, jobs, states
 from tests.support.documents import document, package
 from tests.support.ports import REFUSING
@@ -71,8 +71,8 @@ def test_without_revocation_lists_it_is_tried_again_later(sender: Office, receiv
         path.unlink()
 
     def told() -> bool:
-        with receiver.agent.spool() as spool:
-            return any(delivery.told is not None for delivery in spool.all(Delivery))
+        with receiver.agent.open_spool() as spool:
+            return any(delivery.told is not None for delivery in spool.list_all(SpooledDelivery))
 
     receiver.take(until=told)
     assert states(receiver) == ["known"]
@@ -88,11 +88,11 @@ def test_names_of_attachments_are_made_safe() -> None:
         for number, name in enumerate(names)
     )
     envelope = document(1)
-    body = encode(
+    body = encode_package(
         structs.replace(envelope, manifest=manifest),
         {str(number): name.encode() for number, name in enumerate(names)},
     )
-    found = unpack(body, read(parse_tree(body)), {}, taken={"thong-tin.txt"})
+    found = extract_attachments(body, read_envelope(parse_tree(body)), {}, taken={"thong-tin.txt"})
     assert list(found) == [
         "x.pdf",
         "thong-tin (2).txt",
@@ -119,10 +119,12 @@ def shown(tmp_path: Path, attachments: list[bytes], **limits: int) -> list[bytes
         for number in range(len(attachments))
     )
     envelope = structs.replace(document(1), manifest=manifest)
-    body = encode(envelope, {str(number): data for number, data in enumerate(attachments)})
-    files = unpack(body, read(parse_tree(body)), {}, limits=ZipLimits(**limits))
+    body = encode_package(envelope, {str(number): data for number, data in enumerate(attachments)})
+    files = extract_attachments(
+        body, read_envelope(parse_tree(body)), {}, limits=ZipLimits(**limits)
+    )
     folder = tmp_path / uuid4().hex
-    lay(folder, files, making=tmp_path / "making")
+    create_folder_atomically(folder, files, making=tmp_path / "making")
     assert not list((tmp_path / "making").iterdir())
     return [(folder / f"{number}.pdf").read_bytes() for number in range(len(attachments))]
 
@@ -150,22 +152,22 @@ def test_a_status_by_command_goes_out(sender: Office, receiver: Office) -> None:
     folder = ("--folder", str(receiver.home))
     runner = CliRunner()
     words = ["agent", "status", "số 7816/vpcp-ttđt", "02", "--say", "gửi nhầm", *folder, "--json"]
-    assert runner.invoke(command, words).exit_code == 0
-    listed = runner.invoke(command, ["agent", "list", *folder, "--json"])
+    assert runner.invoke(axis, words).exit_code == 0
+    listed = runner.invoke(axis, ["agent", "list", *folder, "--json"])
     waiting = [json.loads(line) for line in listed.output.splitlines()]
     assert {"status 01", "status 02"} == {row["name"] for row in waiting}
     receiver.send(until=lambda: all(job.state == "done" for job in jobs(receiver)))
     with sender.world.client("vpcp") as client:
         (package,) = client.sent()
     assert package.recipients[0].status_code == "02"
-    nothing = runner.invoke(command, ["agent", "status", "9/KHONG", "03", *folder])
+    nothing = runner.invoke(axis, ["agent", "status", "9/KHONG", "03", *folder])
     assert isinstance(nothing.exception, AxisError)
     assert nothing.exception.code == "agent.unknown"
     sender.take(until=lambda: len(list(sender.only("sent").glob("trang-thai*.txt"))) == 2)
-    with sender.agent.spool() as spool:
-        delivery = spool.all(Delivery)[0]
+    with sender.agent.open_spool() as spool:
+        delivery = spool.list_all(SpooledDelivery)[0]
     about_status = runner.invoke(
-        command, ["agent", "status", delivery.id, "03", "--folder", str(sender.home)]
+        axis, ["agent", "status", delivery.id, "03", "--folder", str(sender.home)]
     )
     assert isinstance(about_status.exception, AxisError)
     assert about_status.exception.code == "agent.not-a-document"
@@ -173,13 +175,13 @@ def test_a_status_by_command_goes_out(sender: Office, receiver: Office) -> None:
 
 def test_settings_say_what_is_wrong_with_them(tmp_path: Path) -> None:
     with pytest.raises(AxisError) as absent:
-        Agent(tmp_path)
+        OfficeAgent(tmp_path)
     assert absent.value.code == "agent.settings"
     (tmp_path / "agent.toml").write_text('url = "https://x"\noffice = "a"\nofice = "b"\n')
     with pytest.raises(AxisError) as unknown:
         load_agent_settings(tmp_path)
     assert "ofice" in str(unknown.value.facts["reason"])
-    result = CliRunner().invoke(command, ["agent", "doctor", "--folder", str(tmp_path)])
+    result = CliRunner().invoke(axis, ["agent", "doctor", "--folder", str(tmp_path)])
     assert result.exit_code == 1
 
 
@@ -190,11 +192,11 @@ def test_an_axis_that_is_away_loses_nothing(sender: Office) -> None:
     sender.drop("a.pdf", b"%PDF")
     sender.drop("a.toml", FORM)
     agent = sender.agent
-    with agent.spool() as spool, agent.client(spool) as client:
+    with agent.open_spool() as spool, agent.create_client(spool) as client:
         client.setup = replace(client.setup, patience_s=0.1)
-        way = Sender(agent.settings, agent.places, spool, client, lambda: agent.signer)
+        way = OutboxSender(agent.settings, agent.places, spool, client, lambda: agent.signer)
         for number in range(3):
-            way.round(clock=number * 100.0)
+            way.run_once(clock=number * 100.0)
     (job,) = jobs(sender)
     assert job.state == "ready"
     assert job.told is not None
@@ -208,7 +210,7 @@ def test_what_is_not_judged_yet_is_asked_for_again(sender: Office) -> None:
     settings = sender.home / "agent.toml"
     before = settings.read_text(encoding="utf-8")
     text = before.replace("verdict_s = 60.0", "verdict_s = 0.0")
-    sender.drop("a.edxml", encode(document(1), {"1": b"%PDF"}))
+    sender.drop("a.edxml", encode_package(document(1), {"1": b"%PDF"}))
 
     def told() -> bool:
         return any(job.told and job.told.code == "agent.not-judged" for job in jobs(sender))
@@ -224,8 +226,8 @@ def test_what_is_not_judged_yet_is_asked_for_again(sender: Office) -> None:
 def test_a_file_that_is_gone_before_it_was_read_is_told_of(sender: Office) -> None:
     agent = sender.agent
     path = sender.home / "outbox/a.edxml"
-    drop = Drop(name="a", paths=(path,), package=path)
-    job = make_job(drop, agent.settings, agent.places, agent.signer, now=datetime.now(UTC))
+    drop = OutboxItem(name="a", paths=(path,), package=path)
+    job = create_send_job(drop, agent.settings, agent.places, agent.signer, now=datetime.now(UTC))
     assert job.told is not None
     assert (job.state, job.told.code) == ("refused", "agent.unreadable")
 
@@ -265,9 +267,11 @@ def test_a_zip_based_document_is_unwrapped_once_and_never_taken_apart(
     parts = {name: tmp_path / name for name in contents if is_separate}
     for name, path in parts.items():
         path.write_bytes(contents[name])
-    files = unpack(encode(envelope, {} if is_separate else contents), envelope, parts)
-    lay(tmp_path / "document", files, making=tmp_path / "making")
+    files = extract_attachments(
+        encode_package(envelope, {} if is_separate else contents), envelope, parts
+    )
+    create_folder_atomically(tmp_path / "document", files, making=tmp_path / "making")
     assert [path.read_bytes() for path in (tmp_path / "document").iterdir()] == [original] * 2
-    remarks = lint(encode(envelope, contents))
+    remarks = lint_package(encode_package(envelope, contents))
     warned = [each.facts["got"] for each in remarks if each.code == "lint.attachment-zipped"]
     assert warned == [f"wrapped.{ending}"]

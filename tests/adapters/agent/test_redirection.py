@@ -10,18 +10,17 @@ from uuid import UUID, uuid4
 import pytest
 from msgspec import structs
 
-from adapters.agent.spool import Job
-from adapters.client.redirection import instead_of
-from axis.directory.reorganisations import Act as Merging
-from axis.directory.reorganisations import Successor
+from adapters.agent.spool import SendJob
+from adapters.client.redirection import find_proven_redirection
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
-from axis.directory.values import SuccessionKind, micros
-from axis.envelope.values import Business, BusinessType, Receiver, ReceiverType
-from axis.ledger.entry import Leaf
-from axis.ledger.events import Event
+from axis.directory.values import SuccessionKind, to_micros
+from axis.envelope.values import BusinessInfo, BusinessType, ReceiverChange, ReceiverType
+from axis.ledger.entry import LedgerLeaf
+from axis.ledger.events import LedgerEvent
 from axis.ledger.receipt import VerifiedReceipt
-from axis.services.deliveries.actions import Act, Order, perform
-from axis.store.directory_changes import change_directory
+from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.store.directory_changes import update_directory
 from tests.support.agent import Office, is_done, jobs, open_office
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.running_axis import Running
@@ -29,7 +28,7 @@ from tests.support.running_axis import Running
 G17 = "000.00.00.G17"
 
 
-def send(sender: Office, to: str, number: int) -> Job:
+def send(sender: Office, to: str, number: int) -> SendJob:
     sender.drop(f"{number}.edxml", package(document(number, to=(to,))))
     sender.send(until=lambda: len(sender.names("sent")) == 1 and not sender.names("outbox"))
     return next(job for job in jobs(sender) if job.name == str(number))
@@ -53,8 +52,8 @@ def test_what_an_administrator_redirects_to_us_is_shown_with_a_note(
     with sender.world.client("vpcp") as client:
         (sent,) = client.sent()
     first = sent.recipients[0].delivery_id
-    order = Order(act=Act.REDIRECT, who="an", why="gửi nhầm, QĐ 12", to=H14)
-    done = perform(
+    order = ActionRequest(act=OperatorAction.REDIRECT, who="an", why="gửi nhầm, QĐ 12", to=H14)
+    done = apply_operator_action(
         axis.engine,
         axis.sealer,
         order,
@@ -74,13 +73,13 @@ def test_what_an_administrator_redirects_to_us_is_shown_with_a_note(
     other.send(until=all_sent(other))
     assert [(job.name, job.told) for job in jobs(other)] == [("01", None)]
 
-    recall = Business(doc_type=BusinessType.RECALL, document_id=document(7).document_id)
+    recall = BusinessInfo(doc_type=BusinessType.RECALL, document_id=document(7).document_id)
     send_change(world, recall)
     other.take(until=lambda: len(other.names("inbox") + other.names("suspect")) == 2)
     assert not other.names("suspect")
 
 
-def send_change(world: Running, business: Business) -> None:
+def send_change(world: Running, business: BusinessInfo) -> None:
     change = structs.replace(document(99, to=(H41,)), business=business)
     with world.client("vpcp") as client:
         client.submit(world.axis.sign(G22, package(change)))
@@ -91,10 +90,10 @@ def test_document_to_which_an_update_adds_us_is_shown_with_a_note(
 ) -> None:
     other = open_office(tmp_path / "khac", world, H14, "khac")
     send(sender, H41, 7)
-    added = (Receiver(organ_id=H14, receiver_type=ReceiverType.ADDED),)
+    added = (ReceiverChange(organ_id=H14, receiver_type=ReceiverType.ADDED),)
     send_change(
         world,
-        Business(
+        BusinessInfo(
             doc_type=BusinessType.UPDATE, document_id=document(7).document_id, receivers=added
         ),
     )
@@ -109,14 +108,14 @@ def test_what_is_for_the_office_that_ours_succeeds_is_shown_with_a_note(
     tmp_path: Path, world: Running, sender: Office
 ) -> None:
     now = datetime.now(UTC)
-    merged = Merging(
+    merged = OfficeReorganisation(
         kind=SuccessionKind.MERGE,
         old=(G17,),
-        new=(Successor(code=H14),),
-        at=micros(now),
+        new=(SuccessorOffice(code=H14),),
+        at=to_micros(now),
         legal_basis="QĐ 1",
     )
-    change_directory(
+    update_directory(
         world.axis.engine,
         lambda directory: plan_reorganisation(directory, [merged], source="test"),
         kind="merge",
@@ -137,8 +136,8 @@ ADDRESSED, TO, SERVED = "H1", "H2", "H3"
 DELIVERY = UUID(int=1)
 
 
-def entry(event: Event, delivery: int, **values: str) -> VerifiedReceipt:
-    leaf = Leaf(event=event.value, id="-", time="2026-11-22T00:00:00.000Z", v=1)
+def entry(event: LedgerEvent, delivery: int, **values: str) -> VerifiedReceipt:
+    leaf = LedgerLeaf(event=event.value, id="-", time="2026-11-22T00:00:00.000Z", v=1)
     return VerifiedReceipt(
         leaf=leaf,
         values={"delivery": str(UUID(int=delivery)), **values},
@@ -147,9 +146,9 @@ def entry(event: Event, delivery: int, **values: str) -> VerifiedReceipt:
     )
 
 
-REDIRECTED = entry(Event.CONSIGNMENT_REDIRECTED, 2, to=ADDRESSED, served=TO, who="an")
-AGAIN = entry(Event.CONSIGNMENT_REDIRECTED, 3, to=TO, served=SERVED, who="an")
-HEIR = entry(Event.CONTENT_CONSIGNMENT, 1, to=ADDRESSED, served=SERVED)
+REDIRECTED = entry(LedgerEvent.CONSIGNMENT_REDIRECTED, 2, to=ADDRESSED, served=TO, who="an")
+AGAIN = entry(LedgerEvent.CONSIGNMENT_REDIRECTED, 3, to=TO, served=SERVED, who="an")
+HEIR = entry(LedgerEvent.CONTENT_CONSIGNMENT, 1, to=ADDRESSED, served=SERVED)
 
 
 @pytest.mark.parametrize(
@@ -160,18 +159,18 @@ HEIR = entry(Event.CONTENT_CONSIGNMENT, 1, to=ADDRESSED, served=SERVED)
         (SERVED, [AGAIN, REDIRECTED], ADDRESSED),
         # A redirection is missing, is about another delivery, or leads in a circle.
         (ADDRESSED, [], None),
-        (ADDRESSED, [entry(Event.CONTENT_CONSIGNMENT, 9, to=ADDRESSED, served=SERVED)], None),
-        (ADDRESSED, [entry(Event.CONTENT_CONSIGNMENT, 1, to=ADDRESSED, served="H9")], None),
+        (ADDRESSED, [entry(LedgerEvent.CONTENT_CONSIGNMENT, 9, to=ADDRESSED, served=SERVED)], None),
+        (ADDRESSED, [entry(LedgerEvent.CONTENT_CONSIGNMENT, 1, to=ADDRESSED, served="H9")], None),
         (SERVED, [AGAIN], None),
-        (TO, [entry(Event.CONSIGNMENT_REDIRECTED, 2, to=TO, served=TO, who="an")], None),
-        (TO, [entry(Event.CONTENT_CONSIGNMENT, 1, to=ADDRESSED, served=TO)], None),
+        (TO, [entry(LedgerEvent.CONSIGNMENT_REDIRECTED, 2, to=TO, served=TO, who="an")], None),
+        (TO, [entry(LedgerEvent.CONTENT_CONSIGNMENT, 1, to=ADDRESSED, served=TO)], None),
     ],
 )
 def test_only_a_way_that_the_ledger_has_step_by_step_counts(
     address: str, receipts: list[VerifiedReceipt], written: str | None
 ) -> None:
     offices = {TO, SERVED}
-    found = instead_of(
+    found = find_proven_redirection(
         receipts, delivery_id=DELIVERY, address=address, named=[ADDRESSED], offices=offices
     )
     assert (found.written if found else None) == written

@@ -9,14 +9,14 @@ import msgspec
 import pytest
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from adapters.agent.compose import make_job
-from adapters.agent.outbox import Drop
-from adapters.agent.run import Agent
-from adapters.agent.sending import Sender
+from adapters.agent.compose import create_send_job
+from adapters.agent.outbox import OutboxItem
+from adapters.agent.run import OfficeAgent
+from adapters.agent.sending import OutboxSender
 from adapters.client import Client
 from axis.trust.certificates import Certificate
 from axis.trust.pki import KeyKind
-from axis.trust.verify import verify
+from axis.trust.verify import verify_package_signature
 from tests.adapters.agent.outbox_files import WHOLE, put
 from tests.support.agent import FORM
 from tests.support.documents import document, package
@@ -55,14 +55,14 @@ def test_a_package_is_signed_in_the_token(
     (tmp_path / "keys").mkdir()
     pem = certificates[kind].x509.public_bytes(Encoding.PEM)
     (tmp_path / "keys/office.pem").write_bytes(pem)
-    agent = Agent(tmp_path)
+    agent = OfficeAgent(tmp_path)
     path = tmp_path / "outbox/a.edxml"
     path.write_bytes(package(document(1)))
-    drop = Drop(name="a", paths=(path,), package=path)
-    job = make_job(drop, agent.settings, agent.places, agent.signer, now=datetime.now(UTC))
+    drop = OutboxItem(name="a", paths=(path,), package=path)
+    job = create_send_job(drop, agent.settings, agent.places, agent.signer, now=datetime.now(UTC))
     assert job.sha256 is not None
     signed = (tmp_path / ".agent/bytes" / job.sha256).read_bytes()
-    assert verify(tree(signed)).certificate_sha256 == certificates[kind].sha256
+    assert verify_package_signature(tree(signed)).certificate_sha256 == certificates[kind].sha256
     assert not list((tmp_path / "keys").glob("*.key"))
 
 
@@ -76,16 +76,21 @@ def test_the_agent_tries_a_wrong_pin_once_and_survives_a_lost_session(
     pem = certificate.x509.public_bytes(Encoding.PEM)
     put(home, {"agent.toml": msgspec.toml.encode(settings), "keys/office.pem": pem})
 
-    def take(agent: Agent, name: str) -> int:
+    def take(agent: OfficeAgent, name: str) -> int:
         put(home / "outbox", {f"{name}.pdf": WHOLE, f"{name}.toml": FORM.encode()})
-        with agent.spool() as spool, Client(agent.settings.url) as client:  # it is never called
-            return Sender(agent.settings, agent.places, spool, client, lambda: agent.signer).take()
+        with (
+            agent.open_spool() as spool,
+            Client(agent.settings.url) as client,
+        ):  # it is never called
+            return OutboxSender(
+                agent.settings, agent.places, spool, client, lambda: agent.signer
+            ).queue_outbox_items()
 
     fresh.pin.write_text("000000")
-    assert (take(Agent(home), "a"), count_failed_login(fresh)) == (0, True)
+    assert (take(OfficeAgent(home), "a"), count_failed_login(fresh)) == (0, True)
     assert str(fresh.pin) in (home / "outbox/a.chua-gui.txt").read_text(encoding="utf-8-sig")
     assert (home / ".agent/pin.rejected").exists()
-    restarted = Agent(home)
+    restarted = OfficeAgent(home)
     assert (take(restarted, "a"), count_failed_login(fresh)) == (0, False)
     fresh.pin.write_text(PIN)
     assert take(restarted, "a") == 1

@@ -10,13 +10,13 @@ import pytest
 from click.testing import CliRunner
 
 from adapters.client import Delivery
-from axis.delivery.states import Event
-from axis.delivery.transitions import move
-from axis.envelope.package import parse
+from axis.delivery.states import DeliveryEvent
+from axis.delivery.transitions import apply_event
+from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope, StaffInfo, StatusEnvelope
 from axis.store.deliveries import lock_deliveries, save_deliveries
 from axis.store.engine import transaction
-from cli import axis as command
+from cli import axis
 from tests.adapters.agent.commands import UNSERVED
 from tests.adapters.agent.outbox_files import WHOLE, text_of
 from tests.support.agent import FORM, Office, is_done
@@ -36,7 +36,7 @@ def track(office: Office, *, hours: int = 0) -> int:
 
 
 def list_codes(office: Office) -> list[str]:
-    listed = CliRunner().invoke(command, ["agent", "list", "--folder", str(office.home), "--json"])
+    listed = CliRunner().invoke(axis, ["agent", "list", "--folder", str(office.home), "--json"])
     return [json.loads(line)["code"] for line in listed.stdout.splitlines()]
 
 
@@ -46,11 +46,11 @@ def find_waiting(world: Running, system: str) -> Delivery:
     return delivery
 
 
-def end_delivery(world: Running, delivery: Delivery, event: Event) -> None:
+def end_delivery(world: Running, delivery: Delivery, event: DeliveryEvent) -> None:
     """Take the step that the scheduler or an operator takes."""
     with transaction(world.axis.engine) as connection:
         (locked,) = lock_deliveries(connection, [delivery.delivery_id]).values()
-        moved = move(locked, event, sealer=world.axis.sealer, now=datetime.now(UTC))
+        moved = apply_event(locked, event, sealer=world.axis.sealer, now=datetime.now(UTC))
         save_deliveries(connection, [moved.delivery])
 
 
@@ -75,9 +75,9 @@ def test_a_refusal_reaches_the_clerk_and_the_letter_can_be_sent_again(
     assert find_waiting(world, "nghean").sign == "7816/VPCP-TTĐT"
 
 
-@pytest.mark.parametrize("event", [Event.EXPIRE, Event.GIVE_UP])
+@pytest.mark.parametrize("event", [DeliveryEvent.EXPIRE, DeliveryEvent.GIVE_UP])
 def test_a_delivery_that_ends_is_reported_until_it_is_confirmed_after_all(
-    sender: Office, world: Running, event: Event
+    sender: Office, world: Running, event: DeliveryEvent
 ) -> None:
     send_letter(sender)
     shutil.rmtree(sender.only("sent"))  # the clerk has filed it elsewhere
@@ -110,7 +110,7 @@ def test_letters_and_statuses_have_the_elements_that_existing_receivers_read(
     send_letter(sender)
     receiver.take(until=lambda: is_done(receiver))
     body = (receiver.only("inbox") / "goi-tin.edxml").read_bytes()
-    letter = parse(body).envelope
+    letter = parse_package(body).envelope
     assert isinstance(letter, DocumentEnvelope)
     assert b"OtherInfo>" in body
     assert letter.business.staff_info == StaffInfo()

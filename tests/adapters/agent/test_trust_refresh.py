@@ -13,24 +13,24 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from msgspec import structs
 
 from adapters.agent.trust_refresh import refresh_own_trust
-from adapters.client.exchange import Request
+from adapters.client.exchange import ClientRequest
 from adapters.client.ledger import LogKey
-from axis.directory.change import Change
-from axis.directory.maintenance import UpkeepPlan
+from axis.directory.change import DirectoryChange
+from axis.directory.maintenance import OfficeUpdatePlan
 from axis.directory.snapshot import Directory
-from axis.directory.values import FOREVER, CodeFact, micros
+from axis.directory.values import MAX_TIMESTAMP, CodeFact, to_micros
 from axis.errors import AxisError
 from axis.services.certificates.revocation import fetch_ocsp_responses
 from axis.services.certificates.trust_source import open_trust_source
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import signer_of as log_signer
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import load_log_signer
 from axis.settings import Settings, TrustSettings
 from axis.store.directory import load_directory
-from axis.store.directory_changes import change_directory
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.trust import bind_certificate, register_certificate
-from axis.trust.certificates import read_der
-from axis.trust.sign import sign, signer_of
+from axis.store.trust import insert_certificate, insert_certificate_binding
+from axis.trust.certificates import parse_der_certificate
+from axis.trust.sign import create_signer, sign_package
 from axis.trust.statement import SignedStatement, verify_statement
 from tests.support.agent import Office, open_office, states
 from tests.support.authority import Made, make
@@ -61,13 +61,13 @@ def test_a_package_under_a_new_authority_with_only_ocsp_is_received(
     root = make("New root", now=now, ca=True)
     issuing = make("New issuing", now=now, ca=True, issuer=root)
     seal = make("Seal", now=now, issuer=issuing)
-    certificate = read_der(seal.certificate.public_bytes(Encoding.DER))
+    certificate = parse_der_certificate(seal.certificate.public_bytes(Encoding.DER))
     install(world, "anchors", root)
     install(world, "intermediates", issuing)
     with transaction(engine) as connection:
-        office_id = load_directory(connection).office_with(G22, now).office_id
-        register_certificate(connection, certificate, at=now)
-        bind_certificate(connection, certificate.sha256, office_id, valid_from=now)
+        office_id = load_directory(connection).require_office(G22, now).office_id
+        insert_certificate(connection, certificate, at=now)
+        insert_certificate_binding(connection, certificate.sha256, office_id, valid_from=now)
 
     def fetch_responses(at: datetime) -> None:
         with closing(Site()) as site:
@@ -81,7 +81,9 @@ def test_a_package_under_a_new_authority_with_only_ocsp_is_received(
 
     fetch_responses(now)
     with world.client("vpcp") as client:
-        client.submit(sign(package(document(1, to=(H41,))), signer_of(seal.key, certificate)))
+        client.submit(
+            sign_package(package(document(1, to=(H41,))), create_signer(seal.key, certificate))
+        )
     # The office was offline, so the axis has only responses that are newer than the package.
     fetch_responses(now + timedelta(hours=2))
     receiver.take(until=lambda: states(receiver) == ["done"])
@@ -93,12 +95,12 @@ def test_a_document_to_a_code_that_the_office_was_given_later_is_received(
 ) -> None:
     now = datetime.now(UTC)
 
-    def add_code(directory: Directory) -> UpkeepPlan:
-        office_id = directory.office_with(H41, now).office_id
-        code = CodeFact(office_id, "H77.01", "qd20", micros(now), FOREVER)
-        return UpkeepPlan(change=Change(added=(code,)), facts={})
+    def add_code(directory: Directory) -> OfficeUpdatePlan:
+        office_id = directory.require_office(H41, now).office_id
+        code = CodeFact(office_id, "H77.01", "qd20", to_micros(now), MAX_TIMESTAMP)
+        return OfficeUpdatePlan(change=DirectoryChange(added=(code,)), facts={})
 
-    change_directory(world.axis.engine, add_code, kind="import", by="test", at=now)
+    update_directory(world.axis.engine, add_code, kind="import", by="test", at=now)
     with world.client("vpcp") as client:
         client.submit(world.axis.sign(G22, package(document(1, to=("H77.01",)))))
     receiver.take(until=lambda: states(receiver) == ["done"])
@@ -128,7 +130,9 @@ def test_an_office_can_keep_its_own_choice_of_authorities(tmp_path: Path, world:
 
 
 def _ask(nonce: str):
-    answer = yield Request(method="GET", path="/v1/trust", query={"nonce": nonce, "office": H41})
+    answer = yield ClientRequest(
+        method="GET", path="/v1/trust", query={"nonce": nonce, "office": H41}
+    )
     return answer.read(SignedStatement)
 
 
@@ -151,8 +155,8 @@ def test_only_a_statement_of_the_known_key_for_this_request_is_accepted(
             verify_statement(given, key, nonce=asked, office=office)
         assert caught.value.code == "certificate.statement-invalid"
     other = Settings(home=str(tmp_path / "other"))
-    make_notary_key(other.path(other.notary.key))
-    (receiver.home / "trust/axis.vkey").write_text(str(log_signer(other, 2026).verifier))
+    create_notary_key(other.path(other.notary.key))
+    (receiver.home / "trust/axis.vkey").write_text(str(load_log_signer(other, 2026).verifier))
     with pytest.raises(AxisError) as caught:
         refresh(receiver)
     assert caught.value.code == "agent.trust-not-refreshed"

@@ -18,19 +18,19 @@ from click.testing import CliRunner
 from msgspec import structs
 from msgspec.structs import replace
 
-from adapters.agent.run import Agent
-from adapters.agent.settings import VxpSettings
-from adapters.agent.spool import Delivery, Job
-from adapters.agent.vxp_endpoint import listening_at
-from adapters.agent.vxp_spooled import Spooled
-from adapters.gateway.limits import Limits
-from axis.directory.systems import plan_assign
-from axis.envelope.package import parse
+from adapters.agent.run import OfficeAgent
+from adapters.agent.settings import AgentVxpSettings
+from adapters.agent.spool import SendJob, SpooledDelivery
+from adapters.agent.vxp_endpoint import resolve_listen_address
+from adapters.agent.vxp_spooled import SpoolVxpBackend
+from adapters.gateway.limits import GatewayRateLimiter
+from axis.directory.systems import plan_assign_offices
+from axis.envelope.package import parse_package
 from axis.envelope.values import SignatureKind, StatusCode
 from axis.errors import AxisError
 from axis.settings import GatewaySettings
-from axis.store.directory_changes import change_directory
-from cli import axis as command
+from axis.store.directory_changes import update_directory
+from cli import axis
 from tests.adapters.agent.local_eoffice import SETTINGS, client_of, process, until, working
 from tests.support.agent import Office, open_office
 from tests.support.documents import G22, H41, document, package, status
@@ -82,9 +82,9 @@ def open_beside(home: Path, world: Running, code: str, token_of: str, **more: ob
 def assign(world: Running, system: str, code: str) -> None:
     """Let a system act for an office from now on."""
     now = datetime.now(UTC)
-    change_directory(
+    update_directory(
         world.axis.engine,
-        lambda directory: plan_assign(directory, system, [code], start=None, now=now),
+        lambda directory: plan_assign_offices(directory, system, [code], start=None, now=now),
         kind="system",
         by="test",
         at=now,
@@ -124,7 +124,7 @@ async def test_an_old_eoffice_becomes_a_signing_one(tmp_path: Path, own_world: R
         whole = await out.ask("getSentEdocList", messagetype="edoc")
         assert [row["sendStatus"] for row in whole["data"]] == ["fail", "done"]
         signed = next((sender.home / "sent").glob("*/goi-tin-da-ky.edxml")).read_bytes()
-        assert parse(signed).envelope.signature is SignatureKind.XMLDSIG
+        assert parse_package(signed).envelope.signature is SignatureKind.XMLDSIG
 
         # The other eOffice is offered verified deliveries; its answer ``done`` confirms them.
         async def waiting() -> list[dict[str, Any]]:
@@ -185,8 +185,8 @@ async def test_what_was_put_right_passes_when_the_same_file_comes_again(
         first = await client.send(UNSIGNED)
         await until(state, lambda status: status == "fail")
         # A package that can never pass stays refused, without asking the axis.
-        with office.agent.spool() as spool:
-            (job,) = spool.all(Job)
+        with office.agent.open_spool() as spool:
+            (job,) = spool.list_all(SendJob)
             assert job.told is not None
             assert job.told.code == "sender.not-of-system"
             spool.put(replace(job, told=replace(job.told, code="signature.value-mismatch")))
@@ -218,8 +218,8 @@ async def test_a_copy_that_is_refused_leaves_the_other_its_bytes(
         assert said["status"] == "OK"
 
         def ended() -> str:
-            with office.agent.spool() as spool:
-                found = spool.find(Delivery, str(UUID(copy["docId"])))
+            with office.agent.open_spool() as spool:
+                found = spool.find(SpooledDelivery, str(UUID(copy["docId"])))
             assert found is not None
             return found.state
 
@@ -323,7 +323,7 @@ async def test_only_who_holds_the_secret_is_answered(sender: Office) -> None:
         ):
             assert (await wrong.ask("countReceiveEdoc"))["ErrorCode"] == "15"
         shown = CliRunner().invoke(
-            command, ["agent", "vxp", "--folder", str(sender.home), "--new", "--json"]
+            axis, ["agent", "vxp", "--folder", str(sender.home), "--new", "--json"]
         )
         assert (await client.ask("countReceiveEdoc"))["ErrorCode"] == "15"
         said = json.loads(shown.stdout)
@@ -332,15 +332,18 @@ async def test_only_who_holds_the_secret_is_answered(sender: Office) -> None:
 
 
 def test_other_machines_are_let_in_only_where_that_is_meant() -> None:
-    assert listening_at(VxpSettings()) is None
-    assert listening_at(VxpSettings(), listen="127.0.0.1:8041") == ("127.0.0.1", 8041)
-    assert listening_at(VxpSettings(listen="[::1]:8041")) == ("::1", 8041)
-    beyond = VxpSettings(listen="0.0.0.0:8041", beyond=True)
-    assert listening_at(beyond) == ("0.0.0.0", 8041)
-    assert listening_at(VxpSettings(listen="8041")) == ("127.0.0.1", 8041)
+    assert resolve_listen_address(AgentVxpSettings()) is None
+    assert resolve_listen_address(AgentVxpSettings(), listen="127.0.0.1:8041") == (
+        "127.0.0.1",
+        8041,
+    )
+    assert resolve_listen_address(AgentVxpSettings(listen="[::1]:8041")) == ("::1", 8041)
+    beyond = AgentVxpSettings(listen="0.0.0.0:8041", beyond=True)
+    assert resolve_listen_address(beyond) == ("0.0.0.0", 8041)
+    assert resolve_listen_address(AgentVxpSettings(listen="8041")) == ("127.0.0.1", 8041)
     for address in ("0.0.0.0:8041", "10.0.0.5:8041", "eoffice:8041", "127.0.0.1:x"):
         with pytest.raises(AxisError, match=r"^agent\.vxp-address:") as refused:
-            listening_at(VxpSettings(), listen=address)
+            resolve_listen_address(AgentVxpSettings(), listen=address)
         assert refused.value.code == "agent.vxp-address"
 
 
@@ -349,7 +352,7 @@ async def test_nothing_is_taken_where_the_disk_is_full(sender: Office) -> None:
     settings.write_text(
         settings.read_text().replace("free_bytes = 268435456", "free_bytes = 1152921504606846976")
     )
-    behind = Spooled(Agent(sender.home), Limits(GatewaySettings()))
+    behind = SpoolVxpBackend(OfficeAgent(sender.home), GatewayRateLimiter(GatewaySettings()))
     with pytest.raises(AxisError, match=r"^agent\.no-room:") as refused:
         await behind.check_capacity("any", 1)
     assert refused.value.code == "agent.no-room"

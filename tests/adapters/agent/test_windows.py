@@ -10,7 +10,7 @@ from pathlib import Path
 from msgspec import structs
 
 from axis.envelope.values import ManifestReference
-from axis.envelope.writer import encode
+from axis.envelope.writer import encode_package
 from tests.adapters.agent.commands import (
     UNSERVED,
     bundle_of,
@@ -65,7 +65,7 @@ def test_an_agent_enrols_receives_and_sends(world: Running, config: Path, tmp_pa
         for number, name in enumerate(NAMES)
     )
     odd = structs.replace(document(77, to=(UNSERVED,)), manifest=references)
-    body = encode(odd, {str(number): name.encode() for number, name in enumerate(NAMES)})
+    body = encode_package(odd, {str(number): name.encode() for number, name in enumerate(NAMES)})
     with world.client("vpcp") as client:
         client.submit(world.axis.sign(G22, body))
     released = call(config, "release", "--cause", "quarantined", "--why", "a.exe", "--yes")

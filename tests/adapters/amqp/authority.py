@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from adapters.tools.chaos.endpoint import SIGNS_CERTIFICATES
+from adapters.tools.chaos.endpoint import CA_KEY_USAGE
 
 
 class Authority:
@@ -25,7 +25,7 @@ class Authority:
         builder = (
             self._builder(self._name, self._key)
             .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-            .add_extension(SIGNS_CERTIFICATES, critical=True)
+            .add_extension(CA_KEY_USAGE, critical=True)
         )
         self.certificate = folder / "ca.pem"
         self.certificate.write_bytes(_pem(builder.sign(self._key, hashes.SHA256())))

@@ -11,7 +11,7 @@ import pytest
 import sqlalchemy as sa
 from msgspec import structs
 
-from adapters.amqp.management import Management
+from adapters.amqp.management import RabbitManagementClient
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.settings import HubSettings
 from tests.support.amqp import Door, add_account, remove_account
@@ -36,7 +36,7 @@ def door(
             refresh_s=0.1,
         ),
     )
-    with Management(rabbitmq.management_url) as management:
+    with RabbitManagementClient(rabbitmq.management_url) as management:
         door = Door(axis=axis, management=management)
         for system_id in SYSTEMS:
             add_account(door, system_id)

@@ -10,11 +10,10 @@ import jsonschema_rs
 import pytest
 import yaml
 
-from adapters.amqp.asyncapi import document
-from adapters.amqp.provision import SYSTEM, SYSTEM_TOPICS
+from adapters.amqp.asyncapi import build_asyncapi_document
+from adapters.amqp.provision import SYSTEM_PERMISSIONS, SYSTEM_TOPIC_PERMISSIONS
 from tests.support.amqp import Door
-from tests.support.documents import G22, package
-from tests.support.documents import document as paper
+from tests.support.documents import G22, document, package
 
 HERE = Path(__file__).parent
 PAGE = HERE.parent.parent / "docs" / "integrate" / "amqp.asyncapi.yaml"
@@ -57,9 +56,9 @@ def test_what_it_lets_a_system_send_and_take_is_what_rabbitmq_lets_it(said: dict
 
     for operation in said["operations"].values():
         if operation["action"] == "send":
-            assert re.fullmatch(SYSTEM_TOPICS["write"], address(operation))
+            assert re.fullmatch(SYSTEM_TOPIC_PERMISSIONS["write"], address(operation))
         else:
-            assert re.fullmatch(SYSTEM.read, address(operation))
+            assert re.fullmatch(SYSTEM_PERMISSIONS.read, address(operation))
 
 
 async def test_real_messages_fit_their_schemas(door: Door, said: dict):
@@ -72,7 +71,7 @@ async def test_real_messages_fit_their_schemas(door: Door, said: dict):
         ]
         assert errors == [], name
 
-    signed = door.axis.sign(G22, package(paper()))
+    signed = door.axis.sign(G22, package(document()))
     async with door.serving(), door.system("vpcp") as sender, door.system("nghean") as receiver:
         await sender.submit(signed)
         event, message = await sender.event()
@@ -96,4 +95,4 @@ async def test_real_messages_fit_their_schemas(door: Door, said: dict):
 
 
 def test_the_page_is_the_document(said: dict):
-    assert said == document()
+    assert said == build_asyncapi_document()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from adapters.amqp.checks import demand_user, read_request, read_submission
+from adapters.amqp.checks import read_request, read_submission, require_publisher
 from adapters.amqp.inbox import ReceivedMessage
 from adapters.amqp.schemas import Confirm
 from axis.errors import AxisError
@@ -28,12 +28,12 @@ def arrived(**changes: object) -> ReceivedMessage:
 
 
 def test_only_the_user_that_the_virtual_host_belongs_to_is_heard():
-    demand_user(arrived(), "system.vpcp")
+    require_publisher(arrived(), "system.vpcp")
     with pytest.raises(AxisError, match=r"^amqp\.user-missing:"):
-        demand_user(arrived(user_id=None), "system.vpcp")
+        require_publisher(arrived(user_id=None), "system.vpcp")
     for other in ("system.khac", "", "SYSTEM.VPCP", "system.vpcp "):
         with pytest.raises(AxisError, match=r"^amqp\.user-foreign:") as no:
-            demand_user(arrived(user_id=other), "system.vpcp")
+            require_publisher(arrived(user_id=other), "system.vpcp")
         assert no.value.code == "amqp.user-foreign"
 
 

@@ -14,24 +14,24 @@ import aio_pika
 import pytest
 from msgspec import structs
 
-from adapters.amqp.names import IN_EXCHANGE, REQUESTS, SUBMISSIONS, url_of
+from adapters.amqp.names import IN_EXCHANGE, REQUESTS_QUEUE, SUBMISSIONS_QUEUE, build_vhost_url
 from adapters.amqp.pending import PENDING_QUEUE
 from adapters.amqp.schemas import Reference
-from adapters.amqp.submissions import TRIES, Submissions
-from adapters.gateway.calls import Calls
-from axis.broker.connection import connected, open_channel
-from axis.broker.topology import INTAKE_QUEUE, system_queue
-from axis.delivery.lanes import Lane
+from adapters.amqp.submissions import MAX_REDELIVERIES, AmqpSubmissionHandler
+from adapters.gateway.calls import SystemActivityRecorder
+from axis.broker.connection import open_channel, open_connection
+from axis.broker.topology import INTAKE_QUEUE, get_system_queue
+from axis.delivery.lanes import PriorityLane
 from axis.envelope.values import StatusCode
-from axis.ledger.receipt import verify_about, verify_receipt
-from axis.services.attachments import store_part
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import signer_of
-from axis.services.packages.pending import Resubmission
+from axis.ledger.receipt import verify_receipt, verify_receipt_body
+from axis.services.attachments import store_attachment
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import load_log_signer
+from axis.services.packages.pending import PackageResubmitter
 from axis.store.engine import transaction
-from axis.store.packages import package_by_id
-from axis.store.systems import last_calls
-from axis.workers.notary.process import run as run_notary
+from axis.store.packages import find_package
+from axis.store.systems import list_last_requests
+from axis.workers.notary.process import run_notary
 from tests.adapters.amqp.returning import return_until
 from tests.support.amqp import Door, add_account, remove_account, serving
 from tests.support.detached_attachments import apart, bring
@@ -145,7 +145,7 @@ async def test_what_is_no_message_of_the_door_is_refused_once_and_not_kept(door:
 async def test_a_package_too_large_for_a_message_is_brought_before_and_named(door: Door):
     content = b"%PDF-1.4 " + b"x" * 300_000
     signed = door.axis.sign(G22, package(document(), content))
-    await store_part(
+    await store_attachment(
         _pieces(signed),
         system_id="vpcp",
         engine=door.axis.engine,
@@ -205,7 +205,7 @@ async def test_a_header_that_claims_another_sender_changes_nothing(door: Door):
         event, _ = await other.event()
     assert event["why"]["code"] == "sender.not-of-system"
     with transaction(door.axis.engine) as connection:
-        found = package_by_id(connection, UUID(event["package_id"]))
+        found = find_package(connection, UUID(event["package_id"]))
     assert found is not None
     assert found.system_id == "khac"
 
@@ -255,8 +255,8 @@ async def test_what_a_system_does_not_consume_waits_with_the_axis(door: Door):
     async with door.serving(), door.system("vpcp") as sender:
         await sender.submit(signed)
         await sender.event()
-        queue = system_queue("nghean", Lane.NORMAL)
-        async with connected(door.axis.settings.amqp.url, name="test") as connection:
+        queue = get_system_queue("nghean", PriorityLane.NORMAL)
+        async with open_connection(door.axis.settings.amqp.url, name="test") as connection:
             channel = await open_channel(connection, confirms=False)
             async with asyncio.timeout(120):
                 while not (await channel.queue_declare(queue, passive=True)).message_count:
@@ -269,7 +269,7 @@ async def test_what_a_system_does_not_consume_waits_with_the_axis(door: Door):
 async def test_a_message_that_came_back_too_often_is_given_up(door: Door):
     async with door.system("vpcp") as sender:
         name = await sender.submit(b"<x/>")
-        await return_until(door, "vpcp", TRIES)
+        await return_until(door, "vpcp", MAX_REDELIVERIES)
     async with door.serving(), door.system("vpcp") as sender:
         event, message = await sender.event()
         assert (event["why"]["code"], event["why"]["fault"]) == ("amqp.given-up", "outage")
@@ -282,11 +282,11 @@ async def test_a_bug_that_a_message_meets_stops_no_other_system(
 ):
     signed = door.axis.sign(G22, package(document()))
 
-    def broken(self: Submissions, said: Reference) -> None:
+    def broken(self: AmqpSubmissionHandler, said: Reference) -> None:
         raise ZeroDivisionError
 
-    monkeypatch.setattr(Submissions, "_find", broken)
-    monkeypatch.setattr("adapters.amqp.submissions.TRIES", 2)
+    monkeypatch.setattr(AmqpSubmissionHandler, "_resolve_reference", broken)
+    monkeypatch.setattr("adapters.amqp.submissions.MAX_REDELIVERIES", 2)
     said = json.dumps({"sha256": "00" * 32, "size_bytes": 1}).encode()
     async with door.serving(), door.system("khac") as odd, door.system("vpcp") as sender:
         await odd.submit(said, content_type="application/json")
@@ -305,10 +305,10 @@ async def test_a_hub_that_was_stopped_in_between_still_answers(door: Door):
 
 
 async def test_a_system_that_only_consumes_its_queue_counts_as_heard(door: Door):
-    def heard(calls: Calls) -> set[str]:
-        calls.write()
+    def heard(calls: SystemActivityRecorder) -> set[str]:
+        calls.flush()
         with transaction(door.axis.engine) as connection:
-            return set(last_calls(connection))
+            return set(list_last_requests(connection))
 
     async with door.system("khac"), door.serving() as hub, asyncio.timeout(60):
         while heard(hub.context.calls) != {"khac"}:
@@ -318,7 +318,7 @@ async def test_a_system_that_only_consumes_its_queue_counts_as_heard(door: Door)
 async def test_an_answer_is_owed_also_when_the_queue_of_it_is_lost(
     door: Door, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr("adapters.amqp.verdicts.RECORDED_AFTER", timedelta(0))
+    monkeypatch.setattr("adapters.amqp.verdicts.PERSIST_AFTER", timedelta(0))
     axis, signed = door.axis, door.axis.sign(G22, package(document()))
 
     async def until_owed(count: int) -> None:
@@ -330,15 +330,15 @@ async def test_an_answer_is_owed_also_when_the_queue_of_it_is_lost(
         async with serving(axis):  # without a relay
             name = await sender.submit(signed)
             await until_owed(1)
-        async with connected(axis.settings.amqp.url, name="test") as connection:
+        async with open_connection(axis.settings.amqp.url, name="test") as connection:
             channel = await open_channel(connection, confirms=False)
             for queue in (PENDING_QUEUE, INTAKE_QUEUE):
                 await channel.queue_delete(queue)
         async with door.serving():
-            clock = Resubmission(
+            clock = PackageResubmitter(
                 engine=axis.engine, amqp=axis.settings.amqp, clock=lambda: datetime.now(UTC)
             )
-            assert await clock.round() == 1
+            assert await clock.run_round() == 1
             event, message = await sender.event()
             assert (event["type"], message.correlation_id) == ("accepted", name)
             await until_owed(0)
@@ -346,10 +346,10 @@ async def test_an_answer_is_owed_also_when_the_queue_of_it_is_lost(
 
 async def until_empty(door: Door, system_id: str) -> None:
     """Wait until a system's queues for submissions and requests are empty."""
-    url = url_of(door.axis.settings.amqp.url, door.account(system_id))
-    async with connected(url, name="test") as connection, asyncio.timeout(120):
+    url = build_vhost_url(door.axis.settings.amqp.url, door.account(system_id))
+    async with open_connection(url, name="test") as connection, asyncio.timeout(120):
         channel = await open_channel(connection, confirms=False)
-        for queue in (SUBMISSIONS, REQUESTS):
+        for queue in (SUBMISSIONS_QUEUE, REQUESTS_QUEUE):
             while (await channel.queue_declare(queue, passive=True)).message_count:
                 await asyncio.sleep(0.05)
 
@@ -359,7 +359,7 @@ async def test_an_acceptance_brings_its_receipt_which_verifies_offline(door: Doo
         door.axis.settings, hub=structs.replace(door.axis.settings.hub, receipt_s=20.0)
     )
     door.axis.settings = settings
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     signed = door.axis.sign(G22, package(document()))
     stop = threading.Event()
     notary = asyncio.to_thread(run_notary, door.axis.engine, settings, stop)
@@ -372,16 +372,16 @@ async def test_an_acceptance_brings_its_receipt_which_verifies_offline(door: Doo
         finally:
             stop.set()
             await signing
-    key = signer_of(settings, datetime.now(UTC).year).verifier
+    key = load_log_signer(settings, datetime.now(UTC).year).verifier
     for text in (event["receipt"], json.loads(asked.body)["receipt"]):
         verified = verify_receipt(text.encode(), key)
-        verify_about(verified, signed, [verified])
+        verify_receipt_body(verified, signed, [verified])
 
 
 async def test_what_others_put_into_a_systems_queue_is_not_in_its_name(door: Door):
     """A RabbitMQ administrator can publish to any queue, but not as the system."""
     admin = door.management.user
-    url = url_of(door.axis.settings.amqp.url, door.account("vpcp"))
+    url = build_vhost_url(door.axis.settings.amqp.url, door.account("vpcp"))
     async with door.serving(), door.system("vpcp") as sender:
         connection = await aio_pika.connect(url)
         async with connection:

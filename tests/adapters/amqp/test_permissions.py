@@ -14,29 +14,31 @@ from aiormq.channel import Channel
 from pamqp import commands
 
 from adapters.amqp.names import (
-    EVENTS,
+    EVENTS_QUEUE,
     IN_EXCHANGE,
     OUT_EXCHANGE,
-    PARKED,
     PARKING_EXCHANGE,
-    REQUESTS,
-    SUBMISSIONS,
-    deliveries_queue,
+    REQUESTS_QUEUE,
+    SUBMISSIONS_QUEUE,
+    get_deliveries_queue,
+)
+from adapters.amqp.names import (
+    PARKED_QUEUE as PARKED,
 )
 from adapters.amqp.provision import USER_LIMITS
-from axis.broker.topology import DELIVERY_EXCHANGE, INTAKE_QUEUE, PARKED_QUEUE, system_queue
-from axis.delivery.lanes import Lane
+from axis.broker.topology import DELIVERY_EXCHANGE, INTAKE_QUEUE, PARKED_QUEUE, get_system_queue
+from axis.delivery.lanes import PriorityLane
 from tests.support.amqp import Door
 from tests.support.installation import SYSTEMS
 
 Operation = Callable[[Channel, str], Awaitable[Any]]
 
 QUEUES = (
-    EVENTS,
-    SUBMISSIONS,
-    REQUESTS,
+    EVENTS_QUEUE,
+    SUBMISSIONS_QUEUE,
+    REQUESTS_QUEUE,
     PARKED,
-    *(deliveries_queue(lane) for lane in Lane),
+    *(get_deliveries_queue(lane) for lane in PriorityLane),
     INTAKE_QUEUE,
     PARKED_QUEUE,
 )
@@ -62,7 +64,7 @@ ON_EXCHANGES: dict[str, Operation] = {
 #: All that a system may do: consume its three queues (and thereby get and, never, purge).
 ALLOWED = {
     (operation, queue)
-    for queue in (EVENTS, *(deliveries_queue(lane) for lane in Lane))
+    for queue in (EVENTS_QUEUE, *(get_deliveries_queue(lane) for lane in PriorityLane))
     for operation in ("consume", "get", "purge")
 }
 
@@ -91,7 +93,7 @@ async def test_a_system_meets_nothing_of_another_by_any_operation(door: Door):
     for system_id in SYSTEMS:
         connection = await aiormq.connect(door.url(system_id))
         for other in SYSTEMS:
-            names = [system_queue(other, lane) for lane in Lane] + [door.account(other)]
+            names = [get_system_queue(other, lane) for lane in PriorityLane] + [door.account(other)]
             if other != system_id:
                 names += [f"{door.account(other)}.events"]
             for name in names:

@@ -13,10 +13,10 @@ import msgspec
 import pytest
 from click.testing import CliRunner, Result
 
-from adapters.amqp.management import Management
+from adapters.amqp.management import RabbitManagementClient
 from adapters.amqp.names import IN_EXCHANGE
-from adapters.amqp.provision import SYSTEM, Account, apply_steps, plan_account
-from axis.broker.management import management_url
+from adapters.amqp.provision import SYSTEM_PERMISSIONS, BrokerAccountSpec, apply_steps, plan_account
+from axis.broker.management import build_management_url
 from axis.errors import AxisError
 from cli import axis
 from tests.support.amqp import Door, remove_account
@@ -121,7 +121,7 @@ def test_what_was_widened_by_hand_is_shown_and_taken_back(bare: Door):
     assert [row["vhost"] for row in bare.management.get(f"/users/{name}/permissions")] == [name]
     now = {row["user"]: row for row in bare.management.get(f"/vhosts/{name}/permissions")}
     assert now.keys() == {name, bare.management.user}
-    assert now[name]["configure"] == SYSTEM.configure
+    assert now[name]["configure"] == SYSTEM_PERMISSIONS.configure
     assert json.loads(call(bare, "khac", "--json").stdout)["changes"] == 0
 
 
@@ -134,8 +134,8 @@ def test_routing_keys_are_granted_on_an_exchange_that_is_made_for_it(bare: Door)
     other = f"admin-{name}"
     bare.management.put(f"/users/{other}", {"tags": "administrator", "password": "a"})
     address = urlsplit(bare.axis.settings.hub.management).netloc.rpartition("@")[2]
-    account = Account(name=name, axis_user=user)
-    with Management(f"http://{other}:a@{address}") as management:
+    account = BrokerAccountSpec(name=name, axis_user=user)
+    with RabbitManagementClient(f"http://{other}:a@{address}") as management:
         plan = plan_account(management, account)
         assert [step.what for step in plan if step.action != "keep"] == [
             f"permissions of {other}",
@@ -174,7 +174,7 @@ def test_only_systems_that_receive_by_amqp_get_an_account(bare: Door):
 
 def test_a_management_api_that_does_not_answer_is_named():
     with (
-        Management(f"http://axis:x@127.0.0.1:{REFUSING}") as management,
+        RabbitManagementClient(f"http://axis:x@127.0.0.1:{REFUSING}") as management,
         pytest.raises(AxisError, match=r"^amqp\.management:") as no,
     ):
         management.get("/overview")
@@ -182,4 +182,4 @@ def test_a_management_api_that_does_not_answer_is_named():
 
 
 def test_the_management_api_stands_beside_the_broker_where_nothing_is_said():
-    assert management_url("amqp://a:b%40@broker:5672/v") == "http://a:b%40@broker:15672"
+    assert build_management_url("amqp://a:b%40@broker:5672/v") == "http://a:b%40@broker:15672"

@@ -16,17 +16,17 @@ import pytest
 import sqlalchemy as sa
 from msgspec import structs
 
-from adapters.amqp.management import Management
-from adapters.amqp.names import url_of
-from adapters.amqp.provision import Account, apply_steps, plan_account
-from adapters.amqp.topology import declare_account
-from axis.broker.connection import connected, open_channel
-from axis.directory.systems import plan_set
-from axis.directory.values import ReceivesBy
+from adapters.amqp.management import RabbitManagementClient
+from adapters.amqp.names import build_vhost_url
+from adapters.amqp.provision import BrokerAccountSpec, apply_steps, plan_account
+from adapters.amqp.topology import declare_account_topology
+from axis.broker.connection import open_channel, open_connection
+from axis.directory.systems import plan_update_system
+from axis.directory.values import ReceiveMethod
 from axis.operations.embedded.errors import NoRabbitMQError
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ, TlsFiles
 from axis.settings import HubSettings
-from axis.store.directory_changes import change_directory
+from axis.store.directory_changes import update_directory
 from tests.adapters.amqp.authority import Authority
 from tests.support.amqp import Door, System
 from tests.support.documents import G22, document, package
@@ -65,17 +65,19 @@ def door(tmp_path: Path, sqlite_engine: sa.Engine, broker: PrivateRabbitMQ) -> I
     axis = build(tmp_path, sqlite_engine, broker.add_vhost(name), now=now)
     hub = HubSettings(receipt_s=0.1, refresh_s=0.1, prefix=f"{name}.")
     axis.settings = structs.replace(axis.settings, hub=hub)
-    with Management(broker.management_url) as management:
+    with RabbitManagementClient(broker.management_url) as management:
         door = Door(axis=axis, management=management)
         for system_id in ("vpcp", "khac"):
-            change_directory(
+            update_directory(
                 axis.engine,
-                lambda d, name=system_id: plan_set(d, name, receives_by=ReceivesBy.AMQP),
+                lambda d, name=system_id: plan_update_system(
+                    d, name, receives_by=ReceiveMethod.AMQP
+                ),
                 kind="system",
                 by="test",
                 at=now,
             )
-            account = Account(
+            account = BrokerAccountSpec(
                 name=door.account(system_id), axis_user=management.user, external=True
             )
             apply_steps(management, plan_account(management, account))
@@ -146,5 +148,7 @@ def url(
 
 
 async def _declare(door: Door, vhost: str) -> None:
-    async with connected(url_of(door.axis.settings.amqp.url, vhost), name="test") as connection:
-        await declare_account(await open_channel(connection, confirms=False))
+    async with open_connection(
+        build_vhost_url(door.axis.settings.amqp.url, vhost), name="test"
+    ) as connection:
+        await declare_account_topology(await open_channel(connection, confirms=False))

@@ -14,13 +14,13 @@ import pytest
 
 from adapters.client import AsyncClient, Client, Delivery, ProblemError, Trust, UnreachableError
 from adapters.client.asynchronous import AsyncClient as Async
-from adapters.client.statuses import status_package
+from adapters.client.statuses import build_status_package
 from axis.envelope.values import DocumentEnvelope, StatusCode, StatusEnvelope
 from axis.errors import AxisError
-from axis.ledger.events import Event
+from axis.ledger.events import LedgerEvent
 from axis.ledger.note import parse_verifier_key
-from axis.ledger.receipt import verify_about, verify_receipt
-from axis.trust.values import Weakness
+from axis.ledger.receipt import verify_receipt, verify_receipt_body
+from axis.trust.values import SignatureWeakness
 from tests.adapters.client.packages import receipts_of, signed
 from tests.support.detached_attachments import apart
 from tests.support.documents import G22, H14, H41, document, package
@@ -67,7 +67,9 @@ def test_a_successor_reports_by_its_own_code_or_by_the_one_in_the_document(world
             receiver.confirm(delivery)
             assert receiver.report(received, StatusCode.ARRIVED).state == "accepted"
             now = datetime.now(UTC)
-            old = status_package(received.envelope, "03", reporter=H41, signer=signer, now=now)
+            old = build_status_package(
+                received.envelope, "03", reporter=H41, signer=signer, now=now
+            )
             assert receiver.submit(old).state == "accepted"
         news = [sender.fetch(item).envelope for item in sender.mailbox(wait_s=5, forever=False)]
         assert {(status.sender.organ_id, status.status_code) for status in news} == {
@@ -155,7 +157,7 @@ def test_receipts_are_verified_together_with_the_package(world: Running, tmp_pat
     with world.client("vpcp", memory=tmp_path / "memory") as sender:
         sent = sender.submit(paper)
         receipts = receipts_of(sender, sent, body=paper)
-        assert [receipt.event for receipt in receipts][:1] == [Event.SUBMISSION_ACCEPTANCE]
+        assert [receipt.event for receipt in receipts][:1] == [LedgerEvent.SUBMISSION_ACCEPTANCE]
         kept = sender.checkpoint()
         sender.submit(signed(world, 2))
         assert sender.checkpoint().size >= kept.size
@@ -179,7 +181,7 @@ def test_the_answer_to_a_submission_has_its_signed_receipts_if_they_are_preferre
     assert receipts["count"] == 2
     key = parse_verifier_key(world.log_key)
     verified = [verify_receipt(step["receipt"].encode(), key) for step in receipts["items"]]
-    verify_about(verified[0], paper)
+    verify_receipt_body(verified[0], paper)
     assert verified[1].values["to"] == H41
     # The same bytes again have them at once. Asked for again, they are the same, and nobody else's.
     resent = httpx.post(f"{world.url}/v1/packages", content=paper, headers=ask, trust_env=False)
@@ -201,7 +203,7 @@ def test_a_receiver_gets_receipts_of_what_it_confirmed(world: Running) -> None:
         received = receiver.fetch(delivery)
         receiver.confirm(delivery)
         events = [receipt.event for receipt in receipts_of(receiver, received)]
-        assert Event.CONTENT_HANDOVER in events
+        assert LedgerEvent.CONTENT_HANDOVER in events
 
 
 def test_only_the_pinned_certificate_speaks_for_a_sender(world: Running) -> None:
@@ -234,9 +236,9 @@ def test_what_is_weak_is_let_in_only_by_name(world: Running) -> None:
     with pytest.raises(AxisError) as caught:
         trust.verify(delivery_of_unsigned, delivery, at=delivery.routed_at)
     assert caught.value.code == "signature.missing"
-    weak = Trust(weak=[Weakness.UNSIGNED])
+    weak = Trust(weak=[SignatureWeakness.UNSIGNED])
     _, signature = weak.verify(delivery_of_unsigned, delivery, at=delivery.routed_at)
-    assert signature.weak is Weakness.UNSIGNED
+    assert signature.weak is SignatureWeakness.UNSIGNED
 
 
 def test_offices_are_found_and_followed(world: Running) -> None:

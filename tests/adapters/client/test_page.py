@@ -6,7 +6,7 @@ import configparser
 import re
 import tomllib
 
-from adapters.rest.app import all_operations
+from adapters.rest.app import build_operation_table
 from tests.support.paths import CHECKOUT
 
 FOLDER = CHECKOUT / "docs/integrate"
@@ -33,7 +33,9 @@ def test_every_call_of_the_table_is_in_a_program_that_the_tests_run() -> None:
 
 
 def test_the_http_calls_beside_others_exist() -> None:
-    known = {(operation.method, _any(f"/v1{operation.path}")) for operation in all_operations()}
+    known = {
+        (operation.method, _any(f"/v1{operation.path}")) for operation in build_operation_table()
+    }
     for page, header in (("clients.md", "| to |"), ("vxp.md", "| operation |")):
         _, *rows = _rows(page, header)
         calls = re.findall(r"`([A-Z]+) (/v1[^`?]*)", "\n".join(row[-1] for row in rows))

@@ -10,16 +10,16 @@ import pytest
 from msgspec import structs
 
 from adapters.client import ledger
-from adapters.client.exchange import Answer, Done, Request, step
+from adapters.client.exchange import ClientRequest, ClientResponse, FlowResult, advance_flow
 from adapters.client.ledger import LogKey
-from adapters.client.state import BriefMemory
-from adapters.client.trust import Trust, addressees
+from adapters.client.state import InMemoryStateStore
+from adapters.client.trust import Trust, list_addressees
 from adapters.client.values import Delivery
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
-from axis.ledger.growth import GrowingTree
-from axis.ledger.note import Note, NoteSigner
-from axis.services.ledger.signing import signer_of
+from axis.ledger.growth import IncrementalMerkleTree
+from axis.ledger.note import NoteSigner, SignedNote
+from axis.services.ledger.signing import load_log_signer
 from tests.adapters.client.packages import receipts_of, signed
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.running_axis import Running
@@ -30,11 +30,11 @@ def forged(signer: NoteSigner, size: int, origin: str | None = None) -> str:
     text = str(
         Checkpoint(origin=origin or signer.verifier.name, size=size, root=secrets.token_bytes(32))
     )
-    return str(Note(text=text, signatures=(signer.sign(text),)))
+    return str(SignedNote(text=text, signatures=(signer.sign(text),)))
 
 
 def test_a_log_that_was_rewritten_is_caught_by_the_last_checkpoint_seen(world: Running) -> None:
-    signer = signer_of(world.axis.settings, datetime.now(UTC).year)
+    signer = load_log_signer(world.axis.settings, datetime.now(UTC).year)
     with world.client("vpcp") as sender:
         sent = sender.submit(signed(world))
         receipts_of(sender, sent)
@@ -44,7 +44,7 @@ def test_a_log_that_was_rewritten_is_caught_by_the_last_checkpoint_seen(world: R
         (1, "ledger.not-consistent"),
         (size + 1000, "ledger.rolled-back"),
     ):
-        memory = BriefMemory()
+        memory = InMemoryStateStore()
         kept = forged(signer, kept_size)
         memory.keep_checkpoint(signer.verifier.name, kept)
         with world.client("vpcp", memory=memory) as sender:
@@ -58,7 +58,7 @@ def test_a_log_that_was_rewritten_is_caught_by_the_last_checkpoint_seen(world: R
 
 
 def test_a_checkpoint_of_another_log_is_no_checkpoint(world: Running) -> None:
-    signer = signer_of(world.axis.settings, datetime.now(UTC).year)
+    signer = load_log_signer(world.axis.settings, datetime.now(UTC).year)
     key = LogKey(str(signer.verifier))
     with pytest.raises(AxisError, match=r"^client\.log-name:") as caught:
         key.of(forged(signer, 3, origin="another.example/ledger/2026"))
@@ -77,7 +77,7 @@ def test_the_receivers_own_reading_of_to_decides_whom_a_package_is_for(world: Ru
         assert caught.value.code == code
     body = world.axis.sign(G22, package(document(1, to=(H41, H14))))
     envelope, _ = trust.verify(body, delivery_to(H14, body), at=datetime.now(UTC))
-    assert addressees(envelope) == [H41, H14]
+    assert list_addressees(envelope) == [H41, H14]
     in_a_group = Trust(anchors=world.anchors, offices=[H14], groups=["NHOM.1"])
     body = world.axis.sign(G22, package(document(1, to=("NHOM.1",))))
     in_a_group.verify(body, delivery_to(H14, body), at=datetime.now(UTC))
@@ -107,22 +107,26 @@ def test_bytes_other_than_those_announced_are_not_given_out(world: Running) -> N
 
 
 def test_a_growth_is_followed_and_an_answer_that_is_none_is_named(world: Running) -> None:
-    signer = signer_of(world.axis.settings, datetime.now(UTC).year)
-    key, memory = LogKey(str(signer.verifier)), BriefMemory()
+    signer = load_log_signer(world.axis.settings, datetime.now(UTC).year)
+    key, memory = LogKey(str(signer.verifier)), InMemoryStateStore()
 
     def checkpoint(size: int) -> str:
-        tree = GrowingTree()
+        tree = IncrementalMerkleTree()
         for number in range(size):
             tree.append(bytes([number]))
         text = str(Checkpoint(origin=signer.verifier.name, size=size, root=tree.root))
-        return str(Note(text=text, signatures=(signer.sign(text),)))
+        return str(SignedNote(text=text, signatures=(signer.sign(text),)))
 
-    assert isinstance(step(ledger.follow(key, memory, checkpoint(4))), Done)
-    flow = ledger.follow(key, memory, checkpoint(8))
-    asked = step(flow)
-    assert isinstance(asked, Request)
+    assert isinstance(
+        advance_flow(ledger.update_trusted_checkpoint(key, memory, checkpoint(4))), FlowResult
+    )
+    flow = ledger.update_trusted_checkpoint(key, memory, checkpoint(8))
+    asked = advance_flow(flow)
+    assert isinstance(asked, ClientRequest)
     assert asked.query == {"old": 4, "new": 8, "log": signer.verifier.name[-4:]}
     with pytest.raises(AxisError) as caught:
-        step(flow, Answer(status=200, headers={}, content=b"<html>", call=asked.call))
+        advance_flow(
+            flow, ClientResponse(status=200, headers={}, content=b"<html>", call=asked.call)
+        )
     assert caught.value.code == "client.answer-unreadable"
     assert memory.checkpoint(signer.verifier.name) == checkpoint(4)

@@ -15,7 +15,7 @@ from uuid import UUID
 import pytest
 
 from adapters.client import Client, ProblemError, UnreachableError
-from adapters.client.exchange import retry_after
+from adapters.client.exchange import parse_retry_after
 from tests.adapters.client.unreliable_proxy import BadLine
 from tests.support.detached_attachments import apart
 from tests.support.documents import G22, document, package
@@ -134,11 +134,11 @@ def test_a_page_that_is_no_answer_of_an_axis_is_told_as_it_is(busy: str) -> None
     [("7", 7), ("0", 0), ("9999999", 300), ("Wed, 21 Oct 2015 07:28:00 GMT", 0)],
 )
 def test_retry_after_is_read_and_bounded(text: str, seconds: int) -> None:
-    wait = retry_after({"retry-after": text})
+    wait = parse_retry_after({"retry-after": text})
     assert wait is not None
     assert wait.total_seconds() == seconds
 
 
 @pytest.mark.parametrize("text", ["", "soon", "-1", "1e9", "٣"])
 def test_a_retry_after_that_cannot_be_read_leaves_the_usual_pace(text: str) -> None:
-    assert retry_after({"retry-after": text}) is None
+    assert parse_retry_after({"retry-after": text}) is None

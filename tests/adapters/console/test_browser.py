@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.store.engine import transaction
 from axis.store.tables.console import CONSOLE_SESSION
 from tests.adapters.console.conftest import SCREENSHOTS
@@ -225,7 +225,7 @@ def test_an_operator_acts_in_bulk_with_a_preview_and_a_reason(visitor: Visitor) 
     page.get_by_role("button", name="Thực hiện").click()
     expect(page.get_by_text("4 lượt giao đã thực hiện")).to_be_visible()
     _look(page, "stuck-done")
-    assert visitor.world.deliveries("script")[H14].state is State.PARKED
+    assert visitor.world.deliveries("script")[H14].state is DeliveryState.PARKED
     act = visitor.world.command("admin", "acts", "--command", "park")[0]
     assert (act["who"], act["command"]) == ("hoa", "park")
     assert act["why"].startswith("hệ thống đang bảo trì")
@@ -238,7 +238,7 @@ def test_an_operator_acts_in_bulk_with_a_preview_and_a_reason(visitor: Visitor) 
     page.get_by_role("button", name="Xem trước").click()
     page.get_by_role("button", name="Thực hiện").click()
     expect(page.get_by_text("4 lượt giao đã thực hiện")).to_be_visible()
-    assert visitor.world.deliveries("script")[H14].state is State.ROUTED
+    assert visitor.world.deliveries("script")[H14].state is DeliveryState.ROUTED
 
 
 def test_the_slider_goes_through_the_days_of_an_office(visitor: Visitor) -> None:

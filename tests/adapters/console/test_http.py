@@ -15,19 +15,19 @@ import pytest
 import sqlalchemy as sa
 from msgspec import structs
 
-from adapters.console.render import dialled
-from adapters.console.signin_limits import Tries
-from adapters.gateway.limits import Limits
-from axis.delivery.states import State
+from adapters.console.render import extract_phone_number
+from adapters.console.signin_limits import SigninRateLimiter
+from adapters.gateway.limits import GatewayRateLimiter
+from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
-from axis.services.reports.days import close_day
-from axis.services.reports.periods import Kind, parse_period
+from axis.services.reports.days import close_daily_report
+from axis.services.reports.periods import PeriodKind, parse_period
 from axis.settings import ConsoleSettings, GatewaySettings
-from axis.store.access_log import list_readings
-from axis.store.alarms import end_alarms, raise_alarm
+from axis.store.access_log import list_access_log_entries
+from axis.store.alarms import mark_alarms_ended, save_alarm
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.packages import package_by_id
+from axis.store.packages import find_package
 from axis.store.tables.console import CONSOLE_ACCOUNT, CONSOLE_SESSION
 from axis.store.tables.delivery import DELIVERY
 from tests.adapters.console.world import PHONE, UNCONNECTED, World
@@ -132,7 +132,7 @@ def test_a_refused_package_shows_its_safe_repairs_before_and_after(operator: Cal
     assert row is not None
     assert row.groups()[:3] == row.groups()[:2:-1]
     with transaction(operator.world.axis.engine) as connection:
-        refused = package_by_id(connection, packages["misdated"])
+        refused = find_package(connection, packages["misdated"])
     assert refused is not None
     assert refused.document_id is not None  # by which the mended package is found beside it
     assert 'id="repairs"' not in operator.http.get(f"/document/{packages['refused']}").text
@@ -147,7 +147,7 @@ def test_pages_that_show_documents_are_recorded_or_not_shown(operator: Caller) -
     for path in (*pages, *of_one, "/offices", "/systems", "/reports"):
         assert operator.http.get(path).status_code == 200
     with transaction(axis.engine) as connection:
-        looks = reversed(list(list_readings(connection, who="hoa", since=began)))
+        looks = reversed(list(list_access_log_entries(connection, who="hoa", since=began)))
     assert [(look.action, look.package_id, look.criteria) for look in looks] == [
         ("/search", None, "q state"),
         ("/document", document, ""),
@@ -341,8 +341,8 @@ def test_an_act_that_cannot_be_is_told_and_the_others_are_done(operator: Caller)
         {"act": "redirect", "to": "000.00.00.G17", "why": "theo NQ", "id": str(held.id)},
     )
     assert "1 lượt giao đã thực hiện" in moved.text
-    assert operator.world.deliveries("image")[UNCONNECTED].state is State.REDIRECTED
-    assert operator.world.deliveries("image")["000.00.00.G17"].state is State.ROUTED
+    assert operator.world.deliveries("image")[UNCONNECTED].state is DeliveryState.REDIRECTED
+    assert operator.world.deliveries("image")["000.00.00.G17"].state is DeliveryState.ROUTED
 
 
 def test_where_people_are_named_the_role_is_asked_for(operator: Caller) -> None:
@@ -386,19 +386,19 @@ def test_a_new_password_is_typed_twice_alike(operator: Caller) -> None:
 
 
 def test_tries_are_bounded_by_address_and_by_account() -> None:
-    tries = Tries(Limits(GatewaySettings()), ConsoleSettings().signin_rate)
+    tries = SigninRateLimiter(GatewayRateLimiter(GatewaySettings()), ConsoleSettings().signin_rate)
     for _ in range(10):
-        tries.count("192.0.2.1", "hoa")
+        tries.count_attempt("192.0.2.1", "hoa")
     with pytest.raises(AxisError, match=r"^signin\.rate:") as refused:
-        tries.count("192.0.2.1", "lan")
+        tries.count_attempt("192.0.2.1", "lan")
     assert int(refused.value.facts["retry_after_s"] or 0) > 0
     for number in range(90):
-        tries.count(f"198.51.100.{number}", "hoa")
+        tries.count_attempt(f"198.51.100.{number}", "hoa")
     with pytest.raises(AxisError, match=r"^signin\.rate:"):
-        tries.count("203.0.113.7", "hoa")
-    tries.count("203.0.113.7", "lan")
+        tries.count_attempt("203.0.113.7", "hoa")
+    tries.count_attempt("203.0.113.7", "lan")
     with pytest.raises(AxisError, match=r"^settings\.invalid:"):
-        Tries(Limits(GatewaySettings()), "often")
+        SigninRateLimiter(GatewayRateLimiter(GatewaySettings()), "often")
 
 
 def test_a_name_is_no_way_into_the_form(caller: Caller) -> None:
@@ -422,10 +422,10 @@ def test_a_message_of_another_type_is_shown_in_the_words_of_its_type(operator: C
     ):
         assert text in vietnamese, text
     # The report of 17:00 by type shows only closed days.
-    day = parse_period(Kind.DAILY, "2026-11-25")
+    day = parse_period(PeriodKind.DAILY, "2026-11-25")
     page = f"/reports?from={day.key}&to={day.key}"
     assert "chưa chốt" in operator.http.get(page).text
-    close_day(engine, day, now=day.end)
+    close_daily_report(engine, day, now=day.end)
     shown = operator.http.get(page).text
     assert "Nhiệm vụ giao" in shown
     assert "đã nhận, chưa trả lời: 1" in shown
@@ -476,7 +476,7 @@ def test_an_alarm_leads_to_the_page_that_helps_and_names_people_know(operator: C
         "doctor.system-unreached", system="khac", name="eOffice Cao Bằng", hours=8, offices=57
     ).refusal
     with transaction(world.axis.engine) as connection:
-        raise_alarm(connection, refusal, "khac", at=datetime.now(UTC))
+        save_alarm(connection, refusal, "khac", at=datetime.now(UTC))
     page = operator.http.get("/").text
     assert "eOffice Cao Bằng không trả lời" in page
     assert "<code>axis reach --state silent</code>" in page
@@ -484,7 +484,7 @@ def test_an_alarm_leads_to_the_page_that_helps_and_names_people_know(operator: C
     assert "UBND tỉnh Cao Bằng" in operator.http.get("/reach?system=khac").text
     assert "eOffice Cao Bằng" in operator.http.get("/wall").text
     with transaction(world.axis.engine) as connection:
-        end_alarms(connection, refusal.code, ["khac"], at=datetime.now(UTC))
+        mark_alarms_ended(connection, refusal.code, ["khac"], at=datetime.now(UTC))
 
 
 def test_whom_to_call_about_offices_without_a_system(operator: Caller) -> None:
@@ -511,7 +511,7 @@ def test_whom_to_call_about_offices_without_a_system(operator: Caller) -> None:
     ],
 )
 def test_a_telephone_dials_the_first_number_of_a_contact(written: str, dialled_number: str) -> None:
-    assert dialled(written) == dialled_number
+    assert extract_phone_number(written) == dialled_number
 
 
 def test_found_offices_stand_above_the_changes_of_the_day(operator: Caller) -> None:
@@ -528,10 +528,10 @@ def test_one_action_is_for_all_deliveries_that_match(operator: Caller) -> None:
     assert fields == address
     order = fields | {"act": "park", "why": "bảo trì"}
     assert operator.post("/stuck/act", order).status_code == 200
-    assert operator.world.deliveries("urgent")[H14].state is State.PARKED
+    assert operator.world.deliveries("urgent")[H14].state is DeliveryState.PARKED
     back = {"office": H14, "state": "parked", "act": "release", "why": "xong"}
     assert operator.post("/stuck/act", back).status_code == 200
-    assert operator.world.deliveries("urgent")[H14].state is State.ROUTED
+    assert operator.world.deliveries("urgent")[H14].state is DeliveryState.ROUTED
     unmarked = operator.post("/stuck/act", {"act": "park", "why": "all"})
     assert _code(unmarked) == "http.parameter"
     assert "chưa chọn lượt giao nào" in unmarked.text
@@ -543,7 +543,7 @@ def test_a_redirection_begins_with_the_successors_of_the_addressed_office(
     engine, delivery = operator.world.axis.engine, operator.world.deliveries("script")[H14]
     chosen = sa.update(DELIVERY).where(DELIVERY.c.id == delivery.id)
     with transaction(engine) as connection:
-        (merged,) = load_directory(connection).holders("28.22.H17")
+        (merged,) = load_directory(connection).get_code_holders("28.22.H17")
         connection.execute(chosen.values(office_id=merged.office_id))
     try:
         page = operator.http.get(f"/stuck/preview?office={H14}&act=redirect").text
@@ -558,7 +558,9 @@ def test_the_current_password_is_tried_no_oftener_than_at_the_sign_in(
     operator: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     tried: list[str] = []
-    monkeypatch.setattr(Tries, "count", lambda _, _address, name: tried.append(name))
+    monkeypatch.setattr(
+        SigninRateLimiter, "count_attempt", lambda _, _address, name: tried.append(name)
+    )
     text = "một mật khẩu đủ dài"
     operator.post("/account", {"before": "x", "after": text, "again": text})
     assert tried == ["hoa"]

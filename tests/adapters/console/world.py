@@ -22,25 +22,25 @@ import pyotp
 from click.testing import CliRunner
 from msgspec import structs
 
-from adapters.gateway.installation import Installation as Console
+from adapters.gateway.installation import GatewayServices
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
-from axis.delivery.states import Event
+from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import Delivery
 from axis.envelope.values import DocumentEnvelope
-from axis.errors import Fault, Refusal
-from axis.services.deliveries.mailbox_batch import StepRequest, take_steps
-from axis.services.installation.key_files import make_notary_key, write_key_file
+from axis.errors import FaultCategory, Refusal
+from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_step_requests
+from axis.services.installation.key_files import create_notary_key, write_key_file
 from axis.settings import ConsoleSettings
-from axis.store.alarms import raise_alarm
-from axis.store.deliveries import deliveries_of
+from axis.store.alarms import save_alarm
+from axis.store.deliveries import list_package_deliveries
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.trust import bind_certificate, register_certificate
+from axis.store.trust import insert_certificate, insert_certificate_binding
 from axis.trust.access.sealing import KEY_BYTES
-from axis.trust.pki import KeyKind, issue
-from axis.workers.notary.process import sequence_pending
-from axis.workers.scheduler.indexing import Follower
-from cli import axis as axis_command
+from axis.trust.pki import KeyKind, issue_certificate
+from axis.workers.notary.process import sequence_pending_entries
+from axis.workers.scheduler.indexing import IndexingJob
+from cli import axis
 from tests.support.attachments import check_all
 from tests.support.documents import H14, H41, document, package
 from tests.support.gateway import Gateway, gateway_of
@@ -72,20 +72,20 @@ class World:
 
     axis: Installation
     url: str
-    installation: Console
+    installation: GatewayServices
     packages: dict[str, UUID] = field(default_factory=dict)
     people: dict[str, Person] = field(default_factory=dict)
 
     def deliveries(self, name: str) -> dict[str, Delivery]:
         with transaction(self.axis.engine) as connection:
-            found = deliveries_of(connection, [self.packages[name]])
+            found = list_package_deliveries(connection, [self.packages[name]])
         return {delivery.address: delivery for delivery in found}
 
     def command(self, *words: str) -> list[dict[str, Any]]:
         """Run a command on this installation and return its JSON output."""
         url = self.axis.engine.url.render_as_string(hide_password=False)
         env = {"AXIS_HOME": self.axis.settings.home, "AXIS_DATABASE_URL": url, "LANG": "C"}
-        result = CliRunner().invoke(axis_command, [*words, "--json"], env=env)
+        result = CliRunner().invoke(axis, [*words, "--json"], env=env)
         assert result.exit_code == 0, (result.output, result.exception)
         return [json.loads(line) for line in result.stdout.splitlines()]
 
@@ -97,10 +97,10 @@ class World:
 
     def code(self, name: str) -> str:
         """The authenticator's code; each test may use it again, as if hours had passed."""
-        from axis.store.console import change_account
+        from axis.store.console import update_account
 
         with transaction(self.axis.engine) as connection:
-            assert change_account(connection, name, totp_step=None, must_change=False)
+            assert update_account(connection, name, totp_step=None, must_change=False)
         return self.people[name].code()
 
 
@@ -112,7 +112,7 @@ def world_of(axis: Installation) -> Iterator[World]:
         axis.settings, console=ConsoleSettings(signin_rate="1000/minute")
     )
     write_key_file(settings.path(settings.access.key), secrets.token_bytes(KEY_BYTES))
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     with _serving(axis) as (gateway, loop):
         world = World(axis=axis, url=gateway.url, installation=gateway.installation)
         _carry(world, lambda work: asyncio.run_coroutine_threadsafe(work, loop).result(120))
@@ -202,7 +202,7 @@ def _papers() -> dict[str, tuple[DocumentEnvelope, str]]:
 
 def _signed_pdf(axis: Installation) -> bytes:
     authority, now = axis.settings.path("certs"), datetime.now(UTC)
-    seal = issue(authority, name="Văn phòng Chính phủ", now=now, kind=KeyKind.P256)
+    seal = issue_certificate(authority, name="Văn phòng Chính phủ", now=now, kind=KeyKind.P256)
     return sign_pdf(create_pdf("Quyết định"), *seal)
 
 
@@ -229,20 +229,24 @@ def _tell(world: World) -> None:
     """Let a receiver confirm, the notary sign and the scheduler count, and raise an alarm."""
     axis, now = world.axis, datetime.now(UTC)
     mine = world.deliveries("known")[H14]
-    for step in (Event.FETCH, Event.CONFIRM):
-        order = StepRequest(delivery_id=mine.id, system_id="khac", step=step, why=None)
-        take_steps(axis.engine, axis.sealer, [order], now=now)
+    for step in (DeliveryEvent.FETCH, DeliveryEvent.CONFIRM):
+        order = DeliveryStepRequest(delivery_id=mine.id, system_id="khac", step=step, why=None)
+        apply_step_requests(axis.engine, axis.sealer, [order], now=now)
     check_all(axis)
-    sequence_pending(axis.engine, axis.settings)
-    Follower(engine=axis.engine, clock=lambda: now).round()
+    sequence_pending_entries(axis.engine, axis.settings)
+    IndexingJob(engine=axis.engine, clock=lambda: now).run_round()
     key = axis.settings.path("certs")
-    _, soon = issue(key, name="UBND xã", code=UNCONNECTED, now=now, kind=KeyKind.P256, days=20)
+    _, soon = issue_certificate(
+        key, name="UBND xã", code=UNCONNECTED, now=now, kind=KeyKind.P256, days=20
+    )
     with transaction(axis.engine) as connection:
         office = load_directory(connection).find(UNCONNECTED, now)
         assert office is not None
-        register_certificate(connection, soon, at=now)
-        bind_certificate(connection, soon.sha256, office.office_id, valid_from=now)
+        insert_certificate(connection, soon, at=now)
+        insert_certificate_binding(connection, soon.sha256, office.office_id, valid_from=now)
         refusal = Refusal(
-            code="bus.unavailable", fault=Fault.OUTAGE, facts={"reason": "connection refused"}
+            code="bus.unavailable",
+            fault=FaultCategory.OUTAGE,
+            facts={"reason": "connection refused"},
         )
-        raise_alarm(connection, refusal, "rabbitmq", at=now)
+        save_alarm(connection, refusal, "rabbitmq", at=now)

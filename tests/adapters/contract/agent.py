@@ -21,14 +21,13 @@ import msgspec
 from msgspec import structs
 from msgspec.structs import replace
 
-from adapters.agent.receiving import Receiver
-from adapters.agent.run import Agent
-from adapters.agent.sending import Sender
-from adapters.agent.spool import Delivery, Job, Spool
-from adapters.client import Client
-from adapters.client import Delivery as Announced
+from adapters.agent.receiving import InboxReceiver
+from adapters.agent.run import OfficeAgent
+from adapters.agent.sending import OutboxSender
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
+from adapters.client import Client, Delivery
 from adapters.client.errors import ProblemError, UnreachableError
-from adapters.client.flows import mailbox
+from adapters.client.flows import poll_mailbox
 from axis.settings import LimitSettings
 from tests.adapters.contract.interface import Door, DoorError, Listed, Outcome, Sent
 from tests.support.agent import open_office
@@ -52,7 +51,7 @@ class FolderDoor(Door):
     unknown = "delivery.unknown"
     oversize = "http.body-too-large"
 
-    def __init__(self, gateway: Gateway, agents: Mapping[str, Agent]) -> None:
+    def __init__(self, gateway: Gateway, agents: Mapping[str, OfficeAgent]) -> None:
         self.axis = gateway.axis
         self._agents = agents
         self._turns = {system: threading.Lock() for system in agents}  # one agent per folder
@@ -99,14 +98,14 @@ class FolderDoor(Door):
     def _submit(self, package: bytes, system: str) -> Sent:
         agent, name = self._agents[system], f"{next(self._numbers):03}"
         with self._turns[system], _line(agent) as (spool, client):
-            sender = Sender(agent.settings, agent.places, spool, client, lambda: agent.signer)
+            sender = OutboxSender(agent.settings, agent.places, spool, client, lambda: agent.signer)
             part = agent.places.outbox / f"{name}.edxml.part"
             part.write_bytes(package)
             part.rename(part.with_suffix(""))
             later = time.monotonic() + LATER_S
             for number in _rounds():
-                sender.round(clock=number * 100.0)
-                job = next((job for job in spool.all(Job) if job.name == name), None)
+                sender.run_once(clock=number * 100.0)
+                job = next((job for job in spool.list_all(SendJob) if job.name == name), None)
                 if job is None:
                     continue
                 if job.package_id is not None:
@@ -123,18 +122,18 @@ class FolderDoor(Door):
     def _submit_half(self, package: bytes) -> None:
         agent = self._agents[self.sender]
         with self._turns[self.sender], _line(agent) as (spool, client):
-            sender = Sender(agent.settings, agent.places, spool, client, lambda: agent.signer)
+            sender = OutboxSender(agent.settings, agent.places, spool, client, lambda: agent.signer)
             (agent.places.outbox / "half.edxml.part").write_bytes(package[: len(package) // 2])
-            assert [sender.round(clock=number * 100.0) for number in range(3)] == [0, 0, 0]
+            assert [sender.run_once(clock=number * 100.0) for number in range(3)] == [0, 0, 0]
             assert not list(agent.places.rejected.iterdir())
 
     def _mailbox(self, system: str) -> list[Listed]:
         agent = self._agents[system]
         with self._turns[system], _line(agent) as (spool, client):
-            page = client.run(mailbox(None, wait_s=0, limit=100))
+            page = client.run(poll_mailbox(None, wait_s=0, limit=100))
             waits = {str(delivery.delivery_id): delivery.address for delivery in page.items}
             # A delivery is either confirmed by the agent or waits at the axis.
-            for delivery in spool.all(Delivery):
+            for delivery in spool.list_all(SpooledDelivery):
                 assert (delivery.state in ("confirmed", "done")) == (delivery.id not in waits), (
                     delivery
                 )
@@ -143,16 +142,16 @@ class FolderDoor(Door):
     def _fetch(self, delivery: str, system: str) -> bytes:
         agent = self._agents[system]
         with self._turns[system], _line(agent) as (spool, client):
-            if spool.find(Delivery, delivery) is None:
+            if spool.find(SpooledDelivery, delivery) is None:
                 _demand_own(client, delivery)
                 with_broken_line = _Broken(client)
                 receiver = _receiver(agent, spool, with_broken_line)
                 for _ in _rounds():
-                    receiver.round()
-                    found = spool.find(Delivery, delivery)
+                    receiver.run_once()
+                    found = spool.find(SpooledDelivery, delivery)
                     if found is not None and found.state == "shown":
                         break
-            found = spool.find(Delivery, delivery)
+            found = spool.find(SpooledDelivery, delivery)
             assert found is not None
             assert found.target is not None
             return (agent.places.inbox / found.target / "goi-tin.edxml").read_bytes()
@@ -160,15 +159,15 @@ class FolderDoor(Door):
     def _confirm(self, delivery: str, system: str) -> None:
         agent = self._agents[system]
         with self._turns[system], _line(agent) as (spool, client):
-            found = spool.find(Delivery, delivery)
+            found = spool.find(SpooledDelivery, delivery)
             if found is None:
                 _asked(client, delivery)
                 raise AssertionError("the axis lets be confirmed what was not fetched")
             spool.put(replace(found, state="shown"))
             receiver = _receiver(agent, spool, client)
             for _ in _rounds():
-                receiver.round()
-                found = spool.find(Delivery, delivery)
+                receiver.run_once()
+                found = spool.find(SpooledDelivery, delivery)
                 if found is not None and found.state in ("confirmed", "done"):
                     return
 
@@ -186,16 +185,16 @@ class _Broken:
         raise UnreachableError(url="", reason="it broke")
 
 
-def _receiver(agent: Agent, spool: Spool, client: object) -> Receiver:
-    return Receiver(agent.settings, agent.places, spool, client, lambda: agent.signer)
+def _receiver(agent: OfficeAgent, spool: AgentSpool, client: object) -> InboxReceiver:
+    return InboxReceiver(agent.settings, agent.places, spool, client, lambda: agent.signer)
 
 
 def _demand_own(client: Client, delivery: str) -> None:
     """Raise the axis's answer about a delivery that the agent was never offered."""
-    page = client.run(mailbox(None, wait_s=0, limit=100))
+    page = client.run(poll_mailbox(None, wait_s=0, limit=100))
     if all(str(waiting.delivery_id) != delivery for waiting in page.items):
         facts = {"delivery_id": delivery, "package_id": str(uuid4()), "address": "-"}
-        unknown = msgspec.convert(facts | {"sha256": "-", "size_bytes": 0}, Announced, strict=False)
+        unknown = msgspec.convert(facts | {"sha256": "-", "size_bytes": 0}, Delivery, strict=False)
         with _as_door():
             client.fetch(unknown)
 
@@ -214,8 +213,8 @@ def _as_door() -> Iterator[None]:
 
 
 @contextmanager
-def _line(agent: Agent) -> Iterator[tuple[Spool, Client]]:
-    with agent.spool() as spool, agent.client(spool, patience_s=0.5) as client:
+def _line(agent: OfficeAgent) -> Iterator[tuple[AgentSpool, Client]]:
+    with agent.open_spool() as spool, agent.create_client(spool, patience_s=0.5) as client:
         yield spool, client
 
 

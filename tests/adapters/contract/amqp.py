@@ -13,9 +13,9 @@ import aio_pika
 from aio_pika.abc import AbstractIncomingMessage
 from msgspec import structs
 
-from adapters.amqp.management import Management
-from adapters.amqp.names import EVENTS, IN_EXCHANGE, deliveries_queue
-from axis.delivery.lanes import Lane
+from adapters.amqp.management import RabbitManagementClient
+from adapters.amqp.names import EVENTS_QUEUE, IN_EXCHANGE, get_deliveries_queue
+from axis.delivery.lanes import PriorityLane
 from axis.settings import LimitSettings
 from tests.adapters.contract.interface import Door, DoorError, Listed, Outcome, Sent
 from tests.support.amqp import Door as Hub
@@ -38,11 +38,11 @@ class Line:
 
     async def open(self) -> None:
         self.inward = await self.channel.get_exchange(IN_EXCHANGE, ensure=False)
-        for name in (EVENTS, "amq.rabbitmq.reply-to"):
+        for name in (EVENTS_QUEUE, "amq.rabbitmq.reply-to"):
             queue = await self.channel.get_queue(name, ensure=False)
             await queue.consume(self._answered, no_ack=True)
-        for lane in Lane:
-            queue = await self.channel.get_queue(deliveries_queue(lane), ensure=False)
+        for lane in PriorityLane:
+            queue = await self.channel.get_queue(get_deliveries_queue(lane), ensure=False)
             await queue.consume(self._told)
 
     async def say(self, key: str, body: bytes, content_type: str) -> AbstractIncomingMessage:
@@ -152,7 +152,7 @@ async def open_amqp(axis: Installation, *, package_bytes: int) -> AsyncIterator[
             refresh_s=0.1,
         ),
     )
-    with Management(axis.settings.hub.management) as management:
+    with RabbitManagementClient(axis.settings.hub.management) as management:
         hub = Hub(axis=axis, management=management)
         for system_id in SYSTEMS:
             await asyncio.to_thread(add_account, hub, system_id)

@@ -7,10 +7,10 @@ from uuid import uuid4
 
 import pytest
 
-from axis.services.packages.backpressure import Backpressure
+from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.errors import IntakeBusyError
 from axis.store.engine import transaction
-from axis.store.systems import last_calls
+from axis.store.systems import list_last_requests
 from tests.adapters.contract.conftest import PACKAGE_BYTES
 from tests.adapters.contract.interface import Door, DoorError, Outcome
 from tests.support.documents import document, package
@@ -34,7 +34,7 @@ async def test_a_package_that_is_right_is_accepted_and_delivered_byte_for_byte(d
 
 def called(door: Door) -> set[str]:
     with transaction(door.axis.engine) as connection:
-        return set(last_calls(connection))
+        return set(list_last_requests(connection))
 
 
 async def test_the_same_bytes_again_are_no_news(door: Door):
@@ -121,10 +121,10 @@ async def test_a_package_that_breaks_off_is_none(door: Door):
 async def test_a_sender_is_told_later_before_anything_is_accepted(
     closed_relay: Door, monkeypatch: pytest.MonkeyPatch
 ):
-    async def busy(_self: Backpressure) -> None:
+    async def busy(_self: IntakeBackpressure) -> None:
         raise IntakeBusyError(reason="queue", retry_after_s=7)
 
-    monkeypatch.setattr(Backpressure, "check", busy)
+    monkeypatch.setattr(IntakeBackpressure, "check", busy)
     signed = _signed(closed_relay)
     assert (await closed_relay.submit(signed)).outcome is Outcome.LATER
     stored = [path for path in closed_relay.axis.bodies.root.rglob("*") if path.is_file()]

@@ -13,10 +13,10 @@ import pytest
 from click.testing import CliRunner, Result
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from axis.services.systems.webhooks.notice import Named, Notice
+from axis.services.systems.webhooks.notice import WebhookDeliverySummary, WebhookNotification
 from axis.settings import load_settings
-from axis.trust.pki import init_authority, issue
-from axis.workers.serve.prepare import prepare
+from axis.trust.pki import init_authority, issue_certificate
+from axis.workers.serve.prepare import prepare_installation
 from cli import axis
 from tests.support.paths import CHECKOUT
 
@@ -66,11 +66,11 @@ def office(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setenv("AXIS_HOME", str(tmp_path / "axis"))
     monkeypatch.setenv("LANG", "C")
     (tmp_path / "axis").mkdir()
-    prepare(load_settings())
+    prepare_installation(load_settings())
     authority, now = tmp_path / "ca", datetime.now(UTC)
     init_authority(authority, now=now, name="Trial")
     for name in ("he-thong", "so-noi-vu", "tinh-ca"):
-        _, certificate = issue(authority, name=name, now=now, code=name)
+        _, certificate = issue_certificate(authority, name=name, now=now, code=name)
         Path(f"{name}.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
     Path("offices.csv").write_text(OFFICES, encoding="utf-8")
     assert run("axis office import offices.csv").exit_code == 0
@@ -103,5 +103,5 @@ def test_the_notice_of_the_page_is_the_one_that_is_pushed() -> None:
     text = (CHECKOUT / "docs" / "integrate" / "webhook.md").read_text(encoding="utf-8")
     (block,) = re.findall(r"^```json\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     shown = json.loads(block)
-    assert set(shown) == set(Notice.__struct_encode_fields__)
-    assert set(shown["deliveries"][0]) == set(Named.__struct_encode_fields__)
+    assert set(shown) == set(WebhookNotification.__struct_encode_fields__)
+    assert set(shown["deliveries"][0]) == set(WebhookDeliverySummary.__struct_encode_fields__)

@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from msgspec import structs
 
-from adapters.vxp.hashfile import short_hex
+from adapters.vxp.hashfile import format_short_hex
 from axis.settings import LimitSettings
 from tests.adapters.contract.interface import Door, DoorError, Listed, Outcome, Sent
 from tests.support.gateway import Gateway, gateway_of
@@ -49,7 +49,7 @@ class VxpDoor(Door):
         parameters = {
             "systemid": self.sender,
             "messagetype": "edoc",
-            "hash-file": short_hex(hashlib.sha256(package).digest()),
+            "hash-file": format_short_hex(hashlib.sha256(package).digest()),
         }
         lines = [f"{n}: {v}" for n, v in signed_headers(parameters, SECRET)]
         head = ["POST /vxp/sendEdoc HTTP/1.1", "host: axis", *lines]

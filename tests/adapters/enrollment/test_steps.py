@@ -13,31 +13,39 @@ import pytest
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from adapters.agent import enrollment as enrol
-from axis.directory.importing import plan_import
-from axis.directory.values import ReceivesBy
+from adapters.agent import enrollment
+from axis.directory.importing import plan_office_import
+from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
-from axis.services.systems.credentials import revoke_token as revoke
-from axis.services.systems.enrollment.renewal import OVERLAP, Renewed, renew
-from axis.services.systems.enrollment.request import ValidRequest, fingerprint_of, read_request
+from axis.services.systems.credentials import revoke_token
+from axis.services.systems.enrollment.renewal import (
+    TOKEN_OVERLAP,
+    RenewedCredentials,
+    renew_credentials,
+)
+from axis.services.systems.enrollment.request import (
+    VerifiedEnrollmentRequest,
+    compute_key_fingerprint,
+    verify_enrollment_request,
+)
 from axis.services.systems.enrollment.steps import (
-    Collected,
-    approve,
-    earlier_agents,
-    offer,
-    reject,
-    submit_request,
+    IssuedCredentials,
+    approve_enrollment,
+    list_other_active_enrollments,
+    offer_enrollment,
+    reject_enrollment,
+    submit_enrollment_request,
 )
 from axis.services.systems.registry import assign_offices
-from axis.store.access import end_tokens, find_token, list_tokens, revoke_token
-from axis.store.directory_changes import change_directory
+from axis.store.access import find_token, mark_token_revoked, revoke_system_tokens, select_tokens
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.enrollment import Enrollment
-from axis.store.systems import connect_system
+from axis.store.enrollment import EnrollmentRecord
+from axis.store.systems import insert_connected_system
 from axis.trust.access.tokens import parse_token
-from axis.trust.certificates import Certificate, read_der
-from axis.trust.pki import certify, init_authority, renew_certificate
-from axis.trust.sign import signer_of
+from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.trust.pki import certify_public_key, init_authority, renew_certificate
+from axis.trust.sign import create_signer
 
 OFFICES = """\
 code,name,level,parent_code
@@ -52,49 +60,57 @@ class Office:
     def __init__(self, engine: sa.Engine, home: Path) -> None:
         self.engine, self.home = engine, home
         self.now = datetime.now(UTC).replace(microsecond=0)
-        self.key = enrol._own_key(home / "office.key")
-        self.token = enrol.own_token(home / "token")
+        self.key = enrollment._load_or_create_key(home / "office.key")
+        self.token = enrollment.load_or_create_token(home / "token")
         init_authority(home / "ca", now=self.now)
-        change_directory(
+        update_directory(
             engine,
-            lambda empty: plan_import(empty, OFFICES.encode(), self.now, source="offices.csv"),
+            lambda empty: plan_office_import(
+                empty, OFFICES.encode(), self.now, source="offices.csv"
+            ),
             kind="import",
             by="test",
             at=self.now,
         )
-        self.code = offer(
+        self.code = offer_enrollment(
             engine, office_code="H49.12", system_id="xa", by="test", now=self.now, days=7
         )
-        self.bundle = enrol.Bundle(
+        self.bundle = enrollment.AgentEnrollmentBundle(
             url="https://axis", office="H49.12", code=self.code.text, log_key=""
         )
 
-    def ask(self, token: str | None = None, *, old: bool = False) -> Enrollment | Collected:
-        asking = enrol._asking_for_certificate(self.key, self.bundle, token or self.token)
+    def ask(
+        self, token: str | None = None, *, old: bool = False
+    ) -> EnrollmentRecord | IssuedCredentials:
+        asking = enrollment._build_request_with_csr(self.key, self.bundle, token or self.token)
         if old:  # the form of agents of earlier versions
-            proof = enrol._UncertifiedKey(self.key).sign_bytes(
+            proof = enrollment._UncertifiedKey(self.key).sign_bytes(
                 f"axis enrolment v1\n{self.code.text}\n{asking['at']}\n".encode()
             )
             asking |= {"proof": base64.b64encode(proof).decode(), "token_sha256": ""}
-        return submit_request(
+        return submit_enrollment_request(
             self.engine, self.code.text, self._reading(asking), now=self.now, token_days=365
         )
 
-    def approve(self) -> Enrollment:
+    def approve(self) -> EnrollmentRecord:
         asked = self.ask()
-        assert isinstance(asked, Enrollment)
-        return approve(
+        assert isinstance(asked, EnrollmentRecord)
+        return approve_enrollment(
             self.engine,
             self.code.id,
-            fingerprint=fingerprint_of(asked.spki or b""),
-            certify=lambda one: certify(self.home / "ca", one.spki or b"", name="x", now=self.now),
+            fingerprint=compute_key_fingerprint(asked.spki or b""),
+            certify=lambda one: certify_public_key(
+                self.home / "ca", one.spki or b"", name="x", now=self.now
+            ),
             by="test",
             now=self.now,
         )
 
-    def renew(self, token: str, following: str, certificate: Certificate) -> Renewed:
-        asking = enrol.asking_with_certificate(token, signer_of(self.key, certificate), following)
-        return renew(
+    def renew(self, token: str, following: str, certificate: Certificate) -> RenewedCredentials:
+        asking = enrollment.build_request_with_certificate(
+            token, create_signer(self.key, certificate), following
+        )
+        return renew_credentials(
             self.engine,
             token,
             self._reading(asking),
@@ -110,10 +126,10 @@ class Office:
             found = find_token(connection, parse_token(token).id)
         return found is not None and found.term.holds(self.now)
 
-    def _reading(self, asking: dict[str, str]) -> Callable[[], ValidRequest]:
+    def _reading(self, asking: dict[str, str]) -> Callable[[], VerifiedEnrollmentRequest]:
         given = {"request": None, "certificate": None} | asking
         made = datetime.fromisoformat(asking["at"])
-        return lambda: read_request(**given, now=made)
+        return lambda: verify_enrollment_request(**given, now=made)
 
 
 @pytest.fixture
@@ -131,14 +147,14 @@ def test_calls_that_overtake_each_other_mean_the_same_token(office: Office) -> N
     office.approve()
     for _ in range(3):  # whichever the agent hears of, and in whatever order
         collected = office.ask()
-        assert isinstance(collected, Collected)
+        assert isinstance(collected, IssuedCredentials)
         assert not collected.token
     assert office.holds(office.token)
     with transaction(office.engine) as connection:
-        assert len(list_tokens(connection)) == 1
+        assert len(select_tokens(connection)) == 1
     # An agent of an earlier version is given a token, as before.
     old = office.ask(old=True)
-    assert isinstance(old, Collected)
+    assert isinstance(old, IssuedCredentials)
     assert office.holds(old.token)
     assert not office.holds(office.token)
 
@@ -147,15 +163,17 @@ def test_a_token_that_somebody_revoked_cannot_be_had_again(office: Office) -> No
     office.approve()
     office.ask()
     with transaction(office.engine) as connection:
-        assert revoke_token(connection, parse_token(office.token).id, at=office.now)
-    thief = enrol.own_token(office.home / "another")
+        assert mark_token_revoked(connection, parse_token(office.token).id, at=office.now)
+    thief = enrollment.load_or_create_token(office.home / "another")
     for call in (office.ask, lambda: office.ask(thief), lambda: office.ask(old=True)):
         assert code_of(call) == "enrollment.ended"
 
 
 def test_an_enrolment_can_be_rejected_in_every_state(office: Office) -> None:
     def say_no() -> Certificate | None:
-        return reject(office.engine, office.code.id, why="mất máy", by="test", now=office.now)
+        return reject_enrollment(
+            office.engine, office.code.id, why="mất máy", by="test", now=office.now
+        )
 
     office.approve()
     office.ask()
@@ -168,16 +186,16 @@ def test_an_enrolment_can_be_rejected_in_every_state(office: Office) -> None:
 
 def test_whoever_approves_is_told_of_an_earlier_agent(office: Office) -> None:
     first = office.approve()
-    assert earlier_agents(office.engine, first, now=office.now) == []
+    assert list_other_active_enrollments(office.engine, first, now=office.now) == []
     office.ask()
-    code = offer(
+    code = offer_enrollment(
         office.engine, office_code="H49.12", system_id="xa", by="test", now=office.now, days=7
     )
     second = replace(first, id=code.id)
-    (earlier,) = earlier_agents(office.engine, second, now=office.now)
+    (earlier,) = list_other_active_enrollments(office.engine, second, now=office.now)
     assert earlier.id == first.id
-    reject(office.engine, earlier.id, why="thay máy", by="test", now=office.now)
-    assert earlier_agents(office.engine, second, now=office.now) == []
+    reject_enrollment(office.engine, earlier.id, why="thay máy", by="test", now=office.now)
+    assert list_other_active_enrollments(office.engine, second, now=office.now) == []
 
 
 def test_an_approved_office_has_time_to_collect(office: Office) -> None:
@@ -185,27 +203,29 @@ def test_an_approved_office_has_time_to_collect(office: Office) -> None:
     office.now += timedelta(days=6)
     office.approve()
     office.now += timedelta(days=6)  # the code alone would have ended
-    assert isinstance(office.ask(), Collected)
+    assert isinstance(office.ask(), IssuedCredentials)
     office.now += timedelta(days=2)
     assert code_of(office.ask) == "enrollment.unknown"
 
 
 def test_an_agent_is_not_let_into_the_system_of_another_office(office: Office) -> None:
     office.ask()
-    by_poll = {"receives_by": ReceivesBy.POLL, "by": "test", "at": office.now}
-    connect_system(office.engine, "xa", ["H49-12"], name="another commune's", **by_poll)
+    by_poll = {"receives_by": ReceiveMethod.POLL, "by": "test", "at": office.now}
+    insert_connected_system(office.engine, "xa", ["H49-12"], name="another commune's", **by_poll)
     assert code_of(office.approve) == "enrollment.system"
     with pytest.raises(AxisError) as caught:
-        offer(office.engine, office_code="H49.12", system_id="xa", by="x", now=office.now, days=7)
+        offer_enrollment(
+            office.engine, office_code="H49.12", system_id="xa", by="x", now=office.now, days=7
+        )
     assert caught.value.facts["office"] == "H49-12"
 
 
 def test_an_agent_does_not_get_what_another_office_left_in_a_system(office: Office) -> None:
     office.ask()
-    by_poll = {"receives_by": ReceivesBy.POLL, "by": "test", "at": office.now}
-    connect_system(office.engine, "xa", ["H49-12"], name="another commune's", **by_poll)
+    by_poll = {"receives_by": ReceiveMethod.POLL, "by": "test", "at": office.now}
+    insert_connected_system(office.engine, "xa", ["H49-12"], name="another commune's", **by_poll)
     office.now += timedelta(days=1)
-    connect_system(office.engine, "new", [], name="its next one", **by_poll)
+    insert_connected_system(office.engine, "new", [], name="its next one", **by_poll)
     assign_offices(office.engine, "new", ["H49-12"], start=office.now, by="test", now=office.now)
     office.now += timedelta(days=1)
     assert code_of(office.approve) == "enrollment.system"
@@ -217,49 +237,52 @@ def test_an_agent_does_not_get_what_another_office_left_in_a_system(office: Offi
 def test_a_token_and_a_certificate_are_renewed_before_they_end(office: Office) -> None:
     office.approve()
     collected = office.ask()
-    assert isinstance(collected, Collected)
-    first = read_der(collected.certificate_der)
-    following = enrol.own_token(office.home / "next")
-    assert office.renew(office.token, following, first) == Renewed(False, first)
+    assert isinstance(collected, IssuedCredentials)
+    first = parse_der_certificate(collected.certificate_der)
+    following = enrollment.load_or_create_token(office.home / "next")
+    assert office.renew(office.token, following, first) == RenewedCredentials(False, first)
     # 1. In time, and as often as the answer is lost.
     office.now += timedelta(days=300)
     for _ in range(2):
-        assert office.renew(office.token, following, first) == Renewed(True, first)
+        assert office.renew(office.token, following, first) == RenewedCredentials(True, first)
     assert office.holds(office.token)
     assert office.holds(following)
-    office.now += OVERLAP
+    office.now += TOKEN_OVERLAP
     assert not office.holds(office.token)
     assert office.renew(following, following, first).is_new  # the answer was lost for an hour
     # 2. The certificate, by the authority that issued it.
     office.now += timedelta(days=200)
-    last = enrol.own_token(office.home / "last")
+    last = enrollment.load_or_create_token(office.home / "last")
     renewed = office.renew(following, last, first)
     assert renewed.certificate.not_after > first.not_after
     assert renewed.certificate.spki_sha256 == first.spki_sha256
     # 3. Not after somebody set an end to it or said no, and not for another key.
     with transaction(office.engine) as connection:
-        end_tokens(connection, "xa", at=office.now + timedelta(days=14))
+        revoke_system_tokens(connection, "xa", at=office.now + timedelta(days=14))
     assert code_of(lambda: office.renew(following, last, first)) == "enrollment.ended"
-    own, office.key = office.key, enrol._own_key(office.home / "other.key")
+    own, office.key = office.key, enrollment._load_or_create_key(office.home / "other.key")
     public = office.key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    thiefs = certify(office.home / "ca", public, name="x", now=office.now)
+    thiefs = certify_public_key(office.home / "ca", public, name="x", now=office.now)
     assert code_of(lambda: office.renew(following, last, thiefs)) == "enrollment.used"
     office.key = own
-    reject(office.engine, office.code.id, why="mất máy", by="test", now=office.now)
+    reject_enrollment(office.engine, office.code.id, why="mất máy", by="test", now=office.now)
     assert code_of(lambda: office.renew(following, last, first)) == "access.expired"
 
 
 def test_a_token_that_was_just_renewed_is_revoked_with_its_successor(office: Office) -> None:
     office.approve()
     collected = office.ask()
-    assert isinstance(collected, Collected)
-    first = read_der(collected.certificate_der)
-    tokens = [office.token, *(enrol.own_token(office.home / name) for name in ("next", "last"))]
+    assert isinstance(collected, IssuedCredentials)
+    first = parse_der_certificate(collected.certificate_der)
+    tokens = [
+        office.token,
+        *(enrollment.load_or_create_token(office.home / name) for name in ("next", "last")),
+    ]
     for present, following in pairwise(tokens):
         office.now += timedelta(days=300)
         assert office.renew(present, following, first).is_new
     former = parse_token(tokens[0]).id
-    assert not revoke(office.engine, former, office.now)  # it ended long ago
+    assert not revoke_token(office.engine, former, office.now)  # it ended long ago
     assert office.holds(tokens[2])
-    assert revoke(office.engine, parse_token(tokens[1]).id, office.now)
+    assert revoke_token(office.engine, parse_token(tokens[1]).id, office.now)
     assert not office.holds(tokens[2])

@@ -8,11 +8,11 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from adapters.client.values import Submission
-from axis.directory.systems import plan_assign
-from axis.envelope.values import Business, BusinessType, DocumentEnvelope
-from axis.store.directory_changes import change_directory
+from axis.directory.systems import plan_assign_offices
+from axis.envelope.values import BusinessInfo, BusinessType, DocumentEnvelope
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.requests import requests_among
+from axis.store.requests import list_change_requests
 from axis.store.tables.peers import PEER_REFUSAL
 from tests.adapters.peer.axes import Axis, send
 from tests.support.documents import G22, document, package
@@ -25,7 +25,7 @@ def refusals(axis: Axis) -> list[str]:
 
 
 def recall(axis: Axis, about: DocumentEnvelope) -> Submission:
-    business = Business(doc_type=BusinessType.RECALL, document_id=about.document_id)
+    business = BusinessInfo(doc_type=BusinessType.RECALL, document_id=about.document_id)
     return send(
         axis, axis.installation.sign(G22, package(structs.replace(document(99), business=business)))
     )
@@ -33,15 +33,17 @@ def recall(axis: Axis, about: DocumentEnvelope) -> Submission:
 
 def outcomes(axis: Axis, sent: Submission) -> list[str]:
     with transaction(axis.installation.engine) as connection:
-        return [request.outcome.value for request in requests_among(connection, [sent.package_id])]
+        return [
+            request.outcome.value for request in list_change_requests(connection, [sent.package_id])
+        ]
 
 
 def assign(axis: Axis, system: str, code: str) -> None:
     """Let a system act for an office on an axis from now on."""
     now = datetime.now(UTC)
-    change_directory(
+    update_directory(
         axis.installation.engine,
-        lambda directory: plan_assign(directory, system, [code], start=None, now=now),
+        lambda directory: plan_assign_offices(directory, system, [code], start=None, now=now),
         kind="system",
         by="test",
         at=now,

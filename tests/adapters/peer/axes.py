@@ -16,20 +16,20 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from adapters.client.values import Submission
-from adapters.peer.process import Links
+from adapters.peer.process import PeerLinkManager
 from axis.delivery.values import Delivery
-from axis.directory.systems import plan_add, plan_assign
-from axis.directory.values import ReceivesBy
-from axis.ledger.entry import LoggedEntry, parse_leaf
-from axis.ledger.events import Event
+from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.values import ReceiveMethod
+from axis.ledger.entry import StoredLedgerEntry, parse_leaf
+from axis.ledger.events import LedgerEvent
 from axis.settings import PeerSettings
-from axis.store.deliveries import deliveries_of
+from axis.store.deliveries import list_package_deliveries
 from axis.store.directory import load_directory
-from axis.store.directory_changes import change_directory
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.ledger import entries_of
-from axis.store.peers import Peer, peers, put_peer
-from axis.store.trust import bind_certificate, register_certificate
+from axis.store.ledger import list_package_entries
+from axis.store.peers import PeerRecord, save_peer, select_peers
+from axis.store.trust import insert_certificate, insert_certificate_binding
 from tests.support.documents import G22, H41, document, package
 from tests.support.installation import SIGNING, SYSTEM_OF, SYSTEMS, Installation, build
 from tests.support.running_axis import Running, add_tokens, free_port, gateway, notary, prepare_keys
@@ -62,19 +62,19 @@ class Axis:
             yield self.running
 
     @property
-    def peer(self) -> Peer:
+    def peer(self) -> PeerRecord:
         with transaction(self.installation.engine) as connection:
-            (found,) = peers(connection)
+            (found,) = select_peers(connection)
         return found
 
     @property
-    def links(self) -> Links:
+    def links(self) -> PeerLinkManager:
         axis = self.installation
-        return Links(axis.engine, axis.settings, axis.sealer)
+        return PeerLinkManager(axis.engine, axis.settings, axis.sealer)
 
     def link(self) -> int:
         """Run one round of the link to the other axis."""
-        return asyncio.run(self.links.round(self.peer))
+        return asyncio.run(self.links.run_once(self.peer))
 
     def count(self, table: str, where: str = "1 = 1") -> int:
         return self.installation.count(table, where)
@@ -106,10 +106,12 @@ def join(here: Axis, there: Axis, *, now: datetime) -> None:
     _change(
         own,
         now,
-        lambda d: plan_add(d, there.name, name="", receives_by=ReceivesBy.PEER, connected=True),
+        lambda d: plan_add_system(
+            d, there.name, name="", receives_by=ReceiveMethod.PEER, connected=True
+        ),
     )
     codes = [code for system in HOMES[there.name] for code in SYSTEMS[system][1]]
-    _change(own, now, lambda d: plan_assign(d, there.name, codes, start=None, now=now))
+    _change(own, now, lambda d: plan_assign_offices(d, there.name, codes, start=None, now=now))
     for folder in ("anchors", "intermediates", "crls"):
         for file in other.settings.path(f"certs/{folder}").glob("*"):
             target = own.settings.path(f"certs/{folder}") / f"{there.name}-{file.name}"
@@ -122,9 +124,9 @@ def join(here: Axis, there: Axis, *, now: datetime) -> None:
     path.write_text(f"{token}\n")
     path.chmod(0o600)
     with transaction(own.engine) as connection:
-        put_peer(
+        save_peer(
             connection,
-            Peer(
+            PeerRecord(
                 system_id=there.name,
                 url=there.url,
                 token_file=str(path),
@@ -140,12 +142,12 @@ def register(own: Installation, other: Installation, code: str, *, now: datetime
     with transaction(own.engine) as connection:
         office = load_directory(connection).find(code, now)
         assert office is not None
-        register_certificate(connection, certificate, at=now)
-        bind_certificate(connection, certificate.sha256, office.office_id, valid_from=now)
+        insert_certificate(connection, certificate, at=now)
+        insert_certificate_binding(connection, certificate.sha256, office.office_id, valid_from=now)
 
 
 def _change(axis: Installation, now: datetime, plan) -> None:
-    change_directory(axis.engine, plan, kind="system", by="test", at=now)
+    update_directory(axis.engine, plan, kind="system", by="test", at=now)
 
 
 def some_time_ago() -> datetime:
@@ -165,18 +167,18 @@ def delivery(axis: Axis, sent: Submission, address: str = H41) -> Delivery:
     with transaction(axis.installation.engine) as connection:
         found = {
             recipient.address: recipient
-            for recipient in deliveries_of(connection, [sent.package_id])
+            for recipient in list_package_deliveries(connection, [sent.package_id])
         }
     return found[address]
 
 
-def entries(axis: Axis, sent: Submission, event: Event) -> list[LoggedEntry]:
+def entries(axis: Axis, sent: Submission, event: LedgerEvent) -> list[StoredLedgerEntry]:
     with transaction(axis.installation.engine) as connection:
-        found = entries_of(connection, [sent.package_id])
+        found = list_package_entries(connection, [sent.package_id])
     return [entry for entry in found if parse_leaf(entry.leaf).event == event]
 
 
-def facts(entry: LoggedEntry) -> dict[str, str | int]:
+def facts(entry: StoredLedgerEntry) -> dict[str, str | int]:
     found = parse_leaf(entry.leaf).facts
     assert isinstance(found, dict)
     return found

@@ -6,16 +6,16 @@ from uuid import uuid4
 import pytest
 from msgspec import structs
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
-    Receiver,
+    ReceiverChange,
     ReceiverType,
-    Replacement,
+    ReplacementInfo,
     StatusCode,
 )
-from axis.services.deliveries.actions import Act, Order, perform
+from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
 from tests.adapters.peer.actions import assign, outcomes, recall, refusals, take
 from tests.adapters.peer.axes import PROVINCE, ask_now, delivery, letter, send
 from tests.support.documents import G22, H14, H41, document, package, status
@@ -24,10 +24,10 @@ G17 = "000.00.00.G17"
 
 
 def update(axis, code, kind, *, to):
-    business = Business(
+    business = BusinessInfo(
         doc_type=BusinessType.UPDATE,
         document_id=document(1).document_id,
-        receivers=(Receiver(organ_id=code, receiver_type=kind),),
+        receivers=(ReceiverChange(organ_id=code, receiver_type=kind),),
     )
     envelope = structs.replace(document(2, to=to), business=business)
     return axis.installation.sign(G22, package(envelope))
@@ -48,7 +48,7 @@ def test_added_office_gets_the_update_if_its_axis_never_had_the_document(pair, t
     nation.link()
     assert take(province) == [adds]
     assert open_at_province(nation) == 0
-    assert delivery(nation, sent).state is State.CONFIRMED
+    assert delivery(nation, sent).state is DeliveryState.CONFIRMED
     assert refusals(nation) == []
 
 
@@ -66,7 +66,9 @@ def test_both_axes_give_an_added_office_the_same_version(pair, to, gets_original
     nation.link()
     assert sorted(take(province)) == sorted([adds, original] if gets_original else [adds])
     assert open_at_province(nation) == 0
-    assert delivery(nation, first if gets_original else second, G17).state is State.CONFIRMED
+    assert (
+        delivery(nation, first if gets_original else second, G17).state is DeliveryState.CONFIRMED
+    )
 
 
 @pytest.mark.parametrize("has_it", [False, True])
@@ -81,7 +83,9 @@ def test_removed_office_at_another_axis_is_asked_or_gets_nothing(pair, has_it):
     nation.link()
     assert take(province) == ([removes] if has_it else [])
     assert open_at_province(nation) == 0
-    assert delivery(nation, first).state is (State.CONFIRMED if has_it else State.RECALLED)
+    assert delivery(nation, first).state is (
+        DeliveryState.CONFIRMED if has_it else DeliveryState.RECALLED
+    )
     assert sorted(outcomes(nation, second)) == ["pending", "pending" if has_it else "stopped"]
 
 
@@ -105,7 +109,7 @@ def test_recall_of_the_original_stops_the_update_at_an_axis_that_has_only_that(p
     nation.link()
     take(province)
     assert open_at_province(nation) == 0
-    assert delivery(nation, added).state is State.RECALLED
+    assert delivery(nation, added).state is DeliveryState.RECALLED
     assert outcomes(nation, asked) == ["stopped"]
 
 
@@ -126,8 +130,8 @@ def test_replacement_follows_the_update_to_an_axis_that_has_only_that(pair):
     nation, province = pair
     add_office_at_province(nation)
     take(province)
-    replaced = Replacement(document_id=document(1).document_id)
-    business = Business(doc_type=BusinessType.REPLACE, replacements=(replaced,))
+    replaced = ReplacementInfo(document_id=document(1).document_id)
+    business = BusinessInfo(doc_type=BusinessType.REPLACE, replacements=(replaced,))
     envelope = structs.replace(document(3, to=(H14,)), business=business)
     replacement = nation.installation.sign(G22, package(envelope))
     send(nation, replacement)
@@ -138,14 +142,14 @@ def test_replacement_follows_the_update_to_an_axis_that_has_only_that(pair):
 def test_redirection_to_an_office_at_another_axis_is_refused(pair):
     nation, _ = pair
     sent = send(nation, letter(nation, to=(H14,)))
-    done = perform(
+    done = apply_operator_action(
         nation.installation.engine,
         nation.installation.sealer,
-        Order(act=Act.REDIRECT, who="operator", why="wrong office", to=H41),
+        ActionRequest(act=OperatorAction.REDIRECT, who="operator", why="wrong office", to=H41),
         [delivery(nation, sent, H14).id],
         chosen={},
         act_id=uuid4(),
         now=datetime.now(UTC),
     )
     assert [refusal.code for _, refusal in done.refused] == ["dispatch.other-axis"]
-    assert delivery(nation, sent, H14).state is State.ROUTED
+    assert delivery(nation, sent, H14).state is DeliveryState.ROUTED

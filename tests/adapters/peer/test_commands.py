@@ -10,12 +10,12 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner, Result
 
-from adapters.peer.process import Links
+from adapters.peer.process import PeerLinkManager
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.settings import load_settings
 from axis.store.engine import transaction
-from axis.store.peers import note_answer, note_failure, peers
+from axis.store.peers import save_peer_failure, save_peer_response, select_peers
 from cli import axis
 
 
@@ -63,11 +63,11 @@ def test_status_says_of_each_link_whether_it_works(shell: Shell) -> None:
     assert [row["link"] for row in shell.rows("status")] == ["not tried"]
     now = datetime.now(UTC)
     with transaction(shell.engine) as connection:
-        note_failure(connection, "truc-tinh", reason="no route", at=now)
+        save_peer_failure(connection, "truc-tinh", reason="no route", at=now)
     (row,) = shell.rows("status", code=1)
     assert (row["link"], row["failure"], row["waiting"]) == ("down", "no route", 0)
     with transaction(shell.engine) as connection:
-        note_answer(connection, "truc-tinh", at=now)
+        save_peer_response(connection, "truc-tinh", at=now)
     assert [row["link"] for row in shell.rows("status")] == ["up"]
 
 
@@ -78,10 +78,10 @@ async def test_a_token_that_cannot_be_read_is_named(
     for name, value in shell.env.items():
         monkeypatch.setenv(name, value)
     with transaction(shell.engine) as connection:
-        (peer,) = peers(connection)
+        (peer,) = select_peers(connection)
     with pytest.raises(AxisError) as caught:
-        await Links(shell.engine, load_settings(), Sealer(b"k" * 32)).round(peer)
+        await PeerLinkManager(shell.engine, load_settings(), EntrySealer(b"k" * 32)).run_once(peer)
     assert caught.value.code == "peer.token-unreadable"
     with transaction(shell.engine) as connection:
-        (peer,) = peers(connection)
+        (peer,) = select_peers(connection)
     assert peer.failed_at is not None

@@ -15,20 +15,20 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from adapters.client import ProblemError
-from adapters.client.problem import Problem
+from adapters.client.problem import ProblemDetails
 from adapters.client.values import Submission
-from adapters.peer import forwarding as onward
-from adapters.peer.process import Links
-from adapters.peer.refusals import is_final
-from axis.delivery.causes import Owner
-from axis.delivery.states import State
+from adapters.peer import forwarding
+from adapters.peer.process import PeerLinkManager
+from adapters.peer.refusals import is_permanent_peer_refusal
+from axis.delivery.causes import ResponsibleParty
+from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
-from axis.ledger.events import Event
-from axis.services.search.trace.unconfirmed import reasons
+from axis.ledger.events import LedgerEvent
+from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
 from axis.store.engine import transaction
-from axis.store.ledger import entry_by_id
-from axis.store.peers import put_peer, refused_there
-from axis.store.trust import revoke_certificate
+from axis.store.ledger import find_entry_by_id
+from axis.store.peers import find_peer_refusals, save_peer
+from axis.store.trust import mark_certificate_revoked
 from tests.adapters.peer.actions import assign, outcomes, recall, refusals, take
 from tests.adapters.peer.axes import (
     NATION,
@@ -58,18 +58,18 @@ def test_a_404_that_is_not_an_axis_ends_nothing(pair: tuple[Axis, Axis]) -> None
     there = nation.peer
     with proxy_without_axis() as url:
         with transaction(nation.installation.engine) as connection:
-            put_peer(connection, replace(there, url=url))
+            save_peer(connection, replace(there, url=url))
         ask_now(nation)
         with pytest.raises(ProblemError):
             nation.link()
-    assert delivery(nation, sent).state is State.FETCHED
+    assert delivery(nation, sent).state is DeliveryState.FETCHED
     assert nation.peer.failed_at is not None
     with transaction(nation.installation.engine) as connection:
-        put_peer(connection, there)
+        save_peer(connection, there)
     take(province)
     ask_now(nation)
     assert nation.link() == 1
-    assert delivery(nation, sent).state is State.CONFIRMED
+    assert delivery(nation, sent).state is DeliveryState.CONFIRMED
 
 
 def test_what_the_other_axis_has_lost_is_sent_again(pair: tuple[Axis, Axis]) -> None:
@@ -81,7 +81,7 @@ def test_what_the_other_axis_has_lost_is_sent_again(pair: tuple[Axis, Axis]) -> 
         connection.execute(sa.text("update peer_relay set package_id = :id"), {"id": str(uuid4())})
     ask_now(nation)
     assert nation.link() == 0
-    assert delivery(nation, sent).state is State.FETCHED
+    assert delivery(nation, sent).state is DeliveryState.FETCHED
     assert refusals(nation) == ["package.unknown"]
     send_again_now(nation)
     assert nation.link() == 1
@@ -89,7 +89,7 @@ def test_what_the_other_axis_has_lost_is_sent_again(pair: tuple[Axis, Axis]) -> 
     assert take(province) == [paper]
     ask_now(nation)
     assert nation.link() == 1
-    assert delivery(nation, sent).state is State.CONFIRMED
+    assert delivery(nation, sent).state is DeliveryState.CONFIRMED
 
 
 def test_a_package_too_large_there_is_refused_and_hinders_no_other(axes: tuple[Axis, Axis]) -> None:
@@ -105,10 +105,10 @@ def test_a_package_too_large_there_is_refused_and_hinders_no_other(axes: tuple[A
         second = send(nation, letter(nation, 3))
         ask_now(nation)
         assert nation.link() == 3
-    assert delivery(nation, first).state is State.CONFIRMED
-    assert delivery(nation, second).state is State.FETCHED
+    assert delivery(nation, first).state is DeliveryState.CONFIRMED
+    assert delivery(nation, second).state is DeliveryState.FETCHED
     refused = delivery(nation, large)
-    assert (refused.state, refused.held_reason) == (State.REFUSED, "refused-by-system")
+    assert (refused.state, refused.held_reason) == (DeliveryState.REFUSED, "refused-by-system")
     assert nation.peer.failed_at is None
 
 
@@ -116,20 +116,22 @@ def test_what_a_person_can_put_right_there_waits_with_its_reason(pair: tuple[Axi
     nation, province = pair
     certificate = nation.installation.signers[G22].certificate
     with transaction(province.installation.engine) as connection:
-        revoke_certificate(connection, certificate.sha256, at=some_time_ago(), reason="test")
+        mark_certificate_revoked(connection, certificate.sha256, at=some_time_ago(), reason="test")
     sent = send(nation, letter(nation))
     assert nation.link() == 0
     assert nation.peer.failed_at is None
     waits = delivery(nation, sent)
-    assert waits.state is State.FETCHED
+    assert waits.state is DeliveryState.FETCHED
     engine = nation.installation.engine
-    why = reasons(engine, [waits], now=datetime.now(UTC), lang="en")[waits.id]
+    why = explain_unconfirmed_deliveries(engine, [waits], now=datetime.now(UTC), lang="en")[
+        waits.id
+    ]
     assert "certificate.revoked" in why.text
-    assert why.owner is Owner.OPERATOR
+    assert why.owner is ResponsibleParty.OPERATOR
     # Recalled meanwhile, it is stopped here: the office there never received it.
     recall(nation, document(1))
     nation.link()
-    assert delivery(nation, sent).state is State.RECALLED
+    assert delivery(nation, sent).state is DeliveryState.RECALLED
     assert outcomes(nation, sent) == ["stopped"]
 
 
@@ -146,7 +148,7 @@ def test_what_was_put_right_there_is_delivered(pair: tuple[Axis, Axis]) -> None:
     assert take(province) == [paper]
     ask_now(nation)
     assert nation.link() == 1
-    assert delivery(nation, sent).state is State.CONFIRMED
+    assert delivery(nation, sent).state is DeliveryState.CONFIRMED
 
 
 def test_a_recall_that_stops_the_document_there_stops_it_here(pair: tuple[Axis, Axis]) -> None:
@@ -159,7 +161,7 @@ def test_a_recall_that_stops_the_document_there_stops_it_here(pair: tuple[Axis, 
     ask_now(nation)
     assert nation.link() == 1
     ended = delivery(nation, sent)
-    assert (ended.state, ended.held_reason) == (State.RECALLED, "recalled")
+    assert (ended.state, ended.held_reason) == (DeliveryState.RECALLED, "recalled")
     assert outcomes(nation, sent) == ["stopped"]
     assert province.count("delivery", "state = 'recalled'") == 1
 
@@ -186,7 +188,7 @@ def test_a_package_whose_bytes_are_gone_hinders_no_other(pair: tuple[Axis, Axis]
     broken, whole = (send(nation, letter(nation, number)) for number in (1, 2))
     nation.installation.bodies.remove(bytes.fromhex(broken.sha256))
     assert nation.link() == 1
-    assert delivery(nation, whole).state is State.FETCHED
+    assert delivery(nation, whole).state is DeliveryState.FETCHED
     assert refusals(nation) == ["body.missing"]
 
 
@@ -199,11 +201,11 @@ def test_an_office_that_neither_axis_takes_for_its_own_waits(pair: tuple[Axis, A
     take(province)
     ask_now(nation)
     assert nation.link() == 1
-    assert delivery(nation, sent, H41).state is State.CONFIRMED
+    assert delivery(nation, sent, H41).state is DeliveryState.CONFIRMED
     waits = delivery(nation, sent, H14)
-    assert waits.state is State.FETCHED
+    assert waits.state is DeliveryState.FETCHED
     with transaction(nation.installation.engine) as connection:
-        (refused,) = refused_there(connection, [waits]).values()
+        (refused,) = find_peer_refusals(connection, [waits]).values()
     assert refused.code == "peer.not-delivered-there"
 
 
@@ -211,7 +213,7 @@ def test_a_package_without_a_verdict_is_sent_again_later(
     axes: tuple[Axis, Axis], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     nation, province = axes
-    monkeypatch.setattr(onward, "VERDICT_S", 1.0)
+    monkeypatch.setattr(forwarding, "VERDICT_TIMEOUT_S", 1.0)
     with nation.at_work(), notary(province.installation):
         sent = send(nation, letter(nation))
         with gateway(province.installation, province.port, relay=False):
@@ -219,7 +221,7 @@ def test_a_package_without_a_verdict_is_sent_again_later(
             assert refusals(nation) == ["peer.not-judged"]
             recall(nation, document(1))  # it may have arrived: neither stopped here nor overtaken
             assert nation.link() == 0
-            assert delivery(nation, sent).state is State.FETCHED
+            assert delivery(nation, sent).state is DeliveryState.FETCHED
         assert nation.count("peer_refusal", "tries = 1") == 1
         with gateway(province.installation, province.port):
             send_again_now(nation)
@@ -227,32 +229,32 @@ def test_a_package_without_a_verdict_is_sent_again_later(
             assert nation.link() == 1
             ask_now(nation)
             assert nation.link() == 1
-    assert delivery(nation, sent).state is State.RECALLED
+    assert delivery(nation, sent).state is DeliveryState.RECALLED
 
 
 def test_the_entry_of_an_old_year_is_cited_from_its_own_log(pair: tuple[Axis, Axis]) -> None:
     nation, province = pair
     sent = send(nation, letter(nation))
-    (submitted,) = entries(nation, sent, Event.SUBMISSION_ACCEPTANCE)
+    (submitted,) = entries(nation, sent, LedgerEvent.SUBMISSION_ACCEPTANCE)
     engine = nation.installation.engine
 
     def is_placed() -> bool:
         with transaction(engine) as connection:
-            return entry_by_id(connection, submitted.entry_id) is not None
+            return find_entry_by_id(connection, submitted.entry_id) is not None
 
     until(is_placed)
     now = datetime.now(UTC)
-    links = Links(
+    links = PeerLinkManager(
         engine,
         nation.installation.settings,
         nation.installation.sealer,
         clock=lambda: now.replace(year=now.year + 1, day=1),
     )
-    assert asyncio.run(links.round(nation.peer)) == 1
+    assert asyncio.run(links.run_once(nation.peer)) == 1
     with province.running.client("nghean") as receiver:
         (waits,) = receiver.mailbox(wait_s=1, forever=False)
     there = Submission(package_id=waits.package_id, state="accepted", sha256=waits.sha256)
-    (accepted,) = entries(province, there, Event.SUBMISSION_ACCEPTANCE)
+    (accepted,) = entries(province, there, LedgerEvent.SUBMISSION_ACCEPTANCE)
     assert facts(accepted)["relayed"] == f"truc.gov.vn/log/{now.year} {submitted.entry_id}"
 
 
@@ -285,5 +287,7 @@ def until(is_so: Callable[[], bool]) -> None:
 def test_only_bytes_that_are_at_fault_are_refused_for_good(
     status: int, code: str, final: bool
 ) -> None:
-    assert is_final(ProblemError(Problem(status=status, code=code))) is final
-    assert not is_final(AxisError())
+    assert (
+        is_permanent_peer_refusal(ProblemError(ProblemDetails(status=status, code=code))) is final
+    )
+    assert not is_permanent_peer_refusal(AxisError())

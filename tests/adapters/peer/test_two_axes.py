@@ -11,12 +11,12 @@ import sqlalchemy as sa
 
 from adapters.client import ProblemError, UnreachableError
 from adapters.client.values import Submission
-from adapters.peer import forwarding as onward
-from axis.delivery.states import State
+from adapters.peer import forwarding
+from axis.delivery.states import DeliveryState
 from axis.envelope.values import StatusCode, StatusEnvelope
-from axis.ledger.events import Event
+from axis.ledger.events import LedgerEvent
 from axis.store.engine import transaction
-from axis.store.peers import Bundle, bundles
+from axis.store.peers import ForwardingBundle, list_bundles_to_forward
 from tests.adapters.peer.axes import PROVINCE, Axis, ask_now, delivery, entries, facts, letter, send
 from tests.support.documents import H14, H41
 
@@ -34,19 +34,19 @@ def test_a_document_goes_over_unchanged_and_both_ledgers_cite_each_other(
         (waits,) = receiver.mailbox(wait_s=1, forever=False)
         assert receiver.fetch(waits).body == paper
         there = Submission(package_id=waits.package_id, state="accepted", sha256=waits.sha256)
-        assert delivery(nation, sent).state is State.FETCHED
+        assert delivery(nation, sent).state is DeliveryState.FETCHED
         receiver.confirm(waits)
     # Here: confirmed by the office itself, not by the other axis.
     ask_now(nation)
     assert nation.link() == 1
-    assert delivery(nation, sent).state is State.CONFIRMED
-    assert delivery(nation, sent, H14).state is State.ROUTED
+    assert delivery(nation, sent).state is DeliveryState.CONFIRMED
+    assert delivery(nation, sent, H14).state is DeliveryState.ROUTED
     # Each ledger names the other's entry.
-    (relayed,) = entries(nation, sent, Event.RELAY_ACCEPTANCE)
-    (accepted,) = entries(province, there, Event.SUBMISSION_ACCEPTANCE)
+    (relayed,) = entries(nation, sent, LedgerEvent.RELAY_ACCEPTANCE)
+    (accepted,) = entries(province, there, LedgerEvent.SUBMISSION_ACCEPTANCE)
     year = datetime.now(UTC).year
     assert facts(relayed)["relayed"] == f"truc.tinh.vn/log/{year} {accepted.entry_id}"
-    (submitted,) = entries(nation, sent, Event.SUBMISSION_ACCEPTANCE)
+    (submitted,) = entries(nation, sent, LedgerEvent.SUBMISSION_ACCEPTANCE)
     assert facts(accepted)["relayed"] == f"truc.gov.vn/log/{year} {submitted.entry_id}"
 
 
@@ -80,7 +80,7 @@ def test_a_link_that_is_down_keeps_everything_until_it_is_up(axes: tuple[Axis, A
             assert nation.link() == 3
             assert nation.peer.failed_at is None
     assert province.count("delivery") == 3
-    assert {delivery(nation, document).state for document in sent} == {State.FETCHED}
+    assert {delivery(nation, document).state for document in sent} == {DeliveryState.FETCHED}
 
 
 def test_an_answer_that_was_lost_doubles_nothing(
@@ -96,13 +96,13 @@ def test_an_answer_that_was_lost_doubles_nothing(
 
     sent = send(nation, letter(nation))
     with monkeypatch.context() as patch:
-        patch.setattr(onward, "record_acceptance", die)
+        patch.setattr(forwarding, "record_peer_acceptance", die)
         with pytest.raises(DiedError):
             nation.link()
     assert nation.count("peer_relay") == 0
     assert nation.link() == 1
     assert (province.count("package"), province.count("delivery")) == (1, 1)
-    assert len(entries(nation, sent, Event.RELAY_ACCEPTANCE)) == 1
+    assert len(entries(nation, sent, LedgerEvent.RELAY_ACCEPTANCE)) == 1
     assert nation.link() == 0
 
 
@@ -111,12 +111,14 @@ def test_what_was_recalled_before_it_went_on_never_goes(axes: tuple[Axis, Axis])
     with nation.at_work():
         sent = send(nation, letter(nation))
         with transaction(nation.installation.engine) as connection:
-            (bundle,) = bundles(connection, PROVINCE, now=datetime.now(UTC), limit=10)
+            (bundle,) = list_bundles_to_forward(
+                connection, PROVINCE, now=datetime.now(UTC), limit=10
+            )
             connection.execute(sa.text("update delivery set state = 'recalled', ended_at = now()"))
         with province.at_work():
             assert asyncio.run(send_on(nation, bundle)) == 0
     assert province.count("package") == 0
-    assert delivery(nation, sent).state is State.RECALLED
+    assert delivery(nation, sent).state is DeliveryState.RECALLED
 
 
 def test_nothing_goes_back_or_on_to_a_third_axis(pair: tuple[Axis, Axis]) -> None:
@@ -133,7 +135,7 @@ def test_nothing_goes_back_or_on_to_a_third_axis(pair: tuple[Axis, Axis]) -> Non
     assert province.count("delivery") == 0
 
 
-async def send_on(axis: Axis, bundle: Bundle) -> int:
+async def send_on(axis: Axis, bundle: ForwardingBundle) -> int:
     links = axis.links
-    async with links.client(axis.peer) as client:
-        return await links.onward(axis.peer).send(client, bundle, "truc.tinh.vn/log")
+    async with links.create_client(axis.peer) as client:
+        return await links.create_forwarder(axis.peer).send(client, bundle, "truc.tinh.vn/log")

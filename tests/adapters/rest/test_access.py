@@ -19,18 +19,23 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from limits.storage import MemoryStorage
 from msgspec import structs
 
-from adapters.rest.app import all_operations
-from axis.directory.systems import plan_set
+from adapters.rest.app import build_operation_table
+from axis.directory.systems import plan_update_system
 from axis.directory.values import SystemState
 from axis.errors import AxisError
 from axis.settings import GatewaySettings
-from axis.store.access import bind_client_certificate, end_tokens
-from axis.store.directory_changes import change_directory
+from axis.store.access import insert_client_certificate, revoke_system_tokens
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.trust import register_certificate, revoke_certificate
-from axis.trust.access.values import ALL_SCOPES, ClientCertificate, Scope, Term
-from axis.trust.certificates import read_der
-from axis.trust.pki import KeyKind, init_authority, issue
+from axis.store.trust import insert_certificate, mark_certificate_revoked
+from axis.trust.access.values import (
+    DEFAULT_SCOPES,
+    AccessScope,
+    ClientCertificate,
+    CredentialValidity,
+)
+from axis.trust.certificates import parse_der_certificate
+from axis.trust.pki import KeyKind, init_authority, issue_certificate
 from tests.support.documents import H14, document, package
 from tests.support.gateway import EDXML, Gateway, gateway_of, issue_token
 from tests.support.installation import Installation
@@ -39,7 +44,7 @@ from tests.support.installation import Installation
 def _paths() -> list[tuple[str, str]]:
     """Every operation that is not public, with example values in its path."""
     found = []
-    for operation in all_operations():
+    for operation in build_operation_table():
         if not operation.public:
             path = operation.path.replace(":path", "")
             for name, example in operation.path_examples.items():
@@ -142,15 +147,15 @@ async def test_proofs_of_a_receipt_are_for_its_parties(gateway: Gateway):
         assert (answer.status_code, answer.json()["code"]) == (404, "ledger.unknown")
 
 
-@pytest.mark.parametrize("scope", list(Scope))
-async def test_a_token_opens_only_the_paths_of_its_scope(quiet: Gateway, scope: Scope):
+@pytest.mark.parametrize("scope", list(AccessScope))
+async def test_a_token_opens_only_the_paths_of_its_scope(quiet: Gateway, scope: AccessScope):
     quiet.tokens["narrow"] = issue_token(quiet.axis, "vpcp", scopes=[scope])
     client = quiet.of("narrow")
     await asyncio.sleep(0)
-    quiet.installation.callers._cache._asked_at = float("-inf")
+    quiet.installation.callers._cache._checked_at = float("-inf")
     by_path = {
         (operation.method, operation.path): operation
-        for operation in all_operations()
+        for operation in build_operation_table()
         if not operation.public and operation.scope
     }
     for (method, path), operation in by_path.items():
@@ -166,10 +171,10 @@ async def test_a_token_opens_only_the_paths_of_its_scope(quiet: Gateway, scope: 
 
 async def test_a_revoked_token_and_a_suspended_system_are_known_within_a_second(quiet: Gateway):
     client = quiet.of("vpcp")
-    assert (await client.get("/v1/me")).json()["scopes"] == sorted(Scope)
-    change_directory(
+    assert (await client.get("/v1/me")).json()["scopes"] == sorted(AccessScope)
+    update_directory(
         quiet.axis.engine,
-        lambda directory: plan_set(directory, "vpcp", state=SystemState.SUSPENDED),
+        lambda directory: plan_update_system(directory, "vpcp", state=SystemState.SUSPENDED),
         kind="system-set",
         by="test",
         at=datetime.now(UTC),
@@ -177,7 +182,7 @@ async def test_a_revoked_token_and_a_suspended_system_are_known_within_a_second(
     answer = await _until(client, 403)
     assert answer.json()["code"] == "access.system-stopped"
     with transaction(quiet.axis.engine) as connection:
-        end_tokens(connection, "vpcp", at=datetime.now(UTC))
+        revoke_system_tokens(connection, "vpcp", at=datetime.now(UTC))
     answer = await _until(client, 401)
     assert answer.json()["code"] == "access.expired"
 
@@ -247,7 +252,7 @@ def keys(tmp_path: Path) -> Path:
     folder = tmp_path / "tls"
     init_authority(folder, now=now, name="TLS")
     for name in ("localhost", "client", "other"):
-        key, certificate = issue(folder, name=name, now=now, kind=KeyKind.P256)
+        key, certificate = issue_certificate(folder, name=name, now=now, kind=KeyKind.P256)
         pem = ssl.DER_cert_to_PEM_cert(certificate.der)
         (folder / f"{name}.pem").write_text(pem)
         (folder / f"{name}.key").write_bytes(
@@ -259,16 +264,16 @@ def keys(tmp_path: Path) -> Path:
 
 def _bind(axis: Installation, keys: Path, system_id: str) -> bytes:
     der = ssl.PEM_cert_to_DER_cert((keys / "client.pem").read_text())
-    certificate, now = read_der(der), datetime.now(UTC)
+    certificate, now = parse_der_certificate(der), datetime.now(UTC)
     with transaction(axis.engine) as connection:
-        register_certificate(connection, certificate, at=now)
-        bind_client_certificate(
+        insert_certificate(connection, certificate, at=now)
+        insert_client_certificate(
             connection,
             ClientCertificate(
                 sha256=certificate.sha256,
                 system_id=system_id,
-                scopes=ALL_SCOPES,
-                term=Term(created_at=now, expires_at=certificate.not_after),
+                scopes=DEFAULT_SCOPES,
+                term=CredentialValidity(created_at=now, expires_at=certificate.not_after),
                 created_by="test",
             ),
         )
@@ -321,7 +326,7 @@ async def test_a_client_certificate_proves_which_system_calls(
         # A token is accepted over TLS too.
         assert (await gateway.of("vpcp", verify=_tls(keys, None)).get("/v1/me")).status_code == 200
         with transaction(axis_on_postgresql.engine) as connection:
-            revoke_certificate(connection, sha256, at=datetime.now(UTC), reason="lost")
+            mark_certificate_revoked(connection, sha256, at=datetime.now(UTC), reason="lost")
         assert (await _until(known, 401)).json()["code"] == "access.expired"
 
 
@@ -330,7 +335,9 @@ async def test_a_certificate_of_an_unknown_authority_gets_no_connection(
 ):
     now = datetime.now(UTC).replace(microsecond=0)
     init_authority(tmp_path / "foreign", now=now, name="Foreign")
-    key, certificate = issue(tmp_path / "foreign", name="client", now=now, kind=KeyKind.P256)
+    key, certificate = issue_certificate(
+        tmp_path / "foreign", name="client", now=now, kind=KeyKind.P256
+    )
     (keys / "foreign.pem").write_text(ssl.DER_cert_to_PEM_cert(certificate.der))
     (keys / "foreign.key").write_bytes(
         key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
@@ -393,8 +400,8 @@ def test_counters_in_memory_decide_like_those_of_the_library(monkeypatch):
 
     now, random = 1_000_000.0, Random(5)
     monkeypatch.setattr("time.time", lambda: now)
-    monkeypatch.setattr(limits, "SWEPT_EVERY_S", -1.0)
-    ours, theirs = limits._Memory(), MemoryStorage()
+    monkeypatch.setattr(limits, "SWEEP_INTERVAL_S", -1.0)
+    ours, theirs = limits._SlidingWindowStorage(), MemoryStorage()
     results = set()
     for _ in range(2000):
         now += random.choice([0.01, 0.3, 1, 7, 90])
@@ -410,11 +417,11 @@ def test_counters_in_memory_decide_like_those_of_the_library(monkeypatch):
 
 
 def test_limits_that_cannot_be_read_are_refused_at_the_start():
-    from adapters.gateway.limits import Limits
+    from adapters.gateway.limits import GatewayRateLimiter
 
     for change in ({"rate": "many"}, {"quota": ""}, {"limits_store": "nowhere://"}):
         with pytest.raises(AxisError, match=r"^settings\.invalid:"):
-            Limits(structs.replace(GatewaySettings(), **change))
+            GatewayRateLimiter(structs.replace(GatewaySettings(), **change))
 
 
 async def test_tls_files_that_cannot_be_used_end_the_start(axis_on_postgresql: Installation):

@@ -10,13 +10,13 @@ from email.utils import parsedate_to_datetime
 import pytest
 
 from adapters.rest import about, receiving
-from adapters.rest.app import all_operations
-from adapters.rest.operation import Deprecation
+from adapters.rest.app import build_operation_table
+from adapters.rest.operation import ApiDeprecation
 from tests.support.gateway import gateway_of
 from tests.support.installation import Installation
 from tests.support.paths import CHECKOUT
 
-GOES = Deprecation(since=date(2026, 1, 1), sunset=date(2028, 1, 1), instead="/packages")
+GOES = ApiDeprecation(since=date(2026, 1, 1), sunset=date(2028, 1, 1), instead="/packages")
 SAID = {
     "deprecation": "@1767225600",
     "sunset": "Sat, 01 Jan 2028 00:00:00 GMT",
@@ -72,11 +72,11 @@ async def test_an_operation_that_goes_says_so(
 
 def test_nothing_goes_before_two_years() -> None:
     with pytest.raises(ValueError, match="two years"):
-        Deprecation(since=date(2026, 1, 1), sunset=date(2027, 12, 31), instead="/packages")
+        ApiDeprecation(since=date(2026, 1, 1), sunset=date(2027, 12, 31), instead="/packages")
 
 
 def test_what_takes_its_place_is_there() -> None:
-    table = all_operations()
+    table = build_operation_table()
     paths = {operation.path for operation in table}
     assert all(
         operation.deprecated.instead in paths
@@ -93,4 +93,4 @@ def test_the_page_shows_what_is_sent() -> None:
     assert parsedate_to_datetime(sunset).date() == GOES.sunset
     # The page's statement "Nothing is deprecated today" is true.
     assert "Nothing is deprecated today" in page
-    assert not [operation.name for operation in all_operations() if operation.deprecated]
+    assert not [operation.name for operation in build_operation_table() if operation.deprecated]

@@ -18,8 +18,8 @@ from schemathesis.specs.openapi.checks import (
     status_code_conformance,
 )
 
-from adapters.rest.app import all_operations, document
-from axis.services.installation.key_files import make_notary_key
+from adapters.rest.app import build_openapi_document, build_operation_table
+from axis.services.installation.key_files import create_notary_key
 from tests.support.gateway import gateway_of
 from tests.support.installation import Installation
 
@@ -60,8 +60,8 @@ def _served(axis: Installation) -> Iterator[tuple[str, str]]:
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 def test_every_operation_answers_as_described(axis_on_postgresql: Installation):
     own = axis_on_postgresql.settings
-    make_notary_key(own.path(own.notary.key))
-    schema = schemathesis.openapi.from_dict(document(all_operations()))
+    create_notary_key(own.path(own.notary.key))
+    schema = schemathesis.openapi.from_dict(build_openapi_document(build_operation_table()))
     with _served(axis_on_postgresql) as (url, token):
         tried = set()
         for result in schema.get_all_operations():
@@ -90,4 +90,4 @@ def test_every_operation_answers_as_described(axis_on_postgresql: Installation):
 
             answers()
             tried.add(operation.label)
-        assert len(tried) == len(all_operations())
+        assert len(tried) == len(build_operation_table())

@@ -11,8 +11,8 @@ import pytest
 from starlette.responses import Response, StreamingResponse
 from starlette.types import Receive, Scope, Send
 
-from adapters.gateway import protocol as guard
-from adapters.gateway.serve import answering
+from adapters.gateway import protocol
+from adapters.gateway.serve import serve_asgi_apps
 from axis.errors import AxisError
 from axis.settings import GatewaySettings, Settings
 
@@ -40,7 +40,7 @@ async def door(scope: Scope, receive: Receive, send: Send) -> None:
 @pytest.fixture
 async def url(tmp_path: Path) -> AsyncIterator[str]:
     settings = Settings(home=str(tmp_path), gateway=GatewaySettings(port=0))
-    async with answering(settings, {"/x": door}) as served:
+    async with serve_asgi_apps(settings, {"/x": door}) as served:
         yield served
 
 
@@ -83,7 +83,7 @@ async def test_half_an_answer_does_not_look_whole_to_an_old_client(url: str) -> 
 async def test_who_sends_all_before_reading_gets_the_refusal(
     url: str, monkeypatch: pytest.MonkeyPatch, line: str
 ) -> None:
-    monkeypatch.setattr(guard, "LINGER_S", 0.3)
+    monkeypatch.setattr(protocol, "LINGER_S", 0.3)
     pieces = 40
     reader, writer = await connect(url)
     try:
@@ -111,7 +111,7 @@ async def test_who_sends_all_before_reading_gets_the_refusal(
 async def test_what_comes_after_a_refusal_is_read_within_bounds(
     url: str, monkeypatch: pytest.MonkeyPatch, bound: str, value: float
 ) -> None:
-    monkeypatch.setattr(guard, bound, value)
+    monkeypatch.setattr(protocol, bound, value)
     _, writer = await connect(url)
     writer.write(b"POST /x/refused HTTP/1.1\r\ncontent-length: 999999999999\r\n\r\n")
 

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from adapters.rest.request import Call
+from adapters.rest.request import RestRequest
 from axis.errors import AxisError
 from tests.support.documents import H14, document, package
 from tests.support.gateway import EDXML, Gateway, gateway_of
@@ -362,7 +362,7 @@ async def test_a_caller_that_goes_in_the_middle_has_sent_nothing(quiet: Gateway)
     async def receive():
         return messages.pop(0)
 
-    call = Call(
+    call = RestRequest(
         scope={"headers": [], "query_string": b""},
         receive=receive,
         installation=quiet.installation,
@@ -370,5 +370,5 @@ async def test_a_caller_that_goes_in_the_middle_has_sent_nothing(quiet: Gateway)
         path={},
     )
     with pytest.raises(AxisError, match=r"^http\.cut-off:") as caught:
-        await call.body(limit=100)
+        await call.read_body(limit=100)
     assert caught.value.code == "http.cut-off"

@@ -12,20 +12,20 @@ from uuid import UUID
 import httpx
 import pytest
 
-from axis.directory.listing import open_seal
+from axis.directory.listing import verify_signed_listing
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.entry import parse_leaf
-from axis.ledger.events import Event
+from axis.ledger.events import LedgerEvent
 from axis.ledger.merkle import verify_consistency
 from axis.ledger.note import parse_verifier_key
-from axis.ledger.receipt import verify_about, verify_receipt
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import signer_named
-from axis.services.retention.hold import hold
+from axis.ledger.receipt import verify_receipt, verify_receipt_body
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import load_named_signer
+from axis.services.retention.hold import place_legal_hold
 from axis.store.engine import transaction
-from axis.store.ledger import entries_of
-from axis.store.pending_packages import set_aside, unjudged
-from axis.workers.notary.process import sequence_pending
+from axis.store.ledger import list_package_entries
+from axis.store.pending_packages import list_pending_packages, mark_packages_set_aside
+from axis.workers.notary.process import sequence_pending_entries
 from tests.support.documents import H14, document, package
 from tests.support.gateway import EDXML, Gateway
 
@@ -79,7 +79,7 @@ async def test_a_body_comes_in_ranges_and_not_again_where_it_is_known(gateway: G
 
 async def test_a_damaged_body_is_not_given_out_and_nothing_says_that_it_was(gateway: Gateway):
     signed, delivery = await _delivered(gateway)
-    path = gateway.axis.bodies.path_of(hashlib.sha256(signed).digest())
+    path = gateway.axis.bodies.get_path(hashlib.sha256(signed).digest())
     path.write_bytes(signed.replace(b"7816", b"7817"))
     receiver = gateway.of("khac")
     answer = await receiver.get(f"/v1/deliveries/{delivery}/body")
@@ -339,12 +339,12 @@ async def test_the_directory_is_listed_followed_searched_and_looked_up(quiet: Ga
 
 async def test_the_signed_list_of_offices_can_be_relied_on(quiet: Gateway):
     settings = quiet.axis.settings
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     client = quiet.of("vpcp")
     taken = await client.get("/v1/offices/snapshot")
     assert taken.status_code == 200
-    key = signer_named(settings, settings.notary.origin).verifier
-    opened = open_seal(taken.content, [key], quiet.installation.now())
+    key = load_named_signer(settings, settings.notary.origin).verifier
+    opened = verify_signed_listing(taken.content, [key], quiet.installation.now())
     assert len(opened.entries) == 7
     again = await client.get(
         "/v1/offices/snapshot", headers={"if-none-match": taken.headers["etag"]}
@@ -356,7 +356,7 @@ async def test_receipts_verify_offline_and_checkpoints_only_grow(gateway: Gatewa
     settings = gateway.axis.settings
     nothing = await gateway.of(None).get("/v1/ledger/checkpoint")
     assert (nothing.status_code, nothing.json()["code"]) == (404, "ledger.no-checkpoint")
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     signed, delivery = await _delivered(gateway)
     _notarise(gateway)
     first = (await gateway.of(None).get("/v1/ledger/checkpoint")).text
@@ -375,7 +375,7 @@ async def test_receipts_verify_offline_and_checkpoints_only_grow(gateway: Gatewa
     steps = (await gateway.of("khac").get(f"/v1/deliveries/{delivery}/receipts")).json()
     assert steps["count"] == 3
     receipts = [verify_receipt(step["receipt"].encode(), key) for step in steps["items"]]
-    verify_about(receipts[0], signed, receipts)
+    verify_receipt_body(receipts[0], signed, receipts)
     single = await gateway.of("khac").get(
         f"/v1/ledger/entries/{steps['items'][0]['entry_id']}/receipt"
     )
@@ -386,23 +386,25 @@ async def test_receipts_verify_offline_and_checkpoints_only_grow(gateway: Gatewa
 
 async def test_offices_are_not_told_of_a_legal_hold(gateway: Gateway):
     axis = gateway.axis
-    make_notary_key(axis.settings.path(axis.settings.notary.key))
+    create_notary_key(axis.settings.path(axis.settings.notary.key))
     _, delivery = await _delivered(gateway)
     sender, receiver = gateway.of("vpcp"), gateway.of("khac")
     (sent,) = (await sender.get("/v1/packages")).json()["items"]
-    hold(axis.engine, axis.sealer, sent["package_id"], who="an", why="x", now=datetime.now(UTC))
+    place_legal_hold(
+        axis.engine, axis.sealer, sent["package_id"], who="an", why="x", now=datetime.now(UTC)
+    )
     _notarise(gateway)
     with transaction(axis.engine) as connection:
-        entries = entries_of(connection, [UUID(sent["package_id"])])
+        entries = list_package_entries(connection, [UUID(sent["package_id"])])
     events = [parse_leaf(entry.leaf).event for entry in entries]
-    assert events.count(Event.LEGAL_HOLD) == 1
+    assert events.count(LedgerEvent.LEGAL_HOLD) == 1
     for client, path in (
         (sender, f"/v1/packages/{sent['package_id']}/history"),
         (sender, f"/v1/packages/{sent['package_id']}/receipts"),
         (receiver, f"/v1/deliveries/{delivery}/receipts"),
     ):
         assert len((await client.get(path)).json()["items"]) == len(entries) - 1, path
-    held = entries[events.index(Event.LEGAL_HOLD)].entry_id
+    held = entries[events.index(LedgerEvent.LEGAL_HOLD)].entry_id
     for client in (sender, receiver):
         answer = await client.get(f"/v1/ledger/entries/{held}/receipt")
         assert (answer.status_code, answer.json()["code"]) == (404, "ledger.unknown")
@@ -420,8 +422,8 @@ async def test_a_package_without_verdict_is_followed_at_its_location(quiet: Gate
     assert (await sender.get(by_id)).json() == followed.json()
     assert (await quiet.of("khac").get(by_id)).json()["code"] == "package.unknown"
     with transaction(quiet.axis.engine) as connection:
-        (awaited,) = unjudged(connection)
-        set_aside(connection, [(awaited.notice, "KeyError")], at=datetime.now(UTC))
+        (awaited,) = list_pending_packages(connection)
+        mark_packages_set_aside(connection, [(awaited.notice, "KeyError")], at=datetime.now(UTC))
     told = (await sender.get(by_id)).json()
     assert (told["state"], told["refusal"]["code"]) == ("waiting", "intake.set-aside")
     assert "KeyError" in told["refusal"]["text"]
@@ -445,7 +447,7 @@ async def test_the_description_and_the_codes_are_open_to_all(quiet: Gateway):
 
 def _notarise(gateway: Gateway) -> None:
     """Place and sign ledger entries once, as the notary does."""
-    sequence_pending(gateway.axis.engine, gateway.axis.settings)
+    sequence_pending_entries(gateway.axis.engine, gateway.axis.settings)
 
 
 async def _offset(client: httpx.AsyncClient, where: str) -> int:

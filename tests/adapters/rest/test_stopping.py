@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from adapters.gateway.connection_checks import ConnectionChecks
+from adapters.gateway.connection_checks import PendingConnectionChecks
 from tests.support.gateway import gateway_of
 from tests.support.installation import Installation
 
@@ -18,13 +18,13 @@ async def test_stopping_waits_for_a_query_in_the_background(
 ):
     began, stopping, ended = (threading.Event() for _ in range(3))
 
-    def read(_checks: ConnectionChecks) -> None:
+    def read(_checks: PendingConnectionChecks) -> None:
         began.set()
         stopping.wait(120)
         time.sleep(1)  # outlasts a gateway that stops without waiting
         ended.set()
 
-    monkeypatch.setattr(ConnectionChecks, "read", read)
+    monkeypatch.setattr(PendingConnectionChecks, "reload", read)
     async with gateway_of(axis_on_postgresql):
         assert await asyncio.to_thread(began.wait, 120)
         stopping.set()

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import csv
 
-from axis.store.administrators import acts
+from axis.store.administrators import select_admin_actions
 from axis.store.engine import transaction
-from axis.trust.access.values import ALL_SCOPES, Scope
+from axis.trust.access.values import DEFAULT_SCOPES, AccessScope
 from tests.support.documents import G22, H41
 from tests.support.gateway import EDXML, Gateway, issue_token
 from tests.support.messages import activate, dossier, framed
@@ -15,7 +15,7 @@ from tests.support.messages import activate, dossier, framed
 async def test_systems_ask_what_is_carried_who_takes_it_and_how_much(gateway: Gateway) -> None:
     axis = gateway.axis
     activate(axis, "dossier", systems=("vpcp",))
-    plain = issue_token(axis, "nghean", scopes=ALL_SCOPES)
+    plain = issue_token(axis, "nghean", scopes=DEFAULT_SCOPES)
     system = gateway.of(None, headers={"authorization": f"Bearer {plain}"})
     centre = gateway.of("vpcp")
     listed = await system.get("/v1/types")
@@ -73,9 +73,9 @@ async def test_systems_ask_what_is_carried_who_takes_it_and_how_much(gateway: Ga
 async def test_a_system_says_itself_what_it_takes_and_it_is_recorded(gateway: Gateway) -> None:
     axis = gateway.axis
     activate(axis, "dossier", "task")
-    token = issue_token(axis, "vpcp", scopes=ALL_SCOPES | {Scope.TYPES})
+    token = issue_token(axis, "vpcp", scopes=DEFAULT_SCOPES | {AccessScope.TYPES})
     system = gateway.of(None, headers={"authorization": f"Bearer {token}"})
-    plain = issue_token(axis, "vpcp", scopes=ALL_SCOPES)
+    plain = issue_token(axis, "vpcp", scopes=DEFAULT_SCOPES)
     without = gateway.of(None, headers={"authorization": f"Bearer {plain}"})
     # 1. Only with the scope, for existing versions, and for types that must be declared.
     denied = await without.put("/v1/types/dossier/1/taken")
@@ -105,8 +105,8 @@ async def test_a_system_says_itself_what_it_takes_and_it_is_recorded(gateway: Ga
         assert told.get("state", told.get("code")) == ("accepted" if takes else "type.not-accepted")
     # 4. Each change is recorded in the database and the ledger, with the credential used.
     with transaction(axis.engine) as connection:
-        done = [(act.command, act.arguments) for act in reversed(acts(connection))]
-        who = {act.who.partition(" ")[0] for act in acts(connection)}
+        done = [(act.command, act.arguments) for act in reversed(select_admin_actions(connection))]
+        who = {act.who.partition(" ")[0] for act in select_admin_actions(connection)}
     assert sorted(done, key=repr) == [
         ("type accept", {"type_id": "dossier/1", "system": "vpcp"}),
         ("type accept", {"type_id": "task/1", "office": G22}),

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from adapters.vxp.hashfile import FileOfBody, fits
-from adapters.vxp.signature import verify
-from axis.delivery.ids import package_id_of
-from axis.envelope.package import parse
+from adapters.vxp.hashfile import UploadBodyDecoder, is_matching_hash
+from adapters.vxp.signature import verify_signed_headers
+from axis.delivery.ids import derive_package_id
+from axis.envelope.package import parse_package
 from axis.errors import AxisError
 from axis.store.engine import transaction
-from axis.store.packages import package_by_id
+from axis.store.packages import find_package
 from tests.support.gateway import Gateway
 from tests.support.vxp_client import JavaClient, exchange
 from tests.support.vxp_fixtures import SECRET, SYSTEM
@@ -68,7 +68,7 @@ async def test_every_capture_gets_its_answer(
             # The axis validated and stored the file without the bytes that the client appended.
             digest = hashlib.sha256(capture["file"]).digest()
             with transaction(gateway.axis.engine) as connection:
-                package = package_by_id(connection, package_id_of(SYSTEM, digest))
+                package = find_package(connection, derive_package_id(SYSTEM, digest))
             assert package is not None
             assert package.size_bytes == len(capture["file"])
             assert gateway.axis.bodies.read(digest) == capture["file"]
@@ -102,7 +102,7 @@ async def test_every_capture_again_is_no_news(
 def test_the_signature_of_every_capture_is_right(captures: list[dict[str, Any]]):
     for capture in captures:
         headers = [(n.encode(), v.encode()) for n, v in capture["headers"]]
-        signed = verify(headers, lambda system_id: [("one", SECRET)])
+        signed = verify_signed_headers(headers, lambda system_id: [("one", SECRET)])
         assert signed.system_id == SYSTEM
 
 
@@ -114,14 +114,14 @@ def test_the_hash_of_every_captured_file_is_found_in_its_short_form(
         if "file" not in capture:
             continue
         told = dict(capture["headers"])["XroadVnpt-hash-file"]
-        assert fits(hashlib.sha256(capture["file"]).digest(), told)
+        assert is_matching_hash(hashlib.sha256(capture["file"]).digest(), told)
         short += len(told) < 64
-        file = FileOfBody(told)
-        assert file.feed(capture["bytes"]) + file.end() == capture["file"]
-        changed = FileOfBody(told)
+        file = UploadBodyDecoder(told)
+        assert file.feed(capture["bytes"]) + file.finish() == capture["file"]
+        changed = UploadBodyDecoder(told)
         changed.feed(capture["bytes"].replace(b"G22", b"G23", 1))
         with pytest.raises(AxisError, match=r"^vxp\.hash-file:"):
-            changed.end()
+            changed.finish()
     assert short
 
 
@@ -130,6 +130,6 @@ async def send_the_document(gateway: Gateway, client: JavaClient, shared: Path) 
     folder = shared / "data" / "edxml"
     for name in ("edoc_new", "edoc_replacement"):
         package = (folder / f"{name}.edxml").read_bytes()
-        signed = gateway.axis.sign(parse(package).envelope.sender.organ_id, package)
+        signed = gateway.axis.sign(parse_package(package).envelope.sender.organ_id, package)
         said = await client.send(signed)
         assert said["status"] == "OK", said

@@ -9,16 +9,19 @@ import httpx
 import pytest
 from msgspec import structs
 
-from axis.delivery.states import State
-from axis.envelope.limits import Limits
-from axis.envelope.reader import attachment_bytes
+from axis.delivery.states import DeliveryState
+from axis.envelope.limits import PackageLimits
+from axis.envelope.reader import iter_attachment_bytes
 from axis.envelope.tree import parse_tree
-from axis.services.deliveries.detached_attachments import fetch_part, parts
-from axis.services.deliveries.mailbox import waiting
-from axis.store.alarms import alarms
+from axis.services.deliveries.detached_attachments import (
+    fetch_delivery_attachment,
+    list_delivery_attachments,
+)
+from axis.services.deliveries.mailbox import list_pending_deliveries
+from axis.store.alarms import select_alarms
 from axis.store.engine import transaction
-from axis.trust.inspection.inspect import inspect
-from axis.trust.values import Shape
+from axis.trust.inspection.inspect import inspect_package
+from axis.trust.values import SignatureShape
 from tests.support.detached_attachments import apart, bring
 from tests.support.documents import G22, H41
 from tests.support.gateway import Gateway, gateway_of
@@ -60,11 +63,11 @@ async def taken_whole(gateway: Gateway, client: JavaClient, body: bytes) -> None
     # The signed bytes are unchanged, and the signature covers the inserted attachments.
     end = body.index(b"edXMLEnvelope>", body.index(b"edXMLBody>"))
     assert whole[:end] == body[:end]
-    verified = inspect(whole, limits=Limits(), second_opinion=True).verified()
-    assert verified.shape is Shape.MANIFEST
+    verified = inspect_package(whole, limits=PackageLimits(), second_opinion=True).verified()
+    assert verified.shape is SignatureShape.MANIFEST
     assert verified.apart == ()
     root = parse_tree(whole)
-    found = [b"".join(attachment_bytes(root, str(n))) for n in (1, 2, 3, 4)]
+    found = [b"".join(iter_attachment_bytes(root, str(n))) for n in (1, 2, 3, 4)]
     assert found == list(FILES.values())
     # The same as a download, also by ranges.
     raw = await client.call("downloadEdoc", method="GET", docId=listed["docId"], filePath="xml")
@@ -104,10 +107,10 @@ async def test_what_is_too_large_is_named_and_shown_to_the_operator(narrow: Gate
     raw = await client.call("downloadEdoc", method="GET", docId=listed["docId"], filePath="xml")
     assert raw.status_code == 422
     # It is not recorded as fetched; the operator gets one alarm.
-    (raised,) = waiting(axis.engine, SYSTEM)
-    assert (raised.delivery.address, raised.delivery.state) == (H41, State.ROUTED)
+    (raised,) = list_pending_deliveries(axis.engine, SYSTEM)
+    assert (raised.delivery.address, raised.delivery.state) == (H41, DeliveryState.ROUTED)
     with transaction(axis.engine) as connection:
-        (alarm,) = alarms(connection)
+        (alarm,) = select_alarms(connection)
     assert (alarm.code, alarm.subject, alarm.times) == (
         "vxp.parts-too-large",
         str(raised.delivery.id),
@@ -115,9 +118,9 @@ async def test_what_is_too_large_is_named_and_shown_to_the_operator(narrow: Gate
     )
     # Another API can deliver it.
     words = {"delivery_id": raised.delivery.id, "system_id": SYSTEM}
-    listed_parts = parts(axis.engine, **words)
+    listed_parts = list_delivery_attachments(axis.engine, **words)
     assert [part.size_bytes for part in listed_parts] == [len(content) for content in APART]
-    _, pieces = fetch_part(
+    _, pieces = fetch_delivery_attachment(
         axis.engine,
         axis.bodies,
         axis.sealer,

@@ -9,8 +9,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from axis.directory.importing import plan_import
-from axis.store.directory_changes import change_directory
+from axis.directory.importing import plan_office_import
+from axis.store.directory_changes import update_directory
 from tests.support.documents import G22, H14, H41
 from tests.support.gateway import Gateway
 from tests.support.vxp_client import JavaClient
@@ -64,7 +64,7 @@ async def test_units_say_what_changed_since_a_version(gateway: Gateway, client: 
 async def test_the_list_is_ascii_json_that_is_written_while_it_is_read(
     gateway: Gateway, client: JavaClient, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr("adapters.vxp.offices.CHUNK", 2)
+    monkeypatch.setattr("adapters.vxp.offices.PAGE_SIZE", 2)
     await grow(gateway)
     answer = await client.call("getAgenciesList")
     assert answer.content.isascii()
@@ -110,9 +110,9 @@ async def test_deleting_is_refused_and_the_operator_is_told(
 async def grow(gateway: Gateway) -> None:
     """Record more offices as an operator does, and wait until the gateway has them."""
     now = datetime.now(UTC) - timedelta(seconds=2)
-    _, version = change_directory(
+    _, version = update_directory(
         gateway.axis.engine,
-        lambda directory: plan_import(directory, MORE.encode(), now, source="test"),
+        lambda directory: plan_office_import(directory, MORE.encode(), now, source="test"),
         kind="import",
         by="test",
         at=now,

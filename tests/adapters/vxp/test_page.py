@@ -7,9 +7,9 @@ import re
 import sys
 from pathlib import Path
 
-from adapters.vxp.codes import number_of
-from adapters.vxp.operations import OPERATIONS
-from axis.errors import Refusal, catalogue
+from adapters.vxp.codes import get_vxp_error_number
+from adapters.vxp.operations import VXP_OPERATION_NAMES
+from axis.errors import Refusal, load_error_catalogue
 from tests.support.documents import G22, document, package
 from tests.support.gateway import Gateway
 from tests.support.paths import CHECKOUT
@@ -45,12 +45,12 @@ async def test_the_example_sends_receives_and_confirms(gateway: Gateway, tmp_pat
 
 
 def test_the_page_names_every_operation_and_the_right_numbers():
-    assert [name for name in OPERATIONS if f"`{name}`" not in PAGE] == []
+    assert [name for name in VXP_OPERATION_NAMES if f"`{name}`" not in PAGE] == []
     for number, examples in re.findall(r"^\| (\d\d) \|[^|]*\| (.*) \|$", PAGE, re.MULTILINE):
         for code in re.findall(r"`([a-z.-]+)`", examples):
-            if code in catalogue():
-                kind = catalogue()[code]
-                assert number_of(Refusal(code=code, fault=kind.fault)) == number
+            if code in load_error_catalogue():
+                kind = load_error_catalogue()[code]
+                assert get_vxp_error_number(Refusal(code=code, fault=kind.fault)) == number
 
 
 def others_than(file: Path) -> list[Path]:

@@ -10,7 +10,7 @@ from uuid import UUID, uuid4
 import httpx
 import pytest
 
-from adapters.vxp.hashfile import short_hex
+from adapters.vxp.hashfile import format_short_hex
 from axis.delivery.values import Package
 from axis.envelope.values import StatusCode
 from tests.support.documents import G22, H14, H41, document, package, status
@@ -135,7 +135,7 @@ async def test_a_body_that_is_not_the_file_of_its_hash_is_refused_and_not_kept(
     gateway: Gateway, client: JavaClient
 ):
     signed = gateway.axis.sign(G22, package(document()))
-    said = await client.send(signed, hash_file=short_hex(hashlib.sha256(b"x").digest()))
+    said = await client.send(signed, hash_file=format_short_hex(hashlib.sha256(b"x").digest()))
     assert (said["status"], said["ErrorCode"], said["DocId"]) == ("FAIL", "10", "")
     assert "[vxp.hash-file]" in said["ErrorDesc"]
     assert gateway.axis.count("package") == 0

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from adapters.vxp.signature import Signed, sign_text, verify
+from adapters.vxp.signature import SignedParameters, compute_header_hmac, verify_signed_headers
 from axis.errors import AxisError
 from tests.support.vxp_client import signed_headers
 
@@ -22,8 +22,8 @@ PARAMETERS = {
 }
 
 
-def check(headers: list[tuple[str, str]]) -> Signed:
-    return verify(
+def check(headers: list[tuple[str, str]]) -> SignedParameters:
+    return verify_signed_headers(
         [(name.encode(), value.encode()) for name, value in headers],
         lambda system_id: [("old", b"another secret"), ("new", SECRET)] * (system_id == SYSTEM),
     )
@@ -36,8 +36,8 @@ def changed(name: str, value: str) -> list[tuple[str, str]]:
 def test_what_the_holder_of_a_secret_signed_is_read():
     signed = check(signed_headers(PARAMETERS, SECRET))
     assert (signed.system_id, signed.secret_id) == (SYSTEM, "new")
-    assert signed.text("DOCID") == PARAMETERS["docId"]
-    assert signed.text("nothing") is None
+    assert signed.get_optional("DOCID") == PARAMETERS["docId"]
+    assert signed.get_optional("nothing") is None
 
 
 @pytest.mark.parametrize(
@@ -95,7 +95,7 @@ def test_a_signed_text_that_is_no_list_of_headers_is_refused(text: str):
         ("XroadVnpt-systemid", SYSTEM),
         ("XroadVnpt-sign-header-key", "systemid"),
         ("XroadVnpt-sign-header", text),
-        ("XroadVnpt-hash-header", sign_text(SECRET, text.encode())),
+        ("XroadVnpt-hash-header", compute_header_hmac(SECRET, text.encode())),
     ]
     with pytest.raises(AxisError, match=r"^vxp\.headers-differ:"):
         check(headers)
@@ -103,22 +103,22 @@ def test_a_signed_text_that_is_no_list_of_headers_is_refused(text: str):
 
 def test_what_is_not_signed_is_not_read():
     signed = check([*signed_headers(PARAMETERS, SECRET), ("XroadVnpt-fromDate", "2026-01-01")])
-    assert signed.text("fromDate") is None
+    assert signed.get_optional("fromDate") is None
 
 
 def test_docid_twice_is_one_where_both_are_equal_and_refused_where_not():
     alike = PARAMETERS | {"docid": PARAMETERS["docId"]}
-    assert check(signed_headers(alike, SECRET)).text("docId") == PARAMETERS["docId"]
+    assert check(signed_headers(alike, SECRET)).get_optional("docId") == PARAMETERS["docId"]
     differ = check(signed_headers(PARAMETERS | {"docid": "5f0c4e3a9d1b2c0001a0b0c1"}, SECRET))
     with pytest.raises(AxisError, match=r"^vxp\.parameter-twice:") as no:
-        differ.demand("docId")
+        differ.get_required("docId")
     assert no.value.code == "vxp.parameter-twice"
-    assert differ.text("status") == "done"  # unused parameters are ignored
+    assert differ.get_optional("status") == "done"  # unused parameters are ignored
 
 
 def test_vietnamese_values_are_read_as_they_were_signed():
     signed = check(signed_headers(PARAMETERS | {"name": "Nghệ An"}, SECRET))
-    assert signed.text("name") == "Nghệ An"
+    assert signed.get_optional("name") == "Nghệ An"
 
 
 @given(place=st.integers(min_value=0), value=st.binary(max_size=12), drop=st.booleans())
@@ -131,7 +131,9 @@ def test_no_change_of_a_header_passes_as_another_meaning(place: int, value: byte
     else:
         headers[index] = (name, value)
     try:
-        signed = verify(headers, lambda system_id: [("new", SECRET)] * (system_id == SYSTEM))
+        signed = verify_signed_headers(
+            headers, lambda system_id: [("new", SECRET)] * (system_id == SYSTEM)
+        )
     except AxisError:
         return
     assert {key: values[0] for key, values in signed.values.items()} == {
@@ -150,6 +152,6 @@ def test_the_vector_of_the_documentation_verifies():
         },
         separators=(",", ":"),
     )
-    assert sign_text(SECRET, text.encode()) == (
+    assert compute_header_hmac(SECRET, text.encode()) == (
         "7f3dc1730d0e514a1a99172b81bef942c24ed965850c3074021282f07849787c"
     )

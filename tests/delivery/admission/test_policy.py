@@ -7,9 +7,15 @@ from datetime import UTC, datetime
 
 import pytest
 
-from axis.delivery.admission.policy import OPEN, MessageType, decide, enforce, parse_policy
-from axis.directory.importing import plan_import
-from axis.directory.snapshot import Directory, Facts
+from axis.delivery.admission.policy import (
+    ALLOW_ALL_POLICY,
+    PolicyAction,
+    enforce_policy,
+    evaluate_policy,
+    parse_policy,
+)
+from axis.directory.importing import plan_office_import
+from axis.directory.snapshot import Directory, DirectoryFacts
 from axis.errors import AxisError
 from tests.support.policy_commands import COUNTRY
 
@@ -18,8 +24,8 @@ NOW = datetime(2026, 3, 2, 1, 0, tzinfo=UTC)
 
 @pytest.fixture(scope="module")
 def directory() -> Directory:
-    empty = Directory.build(0, Facts())
-    plan = plan_import(empty, COUNTRY.encode(), NOW, source="test.csv")
+    empty = Directory.build(0, DirectoryFacts())
+    plan = plan_office_import(empty, COUNTRY.encode(), NOW, source="test.csv")
     return empty.advance(plan.change, 1)
 
 
@@ -30,11 +36,13 @@ def asked(directory: Directory, rules: list[str], sender: str, to: str, message:
         return office.office_id
 
     policy = parse_policy(rules)
-    decision = decide(
-        policy, key(sender), key(to), MessageType(message), directory=directory, at=NOW
+    decision = evaluate_policy(
+        policy, key(sender), key(to), PolicyAction(message), directory=directory, at=NOW
     )
     try:
-        enforce(policy, key(sender), key(to), MessageType(message), directory=directory, at=NOW)
+        enforce_policy(
+            policy, key(sender), key(to), PolicyAction(message), directory=directory, at=NOW
+        )
         enforced = True
     except AxisError as error:
         assert error.code == "policy.denied"  # noqa: PT017
@@ -48,9 +56,9 @@ CODES = ["G22", "H49", "H49.1", "H49.12", "H50", "H50.12"]
 
 def test_without_rules_every_office_may_send_to_every_office(directory: Directory) -> None:
     for sender, to in itertools.product(CODES, CODES):
-        for message in MessageType:
+        for message in PolicyAction:
             assert asked(directory, [], sender, to, message)
-    assert OPEN.rules == ()
+    assert ALLOW_ALL_POLICY.rules == ()
 
 
 @pytest.mark.parametrize(
@@ -99,7 +107,7 @@ def test_the_first_rule_that_fits_decides(directory: Directory) -> None:
 
 def test_a_rule_names_types(directory: Directory) -> None:
     rules = ["deny new,replace from any to office=G22"]
-    got = {message for message in MessageType if asked(directory, rules, "H49", "G22", message)}
+    got = {message for message in PolicyAction if asked(directory, rules, "H49", "G22", message)}
     assert got == {"recall", "update", "status"}
 
 

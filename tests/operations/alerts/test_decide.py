@@ -6,10 +6,10 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from uuid import uuid4
 
-from axis.operations.alerts.compose import mail_of, write
-from axis.operations.alerts.decide import Decision, Kind, decide
+from axis.operations.alerts.compose import build_alert_mail, build_alert_messages
+from axis.operations.alerts.decide import AlertDecision, AlertKind, decide_alerts
 from axis.sections import AlertSettings
-from axis.store.alarms import AlarmRecord, Care, Silence
+from axis.store.alarms import AlarmRecord, AlertState, SilenceRule
 
 START = datetime(2026, 3, 2, 1, tzinfo=UTC)
 SETTINGS = AlertSettings(
@@ -35,11 +35,13 @@ class Course:
 
     def __init__(self, settings: AlertSettings = SETTINGS) -> None:
         self.settings = settings
-        self.cares: dict[tuple[str, str], Care] = {}
+        self.cares: dict[tuple[str, str], AlertState] = {}
 
-    def at(self, seconds: float, *alarms: AlarmRecord, silences: list[Silence] | None = None):
+    def at(self, seconds: float, *alarms: AlarmRecord, silences: list[SilenceRule] | None = None):
         now = START + timedelta(seconds=seconds)
-        decision: Decision = decide(alarms, self.cares, silences or [], self.settings, now=now)
+        decision: AlertDecision = decide_alerts(
+            alarms, self.cares, silences or [], self.settings, now=now
+        )
         for care in decision.cares:
             self.cares[care.code, care.subject] = care
         for key in decision.forgotten:
@@ -50,13 +52,13 @@ class Course:
 def test_an_alarm_sends_one_alert_then_daily_escalated_and_final_ones() -> None:
     course = Course()
     assert course.at(0, ALARM) == []  # the alarm may end within seconds
-    assert course.at(121, ALARM) == [Kind.RAISED]
+    assert course.at(121, ALARM) == [AlertKind.RAISED]
     assert course.at(180, ALARM) == []
-    assert course.at(121 + 3600, ALARM) == [Kind.ESCALATED]
+    assert course.at(121 + 3600, ALARM) == [AlertKind.ESCALATED]
     assert course.at(121 + 7200, ALARM) == []
-    assert course.at(121 + 86400, ALARM) == [Kind.AGAIN]
+    assert course.at(121 + 86400, ALARM) == [AlertKind.AGAIN]
     over = replace(ALARM, ended_at=START + timedelta(days=2))
-    assert course.at(2 * 86400, over) == [Kind.OVER]
+    assert course.at(2 * 86400, over) == [AlertKind.OVER]
     assert course.at(2 * 86400 + 60, over) == []
     assert course.cares == {}
 
@@ -67,7 +69,7 @@ def test_an_alarm_that_ends_at_once_sends_no_alert() -> None:
     assert course.at(90, replace(ALARM, ended_at=START + timedelta(seconds=60))) == []
     again = replace(ALARM, first_at=START + timedelta(hours=1))
     assert course.at(3600, again) == []
-    assert course.at(3600 + 121, again) == [Kind.RAISED]
+    assert course.at(3600 + 121, again) == [AlertKind.RAISED]
 
 
 def test_an_acknowledged_alarm_sends_no_alert_until_it_ends() -> None:
@@ -79,13 +81,13 @@ def test_an_acknowledged_alarm_sends_no_alert_until_it_ends() -> None:
     assert course.at(3 * 86400, ALARM) == []
     # It comes back: the new occurrence is not acknowledged yet.
     back = replace(ALARM, first_at=START + timedelta(days=4))
-    assert course.at(4 * 86400 + 121, back) == [Kind.RAISED]
+    assert course.at(4 * 86400 + 121, back) == [AlertKind.RAISED]
     assert course.cares[key].acked_by is None
 
 
 def test_a_silence_covers_only_its_time_and_its_alarms() -> None:
     course = Course()
-    quiet = Silence(
+    quiet = SilenceRule(
         id=uuid4(),
         code="doctor.*",
         subject="/var/*",
@@ -95,20 +97,24 @@ def test_a_silence_covers_only_its_time_and_its_alarms() -> None:
         why=None,
     )
     other = replace(ALARM, code="store.unavailable", subject="db-2")
-    assert course.at(121, ALARM, other, silences=[quiet]) == [Kind.RAISED]
-    assert course.at(7300, ALARM, other) == [Kind.RAISED, Kind.ESCALATED]
+    assert course.at(121, ALARM, other, silences=[quiet]) == [AlertKind.RAISED]
+    assert course.at(7300, ALARM, other) == [AlertKind.RAISED, AlertKind.ESCALATED]
 
 
 def test_nothing_is_escalated_without_an_address_for_it() -> None:
     course = Course(AlertSettings(mail_to=("a@example.vn",), settle_s=0))
-    assert course.at(0, ALARM) == [Kind.RAISED]
+    assert course.at(0, ALARM) == [AlertKind.RAISED]
     assert course.at(86000, ALARM) == []
 
 
 def test_a_subject_adds_no_line_to_a_mail() -> None:
     told = replace(ALARM, subject="a\x1b[2J\u202e\nTHƯ KHÁC: ok\r\nBcc: x@example.vn")
-    message = write(Kind.RAISED, [told], [("mail", "a@example.vn")], round_of="1", now=START)[0]
-    mail = mail_of(message, sender="axis@example.vn", name="x\nBcc: y@example.vn", lang="vi")
+    message = build_alert_messages(
+        AlertKind.RAISED, [told], [("mail", "a@example.vn")], round_of="1", now=START
+    )[0]
+    mail = build_alert_mail(
+        message, sender="axis@example.vn", name="x\nBcc: y@example.vn", lang="vi"
+    )
     assert mail["Bcc"] is None
     lines = mail.get_content().splitlines()
     assert all(map(str.isprintable, lines))

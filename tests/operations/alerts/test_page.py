@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from axis.errors import catalogue
+from axis.errors import load_error_catalogue
 from tests.support.paths import CHECKOUT
 from tests.support.project import refuse_wrong_call
 
@@ -14,7 +14,7 @@ PAGE = (CHECKOUT / "docs" / "operate" / "alerts.md").read_text(encoding="utf-8")
 def test_every_error_code_on_the_page_exists() -> None:
     codes = set(re.findall(r"`([a-z]+\.[a-z]+-[a-z-]+)`", PAGE))
     assert len(codes) >= 3
-    assert sorted(codes - catalogue().keys()) == []
+    assert sorted(codes - load_error_catalogue().keys()) == []
 
 
 def test_every_command_on_the_pages_is_valid() -> None:

@@ -19,21 +19,26 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from msgspec.structs import replace
 
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.operations.alerts.send import check_settings
-from axis.operations.alerts.watch import Watch
-from axis.operations.doctor.runner import examine
+from axis.ledger.entry import EntrySealer
+from axis.operations.alerts.send import check_alert_settings
+from axis.operations.alerts.watch import HealthMonitor
+from axis.operations.doctor.runner import run_checks
 from axis.sections import AlertSettings
-from axis.services.systems.webhooks.keys import read_courier_key
-from axis.services.systems.webhooks.notice import key_id_of
-from axis.settings import AmqpSettings, CourierSettings, DatabaseSettings, Settings
-from axis.store.alarms import alarms, check_results, messages, waiting_messages
+from axis.services.systems.webhooks.keys import read_webhook_key
+from axis.services.systems.webhooks.notice import compute_webhook_key_id
+from axis.settings import AmqpSettings, DatabaseSettings, Settings, WebhookSenderSettings
+from axis.store.alarms import (
+    count_pending_alerts,
+    list_check_results,
+    select_alarms,
+    select_alert_messages,
+)
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.workers.scheduler.process import Clock
-from axis.workers.serve.prepare import prepare
-from cli import axis as command
-from tests.support import webhook_endpoint as endpoints
+from axis.workers.scheduler.process import SchedulerProcess
+from axis.workers.serve.prepare import prepare_installation
+from cli import axis
+from tests.support import webhook_endpoint
 from tests.support.mail_server import PASSWORD, USER, Inbox, mail_server
 from tests.support.ports import REFUSING
 from tests.support.webhook_endpoint import Endpoint, endpoint_at
@@ -53,12 +58,12 @@ class Installation:
     stack: ExitStack
     now: datetime = field(default_factory=lambda: datetime.now(UTC))
 
-    def watch(self, settings: Settings | None = None) -> Watch:
-        return Watch(
+    def watch(self, settings: Settings | None = None) -> HealthMonitor:
+        return HealthMonitor(
             self.engine,
             settings or self.settings,
             clock=lambda: self.now,
-            look=lambda settings: examine(replace(settings, doctor=PATIENT), ["disk"]),
+            look=lambda settings: run_checks(replace(settings, doctor=PATIENT), ["disk"]),
         )
 
     def full(self) -> Settings:
@@ -67,19 +72,19 @@ class Installation:
 
     async def round(self, settings: Settings | None = None, **later: float) -> None:
         self.now += timedelta(**later)
-        await self.watch(settings or self.full()).round()
+        await self.watch(settings or self.full()).run_once()
 
     def serve_mail(self) -> None:
         self.stack.enter_context(mail_server(self.certificate, self.inbox))
 
     def waiting(self) -> int:
         with transaction(self.engine) as connection:
-            return waiting_messages(connection)
+            return count_pending_alerts(connection)
 
     def call(self, *words: str) -> Result:
         config = Path(self.settings.home, "axis.toml")
         config.write_bytes(msgspec.toml.encode(self.settings))
-        return CliRunner().invoke(command, ["--config", str(config), *words], env={"LANG": "C"})
+        return CliRunner().invoke(axis, ["--config", str(config), *words], env={"LANG": "C"})
 
     def kinds(self, address: str) -> list[str]:
         return [str(mail["X-Axis-Kind"]) for mail in self.inbox.of(address)]
@@ -100,16 +105,16 @@ def installation(
         home=str(tmp_path),
         database=DatabaseSettings(url=engine.url.render_as_string(hide_password=False)),
         amqp=AmqpSettings(url=f"amqp://axis:x@127.0.0.1:{REFUSING}/"),
-        courier=CourierSettings(allow=("127.0.0.0/8",), ca="endpoint-ca.pem", timeout_s=5),
+        courier=WebhookSenderSettings(allow=("127.0.0.0/8",), ca="endpoint-ca.pem", timeout_s=5),
     )
-    prepare(settings)
-    key = read_courier_key(settings.path(settings.courier.key)).public_key()
-    page = endpoints.verified_by_the_page
+    prepare_installation(settings)
+    key = read_webhook_key(settings.path(settings.courier.key)).public_key()
+    page = webhook_endpoint.verified_by_the_page
 
     def for_alerts(keys: dict[str, bytes]) -> Any:
         # Verify signatures as the documentation for systems says, with the tag of alerts.
         verified = page(keys)
-        text = endpoints.PAGE.read_text(encoding="utf-8")
+        text = webhook_endpoint.PAGE.read_text(encoding="utf-8")
         assert "axis-notice" in text
         names = dict(verified.__globals__)
         import re
@@ -118,11 +123,11 @@ def installation(
         exec(compile(code.replace("axis-notice", "axis-alert"), "webhook.md", "exec"), names)
         return names["verified"]
 
-    monkeypatch.setattr(endpoints, "verified_by_the_page", for_alerts)
+    monkeypatch.setattr(webhook_endpoint, "verified_by_the_page", for_alerts)
     with ExitStack() as stack:
         endpoint = stack.enter_context(endpoint_at(tmp_path))
         endpoint.keys = {
-            key_id_of(key.public_bytes_raw()): key.public_bytes(
+            compute_webhook_key_id(key.public_bytes_raw()): key.public_bytes(
                 Encoding.PEM, PublicFormat.SubjectPublicKeyInfo
             )
         }
@@ -151,9 +156,9 @@ def installation(
 
 
 def _free_port() -> int:
-    from axis.operations.embedded.ports import free_ports
+    from axis.operations.embedded.ports import find_free_ports
 
-    (port,) = free_ports(1)
+    (port,) = find_free_ports(1)
     return int(port)
 
 
@@ -173,10 +178,12 @@ async def test_a_full_disk_sends_one_alert_after_the_mail_server_was_down(
         "thử",
     )
     with transaction(installation.engine) as connection:
-        assert {result.name: result.verdict for result in check_results(connection)} == {
+        assert {result.name: result.verdict for result in list_check_results(connection)} == {
             "disk": "wrong"
         }
-        (unsent,) = [message for message in messages(connection) if message.sent_at is None]
+        (unsent,) = [
+            message for message in select_alert_messages(connection) if message.sent_at is None
+        ]
     assert unsent.tries == 1
     assert unsent.answer
 
@@ -221,7 +228,7 @@ async def test_a_message_that_was_not_marked_as_sent_is_resent_with_the_same_id(
     await installation.round()
     installation.now += timedelta(minutes=3)
 
-    class Dies(Watch):
+    class Dies(HealthMonitor):
         def _sent(self, message: Any, answer: str) -> None:
             if message.channel != "mail":
                 super()._sent(message, answer)
@@ -232,7 +239,7 @@ async def test_a_message_that_was_not_marked_as_sent_is_resent_with_the_same_id(
         installation.engine, installation.full(), clock=lambda: installation.now, look=lambda _: []
     )
     with pytest.raises(DatabaseUnavailableError):
-        await watch.round()
+        await watch.run_once()
     assert len(installation.inbox.mails) == 1
     await installation.round(minutes=1)
     assert len(installation.inbox.mails) == 1  # another process may still be sending it
@@ -301,7 +308,7 @@ def test_the_test_message_reports_each_receiver(installation: Installation) -> N
 )
 def test_settings_without_a_valid_receiver_are_refused(changes: dict[str, Any], code: str) -> None:
     with pytest.raises(AxisError) as refused:
-        check_settings(AlertSettings(**changes))
+        check_alert_settings(AlertSettings(**changes))
     assert refused.value.code == code
 
 
@@ -315,8 +322,8 @@ async def test_the_clock_runs_the_checks_periodically(
         doctor=PATIENT,
         alerts=AlertSettings(every_s=0.05),
     )
-    prepare(settings)
-    clock = Clock(sqlite_engine, settings, Sealer(b"k" * 32))
+    prepare_installation(settings)
+    clock = SchedulerProcess(sqlite_engine, settings, EntrySealer(b"k" * 32))
     stop = asyncio.Event()
     running = asyncio.create_task(clock.run(stop))
     try:
@@ -329,10 +336,10 @@ async def test_the_clock_runs_the_checks_periodically(
     assert found["clock"] == "good"  # `axis clock` runs the checks
     assert found["notary"] == "wrong"
     with transaction(sqlite_engine) as connection:
-        codes = {alarm.code for alarm in alarms(connection)}
+        codes = {alarm.code for alarm in select_alarms(connection)}
     assert {"doctor.process-away", "bus.unavailable"} <= codes
 
 
 def _results(engine: sa.Engine) -> dict[str, str]:
     with transaction(engine) as connection:
-        return {result.name: result.verdict for result in check_results(connection)}
+        return {result.name: result.verdict for result in list_check_results(connection)}

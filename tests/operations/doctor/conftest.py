@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
-from axis.operations.doctor.runner import examine
-from axis.operations.doctor.values import Answer
+from axis.operations.doctor.runner import run_checks
+from axis.operations.doctor.values import CheckOutcome
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.sections import DoctorSettings
 from axis.settings import AmqpSettings, DatabaseSettings, HubSettings, Settings
-from axis.workers.serve.prepare import prepare
+from axis.workers.serve.prepare import prepare_installation
 
 Codes = Callable[..., list[str]]
 
@@ -34,13 +34,13 @@ def settings(
         hub=HubSettings(management=rabbitmq.management_url),
         doctor=PATIENT,
     )
-    prepare(made)
+    prepare_installation(made)
     return made
 
 
-def answer_of(settings: Settings, check: str, **words: object) -> Answer:
+def answer_of(settings: Settings, check: str, **words: object) -> CheckOutcome:
     """Return the result of one check."""
-    (answer,) = examine(settings, [check], **words)  # type: ignore[arg-type]
+    (answer,) = run_checks(settings, [check], **words)  # type: ignore[arg-type]
     return answer
 
 

@@ -15,26 +15,33 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from axis.errors import AxisError
-from axis.operations.doctor.checks import ALL
-from axis.operations.doctor.database import judge_server
-from axis.operations.doctor.disks import file_system_of
-from axis.operations.doctor.errors import NoAnswerError
-from axis.operations.doctor.runner import _Run, examine, worst
-from axis.operations.doctor.values import Answer, Check, CheckContext, Findings, Verdict, verdict_of
+from axis.operations.doctor.checks import ALL_CHECKS
+from axis.operations.doctor.database import check_postgres_server
+from axis.operations.doctor.disks import get_file_system_type
+from axis.operations.doctor.errors import CheckIncompleteError
+from axis.operations.doctor.runner import _CheckThread, get_worst_status, run_checks
+from axis.operations.doctor.values import (
+    CheckContext,
+    CheckFindings,
+    CheckOutcome,
+    CheckStatus,
+    HealthCheck,
+    get_problem_status,
+)
 from axis.settings import AmqpSettings, DatabaseSettings, Settings
-from axis.store.checks import Server
+from axis.store.checks import PostgresServerInfo
 from axis.store.engine import open_engine
 from axis.trust.pki import init_authority
-from cli import axis as command
+from cli import axis
 from tests.operations.doctor.conftest import answer_of, codes, now
 from tests.support.ports import REFUSING
 
 
 def test_a_new_installation_has_no_faults_except_missing_processes(settings: Settings) -> None:
-    answers = {answer.check.name: answer for answer in examine(settings)}
-    assert list(answers) == [check.name for check in ALL]
+    answers = {answer.check.name: answer for answer in run_checks(settings)}
+    assert list(answers) == [check.name for check in ALL_CHECKS]
     for name in ("secrets", "database", "durability", "grants", "bodies", "disk", "clocks"):
-        assert answers[name].verdict is Verdict.GOOD, answers[name].troubles
+        assert answers[name].verdict is CheckStatus.GOOD, answers[name].troubles
     # No process runs here, and RabbitMQ was never used.
     assert {trouble.code for trouble in answers["clock"].troubles} == {"doctor.process-away"}
     assert {trouble.code for trouble in answers["queues"].troubles} == {"doctor.queue-absent"}
@@ -72,7 +79,7 @@ def test_a_missing_or_volatile_body_store_is_found(settings: Settings) -> None:
     elsewhere = replace(settings, bodies=replace(settings.bodies, path="nowhere"))
     assert codes(elsewhere, "bodies") == ["body.store-unavailable"]
     memory = Path("/dev/shm", f"axis-{os.getpid()}")
-    if file_system_of(memory) != "tmpfs":
+    if get_file_system_type(memory) != "tmpfs":
         pytest.skip("/dev/shm is no tmpfs here")
     memory.mkdir()
     try:
@@ -110,9 +117,9 @@ def test_a_clock_that_differs_is_found(axis_on_postgresql, rabbitmq) -> None:
 
 
 def test_an_old_server_and_one_without_free_connections_are_found() -> None:
-    found = Findings()
-    judge_server(
-        Server(
+    found = CheckFindings()
+    check_postgres_server(
+        PostgresServerInfo(
             version=130004,
             shown="13.4",
             user="axis",
@@ -157,7 +164,7 @@ def test_missing_checksums_are_only_a_remark(settings: Settings, sqlite_engine: 
         connection.exec_driver_sql("drop trigger ledger_checkpoint_no_delete")
     assert codes(settings, "grants") == ["doctor.trigger-absent"]
 
-    assert verdict_of(AxisError("doctor.checksums-off")) is Verdict.REMARK
+    assert get_problem_status(AxisError("doctor.checksums-off")) is CheckStatus.REMARK
 
 
 def test_an_unavailable_server_is_reported_once_and_dependent_checks_are_skipped(
@@ -168,12 +175,12 @@ def test_an_unavailable_server_is_reported_once_and_dependent_checks_are_skipped
         database=DatabaseSettings(url=f"postgresql://axis@127.0.0.1:{REFUSING}/axis"),
         amqp=AmqpSettings(url=f"amqp://axis:x@127.0.0.1:{REFUSING}/"),
     )
-    answers = {answer.check.name: answer for answer in examine(away)}
+    answers = {answer.check.name: answer for answer in run_checks(away)}
     assert [trouble.code for trouble in answers["database"].troubles] == ["store.unavailable"]
     assert [trouble.code for trouble in answers["broker"].troubles] == ["bus.unavailable"]
     for name in ("queues", "notary", "disk"):
         assert [trouble.code for trouble in answers[name].troubles] == ["doctor.skipped"]
-    assert worst(list(answers.values())) is Verdict.WRONG
+    assert get_worst_status(list(answers.values())) is CheckStatus.WRONG
 
 
 def test_a_check_that_hangs_or_fails_does_not_delay_the_others(settings: Settings) -> None:
@@ -182,16 +189,18 @@ def test_a_check_that_hangs_or_fails_does_not_delay_the_others(settings: Setting
     forever = threading.Event()
     context = CheckContext(settings, open_engine(settings.database_url), now)
 
-    def answer(look, until: float) -> Answer:
+    def answer(look, until: float) -> CheckOutcome:
         words = {"en": "", "vi": "", "why_en": "", "why_vi": ""}
-        return _Run(Check(name="x", look=look, **words), context).answer(until)
+        return _CheckThread(HealthCheck(name="x", look=look, **words), context).wait_for_outcome(
+            until
+        )
 
     late = answer(lambda *_: forever.wait(), time.monotonic())
     broken = answer(lambda *_: 1 / 0, time.monotonic() + 30)
     forever.set()
     for answer in (late, broken):
-        assert answer.verdict is Verdict.UNKNOWN
-        assert [trouble.code for trouble in answer.troubles] == [NoAnswerError.code]
+        assert answer.verdict is CheckStatus.UNKNOWN
+        assert [trouble.code for trouble in answer.troubles] == [CheckIncompleteError.code]
 
 
 def test_the_command_shows_each_problem_its_reason_and_next_step(settings: Settings) -> None:
@@ -200,7 +209,7 @@ def test_the_command_shows_each_problem_its_reason_and_next_step(settings: Setti
     call = ["--config", str(settings.path("axis.toml"))]
 
     def run(*words: str) -> tuple[int, str]:
-        result = CliRunner().invoke(command, [*call, *words], env={"LANG": "C"})
+        result = CliRunner().invoke(axis, [*call, *words], env={"LANG": "C"})
         if isinstance(result.exception, AxisError):
             raise result.exception
         return result.exit_code, result.stdout
@@ -216,7 +225,7 @@ def test_the_command_shows_each_problem_its_reason_and_next_step(settings: Setti
     assert code == 1
     assert "Cần làm" in told
     assert "Vì sao" in told
-    assert {check.name for check in ALL} <= set(run("doctor", "--list")[1].split())
+    assert {check.name for check in ALL_CHECKS} <= set(run("doctor", "--list")[1].split())
     with pytest.raises(AxisError) as refused:
         run("doctor", "--only", "nothing")
     assert refused.value.code == "doctor.no-such-check"

@@ -8,22 +8,28 @@ from uuid import uuid4
 import pytest
 from msgspec.structs import replace
 
-from adapters.amqp.management import Management
-from adapters.amqp.provision import Account, apply_steps, new_password, plan_account, plan_removal
-from axis.broker.connection import connected, open_channel
-from axis.broker.management import vhost_of
+from adapters.amqp.management import RabbitManagementClient
+from adapters.amqp.provision import (
+    BrokerAccountSpec,
+    apply_steps,
+    generate_password,
+    plan_account,
+    plan_removal,
+)
+from axis.broker.connection import open_channel, open_connection
+from axis.broker.management import parse_vhost
 from axis.broker.topology import (
     INTAKE_ARGUMENTS,
     INTAKE_EXPRESS_QUEUE,
     INTAKE_QUEUE,
     PARKED_QUEUE,
-    account_of,
     declare_topology,
+    get_amqp_account_name,
 )
-from axis.directory.values import ReceivesBy
+from axis.directory.values import ReceiveMethod
 from axis.operations.doctor import rabbitmq
-from axis.operations.doctor.broker import Broker, Seen
-from axis.operations.doctor.values import CheckContext, Findings
+from axis.operations.doctor.broker import BrokerState, QueueCounts
+from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.services.systems.registry import add_system
 from axis.settings import AmqpSettings, Settings
@@ -41,7 +47,7 @@ async def test_faults_of_queues_policies_consumers_and_parked_messages_are_found
         return await asyncio.to_thread(codes, settings, check)
 
     assert await found("broker") == []
-    async with connected(settings.amqp.url, name="test") as connection:
+    async with open_connection(settings.amqp.url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
         # 1. A queue that exists with other arguments.
         await channel.queue_declare(
@@ -55,7 +61,7 @@ async def test_faults_of_queues_policies_consumers_and_parked_messages_are_found
         assert await found("queues") == []
         assert await found("broker-alarms") == []
         # A queue whose only replica has stopped has no leader, but RabbitMQ reports it as "live".
-        replica = f"{{'{vhost_of(settings.amqp.url)}_{INTAKE_QUEUE}', node()}}"
+        replica = f"{{'{parse_vhost(settings.amqp.url)}_{INTAKE_QUEUE}', node()}}"
         rabbitmq.rabbitmqctl("eval", f"ra:stop_server(quorum_queues, {replica}).")
         assert await found("queues") == ["doctor.no-leader"]
         rabbitmq.rabbitmqctl("eval", f"ra:restart_server(quorum_queues, {replica}).")
@@ -63,8 +69,8 @@ async def test_faults_of_queues_policies_consumers_and_parked_messages_are_found
             await asyncio.sleep(0.1)
         # 2. A policy that changes declared queues.
         policy = {"pattern": "^axis", "definition": {"max-length": 5}}
-        with Management(rabbitmq.management_url) as management:
-            management.put(f"/policies/{vhost_of(settings.amqp.url)}/small", policy)
+        with RabbitManagementClient(rabbitmq.management_url) as management:
+            management.put(f"/policies/{parse_vhost(settings.amqp.url)}/small", policy)
         answer = await asyncio.to_thread(answer_of, settings, "policies")
         # At a length limit, queues that reject publishes lose nothing; others drop old messages.
         assert {trouble.facts["queue"] for trouble in answer.troubles} == {
@@ -90,14 +96,16 @@ def test_a_system_of_the_amqp_api_without_account_is_found(
 ) -> None:
     system_id = f"eoffice-{uuid4().hex[:8]}"
     engine = open_engine(settings.database_url)
-    way = ReceivesBy.AMQP
+    way = ReceiveMethod.AMQP
     add_system(engine, system_id, name="", receives_by=way, connected=True, by="op", now=now())
     engine.dispose()
     (trouble,) = answer_of(settings, "systems").troubles
     assert (trouble.code, trouble.facts["system"]) == ("doctor.system-without-account", system_id)
-    with Management(rabbitmq.management_url) as management:
-        name = account_of(system_id)
-        account = Account(name=name, axis_user=management.user, password=new_password())
+    with RabbitManagementClient(rabbitmq.management_url) as management:
+        name = get_amqp_account_name(system_id)
+        account = BrokerAccountSpec(
+            name=name, axis_user=management.user, password=generate_password()
+        )
         apply_steps(management, plan_account(management, account))
         assert codes(settings, "systems") == []
         apply_steps(management, plan_removal(management, name))
@@ -118,9 +126,12 @@ def test_an_alarm_of_rabbitmq_is_detected_by_an_unconfirmed_publish(
     assert codes(unmanaged, "broker-alarms") == ["doctor.broker-alarm"]
 
 
-def _judge(settings: Settings, check: Any, broker: Broker) -> list[str]:
-    context, found = CheckContext(settings, open_engine(settings.database_url), now), Findings()
-    context.seen(broker)
+def _judge(settings: Settings, check: Any, broker: BrokerState) -> list[str]:
+    context, found = (
+        CheckContext(settings, open_engine(settings.database_url), now),
+        CheckFindings(),
+    )
+    context.set_broker_state(broker)
     check(context, found)
     return [trouble.code for trouble in found.troubles]
 
@@ -128,17 +139,17 @@ def _judge(settings: Settings, check: Any, broker: Broker) -> list[str]:
 @pytest.mark.parametrize(
     ("check", "broker", "code"),
     [
-        (rabbitmq.broker, Broker(version="3.8.9", managed=True), "doctor.broker-old"),
+        (rabbitmq.check_broker, BrokerState(version="3.8.9", managed=True), "doctor.broker-old"),
         (
-            rabbitmq.alarms,
-            Broker(nodes=[{"name": "a", "disk_free_limit": 50_000_000}]),
+            rabbitmq.check_broker_alarms,
+            BrokerState(nodes=[{"name": "a", "disk_free_limit": 50_000_000}]),
             "doctor.broker-disk-limit",
         ),
         (
-            rabbitmq.queues,
-            Broker(
+            rabbitmq.check_queue_safety,
+            BrokerState(
                 wanted={INTAKE_QUEUE: INTAKE_ARGUMENTS},
-                queues={INTAKE_QUEUE: Seen(0, 1)},
+                queues={INTAKE_QUEUE: QueueCounts(0, 1)},
                 details=[
                     {
                         "name": INTAKE_QUEUE,
@@ -151,13 +162,13 @@ def _judge(settings: Settings, check: Any, broker: Broker) -> list[str]:
             "doctor.replicas",
         ),
         (
-            rabbitmq.consumers,
-            Broker(queues={INTAKE_QUEUE: Seen(60_000, 1)}),
+            rabbitmq.check_consumers,
+            BrokerState(queues={INTAKE_QUEUE: QueueCounts(60_000, 1)}),
             "doctor.backlog",
         ),
     ],
 )
 def test_what_a_broker_shows_is_judged(
-    settings: Settings, check: Any, broker: Broker, code: str
+    settings: Settings, check: Any, broker: BrokerState, code: str
 ) -> None:
     assert _judge(settings, check, broker) == [code]

@@ -11,29 +11,29 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.backoff import Health
-from axis.delivery.reach import LastCall
-from axis.delivery.workdays import Workdays
+from axis.delivery.backoff import NotificationHealth
+from axis.delivery.reach import LastSystemActivity
+from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.ledger.note import COSIGNATURE, VerifierKey
-from axis.operations.doctor.traffic import silent_for, worked
+from axis.operations.doctor.traffic import compute_working_time, find_unusual_silence
 from axis.operations.doctor.trust import check_paths
-from axis.operations.doctor.values import CheckContext, Findings, Verdict
+from axis.operations.doctor.values import CheckContext, CheckFindings, CheckStatus
 from axis.sections import DoctorSettings
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import has_key
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import has_signing_key
 from axis.settings import NotarySettings
 from axis.store import ledger
-from axis.store.access import add_token
+from axis.store.access import insert_token
 from axis.store.engine import transaction
-from axis.store.lock import hold_lock, is_held
-from axis.store.pending_packages import add_unjudged, set_aside
-from axis.store.systems import note_calls, save_health
+from axis.store.lock import hold_role_lock, is_role_lock_held
+from axis.store.pending_packages import insert_pending_packages, mark_packages_set_aside
+from axis.store.systems import save_last_requests, save_queue_health
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.trust.access.values import Term, Token
+from axis.trust.access.values import CredentialValidity, StoredToken
 from axis.trust.pki import write_crls
-from axis.workers.notary.process import sequence_pending
+from axis.workers.notary.process import sequence_pending_entries
 from tests.operations.doctor.conftest import answer_of, codes, now
 from tests.support.commands import call
 from tests.support.installation import Installation
@@ -46,7 +46,7 @@ MONDAY = datetime(2026, 3, 2, 1, tzinfo=UTC)  # 8:00 in Hà Nội
 
 def test_offices_without_a_connected_system_are_named(axis: Installation) -> None:
     found = answer_of(axis.settings, "offices")
-    assert found.verdict is Verdict.REMARK
+    assert found.verdict is CheckStatus.REMARK
     (trouble,) = found.troubles
     assert (trouble.code, trouble.facts["count"]) == ("doctor.offices-unconnected", 1)
     assert UNCONNECTED in str(trouble.facts["names"])
@@ -59,9 +59,9 @@ def test_offices_without_a_connected_system_are_named(axis: Installation) -> Non
 def test_systems_that_answer_no_connection_check_are_found_in_working_hours(
     axis: Installation,
 ) -> None:
-    last = LastCall(at=MONDAY, door="rest", answers_checks=True, answered_at=MONDAY)
+    last = LastSystemActivity(at=MONDAY, door="rest", answers_checks=True, answered_at=MONDAY)
     with transaction(axis.engine) as connection:
-        note_calls(connection, {"khac": last, "nobody": last})
+        save_last_requests(connection, {"khac": last, "nobody": last})
     soon, late = MONDAY + timedelta(minutes=30), MONDAY + timedelta(hours=15)
     assert codes(axis.settings, "systems", now=lambda: soon) == []
     answer = answer_of(axis.settings, "systems", now=lambda: late)
@@ -86,10 +86,10 @@ def test_expiring_certificates_and_revocation_lists_are_found_in_time(axis: Inst
     left = (end - now()).days
     assert codes(settings, "certificates", now=later(left - 40)) == ["doctor.certificate-ends"]
     with transaction(axis.engine) as connection:
-        term = Term(created_at=now(), expires_at=end)
-        add_token(
+        term = CredentialValidity(created_at=now(), expires_at=end)
+        insert_token(
             connection,
-            Token(
+            StoredToken(
                 id="t",
                 system_id="vpcp",
                 digest=bytes(32),
@@ -129,7 +129,7 @@ def test_unusable_trust_files_and_invalid_paths_are_found(axis: Installation) ->
 
 
 def test_paths_that_the_time_does_not_suffice_for_are_counted(axis: Installation) -> None:
-    findings, hurried = Findings(), replace(axis.settings, doctor=DoctorSettings(answer_s=0))
+    findings, hurried = CheckFindings(), replace(axis.settings, doctor=DoctorSettings(answer_s=0))
     check_paths(CheckContext(hurried, axis.engine, now), findings)
     (trouble,) = findings.troubles
     assert (trouble.code, trouble.facts) == ("doctor.paths-unchecked", {"checked": 1, "total": 4})
@@ -203,11 +203,11 @@ def test_packages_without_a_verdict_are_found(axis: Installation) -> None:
         for minutes in (1, 20, 30)
     ]
     with transaction(axis.engine) as connection:
-        add_unjudged(connection, notices[:1])
+        insert_pending_packages(connection, notices[:1])
     assert codes(axis.settings, "packages") == []
     with transaction(axis.engine) as connection:
-        add_unjudged(connection, notices)
-        set_aside(connection, [(notices[2], "KeyError")], at=now())
+        insert_pending_packages(connection, notices)
+        mark_packages_set_aside(connection, [(notices[2], "KeyError")], at=now())
     answer = answer_of(axis.settings, "packages")
     assert {trouble.code: trouble.facts["count"] for trouble in answer.troubles} == {
         "doctor.packages-set-aside": 1,
@@ -218,8 +218,8 @@ def test_packages_without_a_verdict_are_found(axis: Installation) -> None:
 def test_a_system_that_refuses_notifications_or_is_silent_is_found(axis: Installation) -> None:
     with transaction(axis.engine) as connection:
         failure = AxisError("webhook.failed", url="u", reason="HTTP 500", timeout_s=1)
-        health = Health(failures=7, next_try_at=now(), opened_at=None)
-        save_health(connection, "nghean", health, str(failure.facts["reason"]))
+        health = NotificationHealth(failures=7, next_try_at=now(), opened_at=None)
+        save_queue_health(connection, "nghean", health, str(failure.facts["reason"]))
         connection.execute(
             sa.insert(PACKAGE),
             [
@@ -247,18 +247,21 @@ def test_a_system_that_refuses_notifications_or_is_silent_is_found(axis: Install
 
 
 def test_silence_is_counted_in_working_hours_against_the_usual_one() -> None:
-    days = Workdays()
-    assert worked(MONDAY, MONDAY + timedelta(hours=2), days) == timedelta(hours=2)
+    days = WorkdayCalendar()
+    assert compute_working_time(MONDAY, MONDAY + timedelta(hours=2), days) == timedelta(hours=2)
     friday_evening = MONDAY + timedelta(days=4, hours=8)  # 16:00
     next_monday = MONDAY + timedelta(days=7)
-    assert worked(friday_evening, next_monday, days) == timedelta(hours=1, minutes=30)
+    assert compute_working_time(friday_evening, next_monday, days) == timedelta(hours=1, minutes=30)
     sent = [MONDAY + timedelta(minutes=30 * step) for step in range(10, -1, -1)]
     least = timedelta(hours=4)
     # too few packages
-    assert silent_for(sent, next_monday, factor=3, least=least, days=days) is None
+    assert find_unusual_silence(sent, next_monday, factor=3, least=least, days=days) is None
     sent = [MONDAY + timedelta(minutes=10 * step) for step in range(30, -1, -1)]
-    assert silent_for(sent, sent[0] + timedelta(hours=2), factor=3, least=least, days=days) is None
-    found = silent_for(sent, next_monday, factor=3, least=least, days=days)
+    assert (
+        find_unusual_silence(sent, sent[0] + timedelta(hours=2), factor=3, least=least, days=days)
+        is None
+    )
+    found = find_unusual_silence(sent, next_monday, factor=3, least=least, days=days)
     assert found is not None
     assert found[1] == timedelta(minutes=10)
 
@@ -267,21 +270,21 @@ def test_a_missing_or_late_notary_and_late_witnesses_are_found(
     axis: Installation,
 ) -> None:
     settings = axis.settings
-    make_notary_key(settings.path(settings.notary.key))
-    assert has_key(settings)
+    create_notary_key(settings.path(settings.notary.key))
+    assert has_signing_key(settings)
     assert codes(settings, "notary") == ["doctor.process-away"]
-    assert not is_held(axis.engine, "notary")
-    with hold_lock(axis.engine):
-        assert is_held(axis.engine, "notary")
+    assert not is_role_lock_held(axis.engine, "notary")
+    with hold_role_lock(axis.engine):
+        assert is_role_lock_held(axis.engine, "notary")
         assert codes(settings, "notary") == []
         with transaction(axis.engine) as connection:
-            ledger.append(connection, sealed(Sealer(b"k" * 32), 5))
+            ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), 5))
         soon = lambda: now() + timedelta(days=365 * 30)  # noqa: E731
         answer = answer_of(settings, "notary", now=soon)
         assert [trouble.code for trouble in answer.troubles] == ["doctor.notary-behind"]
         assert answer.facts["unsigned"] == 5
-    sequence_pending(axis.engine, settings)
-    with hold_lock(axis.engine):
+    sequence_pending_entries(axis.engine, settings)
+    with hold_role_lock(axis.engine):
         assert codes(settings, "notary", now=soon) == []
 
     key = VerifierKey(name="w.example", kind=COSIGNATURE, public=b"w" * 32)

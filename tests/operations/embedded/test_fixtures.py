@@ -5,7 +5,7 @@ from __future__ import annotations
 import aio_pika
 import sqlalchemy as sa
 
-from axis.store.engine import check_durability
+from axis.store.engine import require_durability
 from axis.store.tables import METADATA
 
 
@@ -26,7 +26,7 @@ def test_every_table_is_there(engine: sa.Engine):
 
 
 def test_the_private_postgresql_forgets_no_commit(postgresql_engine: sa.Engine):
-    check_durability(postgresql_engine)
+    require_durability(postgresql_engine)
     with postgresql_engine.connect() as connection:
         assert connection.scalar(sa.text("show data_checksums")) == "on"
 

@@ -14,14 +14,14 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from adapters.tools.servers import postgresql as postgresql_module
+from adapters.tools.servers import postgresql
 from adapters.tools.servers.postgresql import PrivatePostgreSQL, find_postgresql
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.topology import declare_queue
 from axis.errors import AxisError
-from axis.operations.embedded import rabbitmq as rabbitmq_module
+from axis.operations.embedded import rabbitmq
 from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError, ServerCommandError
-from axis.operations.embedded.lease import is_kept, wait_until_gone
+from axis.operations.embedded.lease import is_keeper_running, wait_for_keeper_exit
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ, find_rabbitmq
 
 HOLDER = """
@@ -93,7 +93,7 @@ def test_a_server_ends_with_its_holder_however_that_ends(
         if kind is PrivateRabbitMQ:  # its messages hold documents
             assert folder.stat().st_mode & 0o777 == 0o700
         holder.send_signal(how)
-    wait_until_gone(folder)
+    wait_for_keeper_exit(folder)
     assert _processes_of(folder) == []
 
 
@@ -103,9 +103,9 @@ def test_a_server_ends_with_a_holder_that_dies_in_the_middle_of_the_start(
 ):
     folder = tmp_path / "server"
     with _hold(folder, kind) as holder:
-        _wait_for(lambda: is_kept(folder))
+        _wait_for(lambda: is_keeper_running(folder))
         holder.kill()
-    wait_until_gone(folder)
+    wait_for_keeper_exit(folder)
     assert _processes_of(folder) == []
 
 
@@ -154,14 +154,14 @@ def test_queues_keep_their_messages_when_their_folder_is_moved(tmp_path: Path):
 
 
 async def _put(url: str) -> None:
-    async with connected(url, name="test") as connection:
+    async with open_connection(url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_queue(channel, "test", {"x-queue-type": "quorum"})
         await channel.basic_publish(b"kept", routing_key="test")
 
 
 async def _get(url: str) -> bytes:
-    async with connected(url, name="test") as connection:
+    async with open_connection(url, name="test") as connection:
         message = await (await open_channel(connection, confirms=True)).basic_get(
             "test", no_ack=True
         )
@@ -169,7 +169,7 @@ async def _get(url: str) -> bytes:
 
 
 async def _enter(url: str) -> None:
-    async with connected(url, name="test") as connection:
+    async with open_connection(url, name="test") as connection:
         assert not connection.is_closed
 
 
@@ -195,7 +195,7 @@ def test_a_server_that_cannot_start_shows_its_own_log(tmp_path: Path):
         PrivateRabbitMQ(folder).start()
     assert refused.value.code == "sandbox.not-started"
     assert "no_such_setting" in str(refused.value.facts["log"])
-    assert not is_kept(folder)
+    assert not is_keeper_running(folder)
     assert _processes_of(folder) == []
 
 
@@ -213,8 +213,8 @@ def test_a_server_that_does_not_run_is_asked_for_nothing(tmp_path: Path):
 
 
 def test_a_machine_without_servers_is_told_how_to_get_them(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(rabbitmq_module, "_HOMES", ())
-    monkeypatch.setattr(postgresql_module, "_BINARIES", ())
+    monkeypatch.setattr(rabbitmq, "_INSTALL_PATTERNS", ())
+    monkeypatch.setattr(postgresql, "_BINARY_FOLDERS", ())
     monkeypatch.setenv("PATH", "/nowhere")
     with pytest.raises(NoRabbitMQError) as no_rabbitmq:
         find_rabbitmq()

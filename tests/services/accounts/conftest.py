@@ -11,9 +11,9 @@ import sqlalchemy as sa
 from click.testing import CliRunner, Result
 
 from axis.errors import AxisError
-from axis.store.administrators import Act, acts
+from axis.store.administrators import AdminAction, select_admin_actions
 from axis.store.engine import transaction
-from axis.store.ledger import waiting
+from axis.store.ledger import count_inbox_entries
 from cli import axis
 
 
@@ -43,13 +43,13 @@ class CommandLine:
         assert isinstance(error, AxisError), error
         return error
 
-    def acts(self) -> list[Act]:
+    def acts(self) -> list[AdminAction]:
         with transaction(self.engine) as connection:
-            return list(acts(connection))
+            return list(select_admin_actions(connection))
 
     def entries(self) -> int:
         with transaction(self.engine) as connection:
-            return waiting(connection)
+            return count_inbox_entries(connection)
 
 
 @pytest.fixture

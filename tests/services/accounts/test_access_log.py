@@ -13,37 +13,44 @@ import pytest
 import sqlalchemy as sa
 
 from axis.commands.office.directory import import_
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.delivery.status_rules import Kind, Outcome
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome
 from axis.delivery.values import Delivery, Package
 from axis.errors import AxisError
-from axis.ledger.entry import Entry, Sealer
-from axis.ledger.events import Event
-from axis.services.accounts.access_log import Look, looks_at, record_look
-from axis.services.accounts.access_log_days import changed_days, close_days, purge_readings
-from axis.services.accounts.admin_actions import changed_acts, entry_of
-from axis.services.accounts.os_account import account
-from axis.services.audit.consistency import check
-from axis.services.search.indexing import Filler
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.services.accounts.access_log import DocumentAccess, list_document_accesses, record_access
+from axis.services.accounts.access_log_days import (
+    find_tampered_days,
+    purge_access_log,
+    record_daily_digests,
+)
+from axis.services.accounts.admin_actions import (
+    build_admin_action_entry,
+    find_tampered_admin_actions,
+)
+from axis.services.accounts.os_account import get_os_account
+from axis.services.audit.consistency import check_consistency
+from axis.services.search.indexing import SearchIndexer
 from axis.settings import RetentionSettings
-from axis.store.administrators import Act, acts, add_act
-from axis.store.bodies import DiskBodies
-from axis.store.deliveries import add_deliveries
+from axis.store.administrators import AdminAction, insert_admin_action, select_admin_actions
+from axis.store.bodies import DiskBodyStore
+from axis.store.deliveries import insert_deliveries
 from axis.store.engine import open_engine, transaction
-from axis.store.ledger import append, sequence, take_over
-from axis.store.messages import add_stories
-from axis.store.migrate import upgrade
-from axis.store.packages import add_packages, packages_named
-from axis.store.requests import RequestRecord, add_requests
+from axis.store.ledger import append_ledger_entries, claim_notary_role, sequence_entries
+from axis.store.messages import insert_package_cases
+from axis.store.migrate import upgrade_schema
+from axis.store.packages import find_packages_by_reference, insert_packages
+from axis.store.requests import ChangeRequestRecord, insert_change_requests
 from axis.store.tables.administrators import ADMIN_REQUEST, READING
 from axis.store.tables.delivery_tracking import LEGAL_HOLD
-from axis.trust.roles import Role
+from axis.trust.roles import AdminRole
 from tests.services.accounts.conftest import CommandLine
 
 AT = datetime(2026, 11, 21, 3, 0, tzinfo=UTC)
 SIGN = "7816/VPCP-TTĐT"
-SEALER = Sealer(b"k" * 32)
+SEALER = EntrySealer(b"k" * 32)
 DAY = timedelta(days=1)
 
 
@@ -65,7 +72,7 @@ def add_document(engine: sa.Engine, sign: str = SIGN, *, issuer: str = "000.00.0
         sender=issuer,
     )
     with transaction(engine) as connection:
-        add_packages(connection, [package])
+        insert_packages(connection, [package])
     return package_id
 
 
@@ -88,7 +95,7 @@ def with_reader(with_roles: CommandLine) -> CommandLine:
     with_roles.done("nam", "system", "add", "h49")
     with_roles.done("hoa", "admin", "add", "thu", "--role", "reader")
     add_document(with_roles.engine)
-    Filler(with_roles.engine).round(datetime.now(UTC))
+    SearchIndexer(with_roles.engine).run_round(datetime.now(UTC))
     return with_roles
 
 
@@ -147,7 +154,7 @@ def test_a_searched_name_is_recognised_and_stands_nowhere(with_reader: CommandLi
 
 def test_a_look_is_found_by_every_document_that_it_showed(with_reader: CommandLine) -> None:
     with transaction(with_reader.engine) as connection:
-        (first,) = packages_named(connection, SIGN)
+        (first,) = find_packages_by_reference(connection, SIGN)
     namesake = add_document(with_reader.engine, issuer="000.00.00.H41")  # numbers are not unique
     replacing = add_document(with_reader.engine, "7900/VPCP-TTĐT")
     delivery = Delivery(
@@ -157,27 +164,30 @@ def test_a_look_is_found_by_every_document_that_it_showed(with_reader: CommandLi
         address="000.00.00.H41",
         office_id="h41",
         system_id=None,
-        lane=Lane.NORMAL,
-        state=State.HELD,
+        lane=PriorityLane.NORMAL,
+        state=DeliveryState.HELD,
         held_reason="no-system",
         routed_at=AT,
         last_entry=uuid4(),
     )
-    request = RequestRecord(
+    request = ChangeRequestRecord(
         package_id=replacing,
         delivery_id=delivery.id,
         target_package_id=first.id,
         office_id="h41",
-        kind=Kind.REPLACE,
-        outcome=Outcome.PENDING,
+        kind=ChangeKind.REPLACE,
+        outcome=ChangeOutcome.PENDING,
         asked_at=AT,
     )
     with transaction(with_reader.engine) as connection:
-        add_deliveries(connection, [delivery])
-        add_requests(connection, [request])
+        insert_deliveries(connection, [delivery])
+        insert_change_requests(connection, [request])
 
     def actions(document: UUID) -> list[str]:
-        return [look.action for look in looks_at(with_reader.engine, str(document), limit=9)]
+        return [
+            look.action
+            for look in list_document_accesses(with_reader.engine, str(document), limit=9)
+        ]
 
     # 1. A list chosen by a number shows all documents that have it.
     with_reader("thu", "stuck", "--document", SIGN)
@@ -191,12 +201,12 @@ def test_a_look_is_found_by_every_document_that_it_showed(with_reader: CommandLi
     with_reader("thu", "search", SIGN)
     assert actions(namesake) == ["search", "stuck", "stuck"]
     # 3. An entry of the ledger tells of one document, and a ranking who was sent it.
-    entry = Entry(event=Event.CONTENT_HANDOVER, at=AT, package_id=namesake)
+    entry = LedgerEntry(event=LedgerEvent.CONTENT_HANDOVER, at=AT, package_id=namesake)
     with transaction(with_reader.engine) as connection:
-        append(connection, [SEALER.seal(entry)])
-        epoch = take_over(connection, "test", AT)
-        last = sequence(connection, log=2026, epoch=epoch, limit=99).size - 1
-        add_stories(connection, {namesake: [("task", "VPCP-2026-00127")]})
+        append_ledger_entries(connection, [SEALER.seal(entry)])
+        epoch = claim_notary_role(connection, "test", AT)
+        last = sequence_entries(connection, log=2026, epoch=epoch, limit=99).size - 1
+        insert_package_cases(connection, {namesake: [("task", "VPCP-2026-00127")]})
     with_reader("thu", "ledger", "show", str(last))
     ranking = ("type", "league", "task", "VPCP-2026-00127")
     assert with_reader.refusal("stranger", *ranking).code == "admin.not-permitted"
@@ -216,7 +226,7 @@ def test_nobody_orders_in_the_name_of_another_by_a_variable(
     with with_reader.engine.connect() as connection:
         assert list(connection.scalars(sa.select(LEGAL_HOLD.c.set_by))) == ["hoa"]
     (by,) = (option for option in import_.params if option.name == "recorded_by")
-    assert by.default is account
+    assert by.default is get_os_account
 
 
 def test_whole_documents_need_a_keeper_and_a_reason(with_reader: CommandLine) -> None:
@@ -224,7 +234,7 @@ def test_whole_documents_need_a_keeper_and_a_reason(with_reader: CommandLine) ->
     assert with_reader.refusal("lan", *words, "--why", "tòa án").facts["role"] == "keeper"
     assert with_reader.refusal("hoa", *words).code == "admin.no-reason"
     assert with_reader.refusal("hoa", *words, "--why", "tòa án").code == "evidence.no-seal"
-    (look,) = looks_at(with_reader.engine, SIGN, limit=9)
+    (look,) = list_document_accesses(with_reader.engine, SIGN, limit=9)
     assert (look.who, look.action, look.why) == ("hoa", "evidence make", "tòa án")
 
 
@@ -235,7 +245,7 @@ def test_without_administrators_reading_needs_no_role_and_is_recorded(
     words = ("evidence", "make", SIGN, "--output", str(command_line.home / "x.asice"))
     assert command_line.refusal("root", *words).code == "evidence.no-seal"
     assert command_line("root", "trace", SIGN).exit_code == 0
-    assert [look.action for look in looks_at(command_line.engine, SIGN, limit=9)] == [
+    assert [look.action for look in list_document_accesses(command_line.engine, SIGN, limit=9)] == [
         "trace",
         "evidence make",
     ]
@@ -256,17 +266,21 @@ def test_what_cannot_be_recorded_is_not_shown(sqlite_engine: sa.Engine, tmp_path
 
 
 def _look(engine: sa.Engine, at: datetime, who: str = "thu") -> None:
-    record_look(engine, SEALER, Look(who=who, action="trace", text="mưa lũ"), now=at)
+    record_access(engine, SEALER, DocumentAccess(who=who, action="trace", text="mưa lũ"), now=at)
 
 
 def test_the_ledger_shows_a_day_whose_records_were_changed(each: sa.Engine) -> None:
-    assert close_days(each, SEALER, now=AT) == 0
+    assert record_daily_digests(each, SEALER, now=AT) == 0
     for days in (0, 0, 2):
         _look(each, AT + days * DAY)
-    assert close_days(each, SEALER, now=AT + timedelta(hours=14, minutes=30)) == 0  # 00:30 there
-    assert close_days(each, SEALER, now=AT + 4 * DAY) == 4  # a day without a look has one, too
-    assert close_days(each, SEALER, now=AT + 4 * DAY) == 0
-    assert list(changed_days(each)) == []
+    assert (
+        record_daily_digests(each, SEALER, now=AT + timedelta(hours=14, minutes=30)) == 0
+    )  # 00:30 there
+    assert (
+        record_daily_digests(each, SEALER, now=AT + 4 * DAY) == 4
+    )  # a day without a look has one, too
+    assert record_daily_digests(each, SEALER, now=AT + 4 * DAY) == 0
+    assert list(find_tampered_days(each)) == []
     days = [(AT + days * DAY).date() for days in range(4)]
     for change, day in {
         "update reading set who = 'somebody'": days[0],
@@ -276,33 +290,33 @@ def test_the_ledger_shows_a_day_whose_records_were_changed(each: sa.Engine) -> N
             before = connection.execute(sa.select(READING)).all()
         with each.begin() as connection:
             connection.exec_driver_sql(change)
-        assert day in list(changed_days(each)), change
+        assert day in list(find_tampered_days(each)), change
         with each.begin() as connection:
             connection.execute(sa.delete(READING))
             connection.execute(sa.insert(READING), [row._asdict() for row in before])
     _look(each, AT + DAY, who="invented")
     _look(each, AT - DAY, who="invented")
-    assert list(changed_days(each)) == [days[0] - DAY, days[1]]
+    assert list(find_tampered_days(each)) == [days[0] - DAY, days[1]]
 
 
 def test_records_go_by_rule_and_the_rest_still_verifies(each: sa.Engine) -> None:
     for days in range(5):
         _look(each, AT + days * DAY)
     now, rule = AT + 5 * DAY, RetentionSettings(readings_days=3)
-    assert purge_readings(each, SEALER, RetentionSettings(readings_days=0), now=now) == 0
-    assert purge_readings(each, SEALER, rule, now=now) == 2
-    assert purge_readings(each, SEALER, rule, now=now) == 0
-    assert list(changed_days(each)) == []
+    assert purge_access_log(each, SEALER, RetentionSettings(readings_days=0), now=now) == 0
+    assert purge_access_log(each, SEALER, rule, now=now) == 2
+    assert purge_access_log(each, SEALER, rule, now=now) == 0
+    assert list(find_tampered_days(each)) == []
     with each.begin() as connection:  # more than the rule says
         connection.execute(sa.delete(READING).where(READING.c.at < AT + 3 * DAY))
-    assert list(changed_days(each)) == [(AT + 2 * DAY).date()]
+    assert list(find_tampered_days(each)) == [(AT + 2 * DAY).date()]
 
 
 @pytest.fixture
 def old(tmp_path: Path) -> Iterator[sa.Engine]:
     """A database of the version before the table of readings."""
     engine = open_engine(f"sqlite:///{tmp_path / 'old.db'}")
-    upgrade(engine, "0020_unjudged_packages")
+    upgrade_schema(engine, "0020_unjudged_packages")
     yield engine
     engine.dispose()
 
@@ -320,41 +334,42 @@ def test_recorded_secrets_are_removed_and_the_record_still_verifies(
         "system add": {"system_id": "h49"},
     }
     for command, arguments in recorded.items():
-        act = Act(
-            id=uuid4(), at=AT, who="nam", role=Role.KEEPER, command=command, arguments=arguments,
+        act = AdminAction(
+            id=uuid4(), at=AT, who="nam", role=AdminRole.KEEPER, command=command,
+            arguments=arguments,
             why="QĐ 12",
         )  # fmt: skip
         with transaction(old) as connection:
-            add_act(connection, act)
-            append(connection, [SEALER.seal(entry_of(act))])
+            insert_admin_action(connection, act)
+            append_ledger_entries(connection, [SEALER.seal(build_admin_action_entry(act))])
     with transaction(old) as connection:
         row = {
             "id": UUID(request), "at": AT, "who": "nam", "role": "registrar",
             "command": "cert register", "arguments": {"password": secret}, "digest": b"\x5e" * 32,
         }  # fmt: skip
         connection.execute(sa.insert(ADMIN_REQUEST).values(row))
-    upgrade(old)
+    upgrade_schema(old)
     with transaction(old) as connection:
-        kept = {act.command: act.arguments for act in acts(connection)}
+        kept = {act.command: act.arguments for act in select_admin_actions(connection)}
         requests = connection.execute(sa.text("select arguments, digest from admin_request")).all()
     assert secret not in f"{kept}{requests}"
     assert "5e" * 32 not in str(kept)
     assert requests[0].digest != b"\x5e" * 32
     assert kept["system add"] == {"system_id": "h49"}
     assert kept["cert register"]["file"] == {"path": "x.p12", "sha256": "0" * 64}
-    assert list(changed_acts(old)) == []
+    assert list(find_tampered_admin_actions(old)) == []
     with old.begin() as connection:
         connection.exec_driver_sql("update admin_act set who = 'lan' where command like 'cert%'")
         connection.exec_driver_sql(
             "update admin_act set arguments = '{\"removed\": true}' where command = 'system add'"
         )
         invented = replace(act, id=uuid4())
-        add_act(connection, invented)
+        insert_admin_action(connection, invented)
     _look(old, AT - DAY)
-    close_days(old, SEALER, now=AT + DAY)
+    record_daily_digests(old, SEALER, now=AT + DAY)
     with old.begin() as connection:
         connection.execute(sa.delete(READING))
-    found = check(old, DiskBodies(tmp_path / "bodies"), SEALER)
+    found = check_consistency(old, DiskBodyStore(tmp_path / "bodies"), SEALER)
     assert sorted((finding.invariant, finding.what) for finding in found) == [
         ("I8", "act-changed"),
         ("I8", "act-changed"),

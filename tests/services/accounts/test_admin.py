@@ -14,15 +14,15 @@ from cryptography.hazmat.primitives.serialization.pkcs12 import serialize_key_an
 
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import parse_leaf
-from axis.ledger.events import Event
-from axis.ledger.opening import open_entry
-from axis.services.accounts.admin_actions import entry_of
+from axis.ledger.events import LedgerEvent
+from axis.ledger.opening import verify_entry_opening
+from axis.services.accounts.admin_actions import build_admin_action_entry
 from axis.services.installation.key_files import write_key_file
 from axis.store.engine import transaction
-from axis.store.ledger import entries_of
+from axis.store.ledger import list_package_entries
 from axis.store.tables.administrators import ADMIN_REQUEST
 from axis.trust.access.sealing import KEY_BYTES
-from axis.trust.pki import KeyKind, init_authority, issue
+from axis.trust.pki import KeyKind, init_authority, issue_certificate
 from tests.services.accounts.conftest import CommandLine
 
 
@@ -46,12 +46,12 @@ def test_a_command_leaves_one_act_and_one_entry_that_proves_it(with_roles: Comma
     }
     assert with_roles.entries() == before + 1
     with transaction(with_roles.engine) as connection:
-        (entry,) = entries_of(connection, [act.id])
+        (entry,) = list_package_entries(connection, [act.id])
     leaf = parse_leaf(entry.leaf)
-    assert leaf.event == Event.ADMINISTRATIVE_ACT
+    assert leaf.event == LedgerEvent.ADMINISTRATIVE_ACT
     assert leaf.facts == {"command": "system add", "role": "registrar"}
-    opened = open_entry(entry.leaf, entry.salt, entry.opening)
-    digest = entry_of(act).body_sha256
+    opened = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
+    digest = build_admin_action_entry(act).body_sha256
     assert digest is not None
     assert (opened["who"], opened["why"]) == ("nam", "QĐ 12")
     assert opened["body"] == f"sha256:{digest.hex()}"
@@ -207,7 +207,7 @@ def test_an_approval_covers_the_secrets_that_are_not_recorded(
 def test_no_secret_is_recorded(with_roles: CommandLine, tmp_path: Path) -> None:
     now = datetime.now(UTC)
     init_authority(tmp_path / "ca", now=now)
-    key, certificate = issue(tmp_path / "ca", name="X", now=now, kind=KeyKind.P256)
+    key, certificate = issue_certificate(tmp_path / "ca", name="X", now=now, kind=KeyKind.P256)
     packed = serialize_key_and_certificates(
         None, key, certificate.x509, None, BestAvailableEncryption(b"mat-khau-2026")
     )

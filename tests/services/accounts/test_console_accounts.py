@@ -18,31 +18,36 @@ from axis.directory.errors import OfficeUnknownError
 from axis.errors import AxisError
 from axis.services.accounts import passwords
 from axis.services.accounts.console_accounts import (
-    Kind,
+    ConsoleAccountKind,
     add_account,
+    authenticate_with_password,
     change_password,
     close_account,
     list_accounts,
-    prove,
     reset_account,
 )
-from axis.services.accounts.errors import PasswordWeakError, SessionOverError, SigninDeniedError
-from axis.services.accounts.passwords import hash_password, is_password, step_of_code
-from axis.services.accounts.sessions import Terms, begin_session, person_of, sign_out
+from axis.services.accounts.errors import PasswordWeakError, SessionExpiredError, SigninDeniedError
+from axis.services.accounts.passwords import find_totp_step, hash_password, verify_password
+from axis.services.accounts.sessions import (
+    SessionTimeouts,
+    authenticate_session,
+    begin_session,
+    sign_out,
+)
 from axis.services.installation.key_files import write_key_file
-from axis.store.administrators import roles_of_all
-from axis.store.console import account_named
+from axis.store.administrators import list_account_roles
+from axis.store.console import find_account
 from axis.store.engine import transaction
 from axis.store.tables.console import CONSOLE_SESSION
 from axis.trust.access.sealing import KEY_BYTES
-from axis.trust.roles import Role
+from axis.trust.roles import AdminRole
 from cli import axis
 
 pytestmark = pytest.mark.usefixtures("cheap_passwords")
 
 KEY = b"k" * KEY_BYTES
-PROFILE = passwords._COST  # before this folder's conftest makes it cheap
-TERMS = Terms(idle=timedelta(minutes=30), whole=timedelta(hours=10))
+PROFILE = passwords._ARGON2_COST  # before this folder's conftest makes it cheap
+TERMS = SessionTimeouts(idle=timedelta(minutes=30), whole=timedelta(hours=10))
 
 
 @pytest.fixture
@@ -63,7 +68,7 @@ def run(sqlite_engine: sa.Engine, tmp_path: Path) -> Any:
 def _prove(engine: sa.Engine, said: dict[str, Any], now: datetime, **other: str) -> str:
     words = {"name": said["name"], "password": said["password"]} | other
     code = words.pop("code", pyotp.TOTP(said["totp"]).at(now))
-    return prove(engine, **words, code=code, key=lambda: KEY, now=now).name
+    return authenticate_with_password(engine, **words, code=code, key=lambda: KEY, now=now).name
 
 
 def test_what_the_command_prints_signs_in_once_for_each_code(
@@ -85,7 +90,7 @@ def test_what_the_command_prints_signs_in_once_for_each_code(
     with pytest.raises(AxisError, match=r"^signin\.account-taken:"):
         run("console", "account", "add", "hoa", "--role", "auditor")
     with transaction(sqlite_engine) as connection:
-        kept = account_named(connection, "hoa")
+        kept = find_account(connection, "hoa")
     assert kept is not None
     assert said["password"] not in (kept.password or "")
     assert said["totp"].encode() not in (kept.totp or b"")
@@ -96,10 +101,13 @@ def test_a_reset_replaces_credentials_and_a_removal_deletes_them(
 ) -> None:
     before = run("console", "account", "add", "lan", "--role", "auditor")[0]
     secret = begin_session(sqlite_engine, "lan", terms=TERMS, now=now)
-    assert person_of(sqlite_engine, secret, terms=TERMS, now=now).kind is Kind.AUDITOR
+    assert (
+        authenticate_session(sqlite_engine, secret, terms=TERMS, now=now).kind
+        is ConsoleAccountKind.AUDITOR
+    )
     after = run("console", "account", "reset", "lan", "--yes")[0]
-    with pytest.raises(SessionOverError):
-        person_of(sqlite_engine, secret, terms=TERMS, now=now)
+    with pytest.raises(SessionExpiredError):
+        authenticate_session(sqlite_engine, secret, terms=TERMS, now=now)
     with pytest.raises(SigninDeniedError):
         _prove(sqlite_engine, before, now)
     assert _prove(sqlite_engine, after, now) == "lan"
@@ -118,16 +126,16 @@ def test_a_reset_replaces_credentials_and_a_removal_deletes_them(
 def test_with_administrators_only_they_create_accounts(
     run: Any, sqlite_engine: sa.Engine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("axis.services.accounts.os_account.account", lambda: "root-hoa")
+    monkeypatch.setattr("axis.services.accounts.os_account.get_os_account", lambda: "root-hoa")
     run("admin", "add", "root-hoa", "--role", "administrator")
     run("console", "account", "add", "nam", "--role", "operator")
     run("console", "account", "add", "lan", "--role", "auditor")
     with transaction(sqlite_engine) as connection:
-        assert set(roles_of_all(connection)["nam"]) == {Role.OPERATOR}
-        assert "lan" not in roles_of_all(connection)
+        assert set(list_account_roles(connection)["nam"]) == {AdminRole.OPERATOR}
+        assert "lan" not in list_account_roles(connection)
     commands = [act["command"] for act in run("admin", "acts")]
     assert commands.count("console account add") == 2
-    monkeypatch.setattr("axis.services.accounts.os_account.account", lambda: "somebody")
+    monkeypatch.setattr("axis.services.accounts.os_account.get_os_account", lambda: "somebody")
     with pytest.raises(AxisError, match=r"^admin\.not-permitted:"):
         run("console", "account", "reset", "nam", "--yes")
 
@@ -143,22 +151,24 @@ def test_a_viewer_needs_an_office_and_the_others_none(run: Any) -> None:
 
 
 def test_a_session_ends_when_idle_too_old_or_signed_out(engine: sa.Engine, now: datetime) -> None:
-    add_account(engine, "hoa", Kind.OPERATOR, office=None, key=KEY, by="test", now=now)
+    add_account(
+        engine, "hoa", ConsoleAccountKind.OPERATOR, office=None, key=KEY, by="test", now=now
+    )
     assert [account.name for account in list_accounts(engine)] == ["hoa"]
 
     def person(secret: str, after: timedelta) -> str:
-        return person_of(engine, secret, terms=TERMS, now=now + after).name
+        return authenticate_session(engine, secret, terms=TERMS, now=now + after).name
 
     first = begin_session(engine, "hoa", terms=TERMS, now=now)
     assert person(first, timedelta(minutes=29)) == "hoa"
     assert person(first, timedelta(minutes=58)) == "hoa"
     for minutes in (89, 1000):
-        with pytest.raises(SessionOverError):
+        with pytest.raises(SessionExpiredError):
             person(first, timedelta(minutes=minutes))
     second = begin_session(engine, "hoa", terms=TERMS, now=now)
     for minutes in range(0, 600, 20):
         assert person(second, timedelta(minutes=minutes)) == "hoa"
-    with pytest.raises(SessionOverError):
+    with pytest.raises(SessionExpiredError):
         person(second, timedelta(minutes=601))
     third = begin_session(engine, "hoa", terms=TERMS, now=now + timedelta(days=1))
     with transaction(engine) as connection:
@@ -166,12 +176,14 @@ def test_a_session_ends_when_idle_too_old_or_signed_out(engine: sa.Engine, now: 
         assert connection.scalar(count) == 1  # expired sessions were deleted
     sign_out(engine, third)
     for secret in (third, "", None, "guess"):
-        with pytest.raises(SessionOverError):
-            person_of(engine, secret, terms=TERMS, now=now + timedelta(days=1))
+        with pytest.raises(SessionExpiredError):
+            authenticate_session(engine, secret, terms=TERMS, now=now + timedelta(days=1))
 
 
 def test_a_chosen_password_replaces_the_first_one(engine: sa.Engine, now: datetime) -> None:
-    given = add_account(engine, "hoa", Kind.OPERATOR, office=None, key=KEY, by="test", now=now)
+    given = add_account(
+        engine, "hoa", ConsoleAccountKind.OPERATOR, office=None, key=KEY, by="test", now=now
+    )
     assert given is not None
     for before, after, refused in (
         ("wrong", "một mật khẩu đủ dài", SigninDeniedError),
@@ -183,20 +195,22 @@ def test_a_chosen_password_replaces_the_first_one(engine: sa.Engine, now: dateti
             change_password(engine, "hoa", before, after)
     change_password(engine, "hoa", given.password, "một mật khẩu đủ dài")
     with transaction(engine) as connection:
-        account = account_named(connection, "hoa")
+        account = find_account(connection, "hoa")
     assert account is not None
     assert not account.must_change
-    assert is_password(account.password, "một mật khẩu đủ dài")
+    assert verify_password(account.password, "một mật khẩu đủ dài")
 
 
 def test_a_new_password_ends_the_other_sessions(engine: sa.Engine, now: datetime) -> None:
-    given = add_account(engine, "hoa", Kind.OPERATOR, office=None, key=KEY, by="test", now=now)
+    given = add_account(
+        engine, "hoa", ConsoleAccountKind.OPERATOR, office=None, key=KEY, by="test", now=now
+    )
     assert given is not None
     own, other = (begin_session(engine, "hoa", terms=TERMS, now=now) for _ in range(2))
     change_password(engine, "hoa", given.password, "một mật khẩu đủ dài", session=own)
-    assert person_of(engine, own, terms=TERMS, now=now).name == "hoa"
-    with pytest.raises(SessionOverError):
-        person_of(engine, other, terms=TERMS, now=now)
+    assert authenticate_session(engine, own, terms=TERMS, now=now).name == "hoa"
+    with pytest.raises(SessionExpiredError):
+        authenticate_session(engine, other, terms=TERMS, now=now)
 
 
 @pytest.mark.parametrize("what", ["change", "prove", "reset"])
@@ -204,7 +218,9 @@ def test_an_account_that_is_removed_meanwhile_stays_removed(
     what: str, postgresql_engine: sa.Engine, now: datetime, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     engine = postgresql_engine
-    given = add_account(engine, "hoa", Kind.OPERATOR, office=None, key=KEY, by="test", now=now)
+    given = add_account(
+        engine, "hoa", ConsoleAccountKind.OPERATOR, office=None, key=KEY, by="test", now=now
+    )
     assert given is not None
 
     def remove_first(work: Callable[..., Any]) -> Callable[..., Any]:
@@ -216,7 +232,7 @@ def test_an_account_that_is_removed_meanwhile_stays_removed(
         return removing
 
     name = "hash_password" if what == "reset" else "is_password"
-    work = hash_password if what == "reset" else is_password
+    work = hash_password if what == "reset" else verify_password
     monkeypatch.setattr(f"axis.services.accounts.console_accounts.{name}", remove_first(work))
     credentials = {"name": "hoa", "password": given.password, "totp": given.totp}
     works = {
@@ -231,12 +247,14 @@ def test_an_account_that_is_removed_meanwhile_stays_removed(
 
 def test_a_session_does_not_outlive_its_account(engine: sa.Engine, now: datetime) -> None:
     """Somebody signs in while the account is removed; later another person gets the name."""
-    add_account(engine, "hoa", Kind.OPERATOR, office=None, key=KEY, by="test", now=now)
+    add_account(
+        engine, "hoa", ConsoleAccountKind.OPERATOR, office=None, key=KEY, by="test", now=now
+    )
     close_account(engine, "hoa", by="test", now=now)
     late = begin_session(engine, "hoa", terms=TERMS, now=now)
-    add_account(engine, "hoa", Kind.AUDITOR, office=None, key=KEY, by="test", now=now)
-    with pytest.raises(SessionOverError):
-        person_of(engine, late, terms=TERMS, now=now)
+    add_account(engine, "hoa", ConsoleAccountKind.AUDITOR, office=None, key=KEY, by="test", now=now)
+    with pytest.raises(SessionExpiredError):
+        authenticate_session(engine, late, terms=TERMS, now=now)
 
 
 def test_codes_from_slightly_wrong_clocks_are_accepted() -> None:
@@ -244,21 +262,21 @@ def test_codes_from_slightly_wrong_clocks_are_accepted() -> None:
     step = int(at.timestamp()) // 30
     for off in (-30, 0, 30):
         code = pyotp.TOTP(secret).at(int(at.timestamp()) + off)
-        assert step_of_code(secret, code, at) == step + off // 30
-    assert step_of_code(secret, pyotp.TOTP(secret).at(int(at.timestamp()) - 90), at) is None
-    assert not is_password("no hash of ours", "x")
-    assert not is_password(None, "x")
+        assert find_totp_step(secret, code, at) == step + off // 30
+    assert find_totp_step(secret, pyotp.TOTP(secret).at(int(at.timestamp()) - 90), at) is None
+    assert not verify_password("no hash of ours", "x")
+    assert not verify_password(None, "x")
 
 
 def test_passwords_are_kept_by_the_profile_of_rfc_9106(monkeypatch: pytest.MonkeyPatch) -> None:
     """64 MiB and three passes; hashes of earlier releases, made by another library, still match."""
-    monkeypatch.setattr(passwords, "_COST", PROFILE)
+    monkeypatch.setattr(passwords, "_ARGON2_COST", PROFILE)
     kept = hash_password("một mật khẩu đủ dài")
     assert kept.startswith("$argon2id$v=19$m=65536,t=3,p=4$")
-    assert is_password(kept, "một mật khẩu đủ dài")
+    assert verify_password(kept, "một mật khẩu đủ dài")
     earlier = (
         "$argon2id$v=19$m=65536,t=3,p=4"
         "$Pd6vKJEECvE3vrOsYBslZg$K5yAJZqYQk8Qsyoa3kZVE8BRqXlXygxXIjkFx4RBc+g"
     )
-    assert is_password(earlier, "mật khẩu dài lắm")
-    assert not is_password(earlier, "mật khẩu dài lắm ")
+    assert verify_password(earlier, "mật khẩu dài lắm")
+    assert not verify_password(earlier, "mật khẩu dài lắm ")

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from axis.trust.roles import DUTIES, READS, Role, asks_for_two, may
+from axis.trust.roles import (
+    REQUIRED_READ_ROLES,
+    REQUIRED_ROLES,
+    AdminRole,
+    has_role,
+    requires_second_approval,
+)
 from tests.support.project import commands
 
 #: Commands that change nothing that others see, and show no documents: they read figures, offices
@@ -37,14 +43,18 @@ admin list, admin approve, admin refuse
 def test_every_command_has_a_role_or_changes_nothing() -> None:
     free = {words.strip() for words in FREE.split(",")}
     known = {words for words, _ in commands() if not words.startswith("bench ")}
-    listed = set(DUTIES) | set(READS)
+    listed = set(REQUIRED_ROLES) | set(REQUIRED_READ_ROLES)
     assert listed <= known
     assert not free & listed
     assert known - free - listed == set(), "give each a role in DUTIES or READS, or say it is free"
 
 
 def test_a_command_that_changes_something_or_shows_documents_takes_a_reason() -> None:
-    changing = {words: command for words, command in commands() if words in {*DUTIES, *READS}}
+    changing = {
+        words: command
+        for words, command in commands()
+        if words in {*REQUIRED_ROLES, *REQUIRED_READ_ROLES}
+    }
     assert [
         words
         for words, command in changing.items()
@@ -52,28 +62,28 @@ def test_a_command_that_changes_something_or_shows_documents_takes_a_reason() ->
     ] == []
 
 
-@pytest.mark.parametrize("role", Role)
-def test_each_role_may_do_its_own_commands_and_no_others(role: Role) -> None:
-    people = {"lan": {role}, "hoa": set(Role)}
-    for words, duty in DUTIES.items():
-        assert may(people, "lan", duty) is (duty is role), words
-        assert may(people, "hoa", duty), words
-        assert not may(people, "nobody", duty), words
+@pytest.mark.parametrize("role", AdminRole)
+def test_each_role_may_do_its_own_commands_and_no_others(role: AdminRole) -> None:
+    people = {"lan": {role}, "hoa": set(AdminRole)}
+    for words, duty in REQUIRED_ROLES.items():
+        assert has_role(people, "lan", duty) is (duty is role), words
+        assert has_role(people, "hoa", duty), words
+        assert not has_role(people, "nobody", duty), words
 
 
 def test_every_role_includes_that_of_a_reader() -> None:
-    for role in Role:
-        assert may({"lan": {role}}, "lan", Role.READER), role
-    assert not may({"lan": {Role.OPERATOR}}, "nobody", Role.READER)
-    assert not may({"lan": {Role.READER}}, "lan", Role.OPERATOR)
+    for role in AdminRole:
+        assert has_role({"lan": {role}}, "lan", AdminRole.READER), role
+    assert not has_role({"lan": {AdminRole.OPERATOR}}, "nobody", AdminRole.READER)
+    assert not has_role({"lan": {AdminRole.READER}}, "lan", AdminRole.OPERATOR)
 
 
 def test_without_administrators_every_account_may_do_everything() -> None:
-    assert may({}, "lan", Role.KEEPER)
+    assert has_role({}, "lan", AdminRole.KEEPER)
 
 
 def test_a_noun_includes_all_its_commands_but_not_other_nouns_with_its_prefix() -> None:
-    assert asks_for_two("cert revoke", ["cert"])
-    assert asks_for_two("cert revoke", ["purge", "cert revoke"])
-    assert not asks_for_two("cert revoke", ["cert rev", "revoke"])
-    assert not asks_for_two("hold", ["h"])
+    assert requires_second_approval("cert revoke", ["cert"])
+    assert requires_second_approval("cert revoke", ["purge", "cert revoke"])
+    assert not requires_second_approval("cert revoke", ["cert rev", "revoke"])
+    assert not requires_second_approval("hold", ["h"])

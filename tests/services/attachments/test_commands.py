@@ -8,12 +8,12 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-from axis.envelope.filenames import file_name
+from axis.envelope.filenames import make_safe_filename
 from axis.store.engine import transaction
-from axis.store.trust import bind_certificate, register_certificate
-from axis.trust.pki import KeyKind, issue
-from axis.workers.relay.run import work
-from axis.workers.serve.supervise import Supervisor
+from axis.store.trust import insert_certificate, insert_certificate_binding
+from axis.trust.pki import KeyKind, issue_certificate
+from axis.workers.relay.run import run_relay_worker
+from axis.workers.serve.supervise import ProcessSupervisor
 from tests.support.commands import axis_command
 from tests.support.documents import G22, H14, document, package
 from tests.support.installation import Installation, _now
@@ -48,7 +48,7 @@ def test_attachments_travel_apart_from_file_to_file(axis_on_postgresql: Installa
     other = axis_command(axis, *verify, "--attachment", f"1={home / 'other.pdf'}")
     assert (other.returncode, json.loads(other.stdout)["code"]) == (1, "signature.digest-mismatch")
 
-    supervisor = Supervisor(axis.settings, {"relay": work})
+    supervisor = ProcessSupervisor(axis.settings, {"relay": run_relay_worker})
     supervisor.start()
     try:
         early = axis_command(axis, "send", str(signed), "--json")
@@ -86,14 +86,16 @@ def test_attachments_travel_apart_from_file_to_file(axis_on_postgresql: Installa
 def certify(axis: Installation, home: Path) -> tuple[Path, Path]:
     """Register a certificate of the sender; return the files of its key and of the certificate."""
     now = _now()
-    key, certificate = issue(home / "certs", name="Clerk", code=G22, now=now, kind=KeyKind.P256)
+    key, certificate = issue_certificate(
+        home / "certs", name="Clerk", code=G22, now=now, kind=KeyKind.P256
+    )
     with transaction(axis.engine) as connection:
         from axis.store.directory import load_directory
 
         office = load_directory(connection).find(G22, now)
         assert office is not None
-        register_certificate(connection, certificate, at=now)
-        bind_certificate(connection, certificate.sha256, office.office_id, valid_from=now)
+        insert_certificate(connection, certificate, at=now)
+        insert_certificate_binding(connection, certificate.sha256, office.office_id, valid_from=now)
     pem, path = home / "clerk.pem", home / "clerk.key"
     pem.write_bytes(certificate.x509.public_bytes(Encoding.PEM))
     path.touch(mode=0o600)
@@ -115,8 +117,8 @@ def test_a_name_becomes_one_component_of_a_path() -> None:
         "\ud800": "001-_",
     }.items():
         if name != "\ud800":
-            assert file_name(name, 1) == expected
-        assert "/" not in file_name(name, 1)
-    long = file_name("ộ" * 500 + ".pdf", 2)
+            assert make_safe_filename(name, 1) == expected
+        assert "/" not in make_safe_filename(name, 1)
+    long = make_safe_filename("ộ" * 500 + ".pdf", 2)
     assert len(long.encode()) <= 160
     assert long.endswith(".pdf")

@@ -13,16 +13,16 @@ import pytest
 from msgspec import structs
 
 from axis.errors import AxisError
-from axis.services.audit.evidence import create as room
-from axis.services.audit.evidence.create import make_evidence
+from axis.services.audit.evidence import create
+from axis.services.audit.evidence.create import create_evidence_package
 from axis.services.audit.evidence.verify import verify_evidence
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import signer_of
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import load_log_signer
 from axis.settings import EvidenceSettings
-from axis.store.alarms import alarms
+from axis.store.alarms import select_alarms
 from axis.store.engine import transaction
-from axis.store.ledger import latest_log
-from axis.workers.notary.process import sequence_pending
+from axis.store.ledger import find_latest_log
+from axis.workers.notary.process import sequence_pending_entries
 from tests.services.attachments.sending import FILES, TO_KHAC, send
 from tests.support.detached_attachments import apart, bring
 from tests.support.documents import G22, document, package
@@ -40,17 +40,17 @@ async def accepted(axis: Installation) -> tuple[bytes, list, list]:
 
     own = EvidenceSettings(key="seal.key", certificate="seal.pem")
     axis.settings = structs.replace(axis.settings, evidence=own)
-    make_notary_key(axis.settings.path(axis.settings.notary.key))
+    create_notary_key(axis.settings.path(axis.settings.notary.key))
     make_seal(Path(axis.settings.home), ec.generate_private_key(ec.SECP256R1()))
     parts = await bring(axis, *FILES.values())
     async with axis.running():
         answer = await send(axis, apart(axis, FILES, **TO_KHAC))
     assert answer.accepted
-    sequence_pending(axis.engine, axis.settings, now=now, elapsed=lambda: 0.0)
-    content = make_evidence(axis.engine, axis.settings, str(answer.id), now=now)
+    sequence_pending_entries(axis.engine, axis.settings, now=now, elapsed=lambda: 0.0)
+    content = create_evidence_package(axis.engine, axis.settings, str(answer.id), now=now)
     with transaction(axis.engine) as connection:
-        log = latest_log(connection)
-    return content, [signer_of(axis.settings, log).verifier], parts
+        log = find_latest_log(connection)
+    return content, [load_log_signer(axis.settings, log).verifier], parts
 
 
 async def test_attachments_that_came_apart_are_in_the_courtroom_package(
@@ -69,7 +69,7 @@ async def test_attachments_that_came_apart_are_in_the_courtroom_package(
 async def test_large_attachments_are_listed_and_given_beside(
     axis_on_postgresql: Installation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(room, "PARTS_BYTES", len(FILES["phụ lục 1.pdf"]))
+    monkeypatch.setattr(create, "MAX_ATTACHMENT_BYTES", len(FILES["phụ lục 1.pdf"]))
     content, keys, _ = await accepted(axis_on_postgresql)
     verify_evidence(content, keys)
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
@@ -97,13 +97,13 @@ async def test_readings_that_disagree_are_an_alarm_on_record(
         )
 
     axis = axis_on_postgresql
-    monkeypatch.setattr("axis.trust.inspection.inspect.compare", disagree)
+    monkeypatch.setattr("axis.trust.inspection.inspect.compare_verifiers", disagree)
     async with axis.running():
         ticket = await axis.submit(axis.sign(G22, package(document())), system="vpcp")
         answer = await axis.verdict(ticket.package_id)
     assert answer.refusal is not None
     assert answer.refusal.code == "signature.verifiers-disagree"
     with transaction(axis.engine) as connection:
-        (alarm,) = alarms(connection)
+        (alarm,) = select_alarms(connection)
     assert (alarm.code, alarm.subject) == (answer.refusal.code, str(ticket.package_id))
     assert (alarm.times, alarm.ended_at) == (1, None)

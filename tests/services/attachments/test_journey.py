@@ -11,33 +11,40 @@ import pytest
 
 from axis.delivery.values import Package
 from axis.errors import AxisError
-from axis.ledger.events import Event
-from axis.services.attachments.cleanup import collect
-from axis.services.audit.consistency import check
-from axis.services.deliveries.detached_attachments import fetch_part, parts
-from axis.services.deliveries.mailbox import confirm, fetch, waiting
-from axis.services.retention.classes import Retention
-from axis.services.retention.hold import hold, lift
-from axis.services.retention.purge import purge
-from axis.settings import PartSettings
-from axis.store.bodies.store import YOUNG_S
+from axis.ledger.events import LedgerEvent
+from axis.services.attachments.cleanup import clean_up_attachments
+from axis.services.audit.consistency import check_consistency
+from axis.services.deliveries.detached_attachments import (
+    fetch_delivery_attachment,
+    list_delivery_attachments,
+)
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
+from axis.services.retention.classes import RetentionRule
+from axis.services.retention.hold import lift_legal_hold, place_legal_hold
+from axis.services.retention.purge import purge_expired_bodies
+from axis.settings import DetachedAttachmentSettings
+from axis.store.bodies.store import MIN_REMOVAL_AGE_S
 from axis.store.engine import transaction
-from axis.store.ledger import entries_of
+from axis.store.ledger import list_package_entries
 from tests.services.attachments.sending import FILES, TO_KHAC, now, send
 from tests.support.detached_attachments import apart, bring
 from tests.support.installation import Installation
 
-SETTINGS = PartSettings()
-DOCUMENTS = (Retention(name="documents", kind="document", accepted=True, days=30),)
+SETTINGS = DetachedAttachmentSettings()
+DOCUMENTS = (RetentionRule(name="documents", kind="document", accepted=True, days=30),)
 
 
 def late() -> float:
-    return time.time() + 2 * YOUNG_S
+    return time.time() + 2 * MIN_REMOVAL_AGE_S
 
 
 def take(axis: Installation, package_id, content_id: str, system: str = "khac") -> bytes:
     delivery_id = delivery_of(axis, package_id, system)
-    _, stream = fetch_part(
+    _, stream = fetch_delivery_attachment(
         axis.engine,
         axis.bodies,
         axis.sealer,
@@ -52,7 +59,7 @@ def take(axis: Installation, package_id, content_id: str, system: str = "khac") 
 def delivery_of(axis: Installation, package_id, system: str = "khac"):
     (found,) = [
         listed.delivery.id
-        for listed in waiting(axis.engine, system)
+        for listed in list_pending_deliveries(axis.engine, system)
         if listed.delivery.package_id == package_id
     ]
     return found
@@ -64,20 +71,20 @@ async def test_what_was_brought_apart_arrives_byte_for_byte(axis: Installation) 
         answer = await send(axis, apart(axis, FILES, **TO_KHAC))
     assert answer.accepted
     delivery_id = delivery_of(axis, answer.id)
-    listed = parts(axis.engine, delivery_id=delivery_id, system_id="khac")
+    listed = list_delivery_attachments(axis.engine, delivery_id=delivery_id, system_id="khac")
     assert [(part.name, part.content_type, part.size_bytes) for part in listed] == [
         (name, "text/plain", len(data)) for name, data in FILES.items()
     ]
     for part, data in zip(listed, FILES.values(), strict=True):
         assert part.digest == hashlib.sha256(data).digest()
         assert take(axis, answer.id, part.content_id) == data
-    delivery, _ = fetch(
+    delivery, _ = fetch_delivery(
         axis.engine, axis.bodies, axis.sealer, delivery_id=delivery_id, system_id="khac", now=now()
     )
-    confirm(axis.engine, axis.sealer, delivery_id=delivery.id, system_id="khac", now=now())
+    confirm_delivery(axis.engine, axis.sealer, delivery_id=delivery.id, system_id="khac", now=now())
     with transaction(axis.engine) as connection:
-        leaves = [entry.leaf.decode() for entry in entries_of(connection, [answer.id])]
-    assert sum(Event.CONTENT_FETCH in leaf for leaf in leaves) == 1  # fetching is idempotent
+        leaves = [entry.leaf.decode() for entry in list_package_entries(connection, [answer.id])]
+    assert sum(LedgerEvent.CONTENT_FETCH in leaf for leaf in leaves) == 1  # fetching is idempotent
 
 
 async def test_some_may_come_inside_and_some_apart(axis_on_postgresql: Installation) -> None:
@@ -87,7 +94,9 @@ async def test_some_may_come_inside_and_some_apart(axis_on_postgresql: Installat
     async with axis.running():
         answer = await send(axis, apart(axis, FILES, keep=(inside,), **TO_KHAC))
     assert answer.accepted
-    listed = parts(axis.engine, delivery_id=delivery_of(axis, answer.id), system_id="khac")
+    listed = list_delivery_attachments(
+        axis.engine, delivery_id=delivery_of(axis, answer.id), system_id="khac"
+    )
     assert [part.name for part in listed] == [outside]
 
 
@@ -105,11 +114,11 @@ async def test_the_same_package_passes_once_its_attachments_have_come(axis: Inst
         await bring(axis, two)
         last = await send(axis, package)
     assert (last.id, last.accepted, last.refusal) == (first.id, True, None)
-    assert len(waiting(axis.engine, "khac")) == 1
+    assert len(list_pending_deliveries(axis.engine, "khac")) == 1
     with transaction(axis.engine) as connection:
-        leaves = [entry.leaf.decode() for entry in entries_of(connection, [last.id])]
-    assert sum(Event.SUBMISSION_REJECTION in leaf for leaf in leaves) == 1
-    assert sum(Event.SUBMISSION_ACCEPTANCE in leaf for leaf in leaves) == 1
+        leaves = [entry.leaf.decode() for entry in list_package_entries(connection, [last.id])]
+    assert sum(LedgerEvent.SUBMISSION_REJECTION in leaf for leaf in leaves) == 1
+    assert sum(LedgerEvent.SUBMISSION_ACCEPTANCE in leaf for leaf in leaves) == 1
 
 
 async def test_a_refusal_for_another_reason_stands(axis_on_postgresql: Installation) -> None:
@@ -125,7 +134,7 @@ async def test_a_refusal_for_another_reason_stands(axis_on_postgresql: Installat
     assert refused.refusal.code == "recipient.unknown"
     assert good.accepted
     with transaction(axis.engine) as connection:
-        assert len(entries_of(connection, [refused.id])) == 1
+        assert len(list_package_entries(connection, [refused.id])) == 1
 
 
 async def test_what_another_system_brought_does_not_help(axis_on_postgresql: Installation) -> None:
@@ -159,7 +168,7 @@ async def test_only_the_addressee_can_take_a_part(axis_on_postgresql: Installati
         ("khac", "3", "part.unknown"),
     ):
         with pytest.raises(AxisError) as caught:
-            fetch_part(
+            fetch_delivery_attachment(
                 axis.engine,
                 axis.bodies,
                 axis.sealer,
@@ -169,7 +178,7 @@ async def test_only_the_addressee_can_take_a_part(axis_on_postgresql: Installati
             )
         assert caught.value.code == code
     with pytest.raises(AxisError) as caught:
-        parts(axis.engine, delivery_id=delivery_id, system_id="vpcp")
+        list_delivery_attachments(axis.engine, delivery_id=delivery_id, system_id="vpcp")
     assert caught.value.code == "delivery.unknown"
 
 
@@ -180,7 +189,7 @@ async def test_a_part_that_changed_in_the_store_is_not_given_out_whole(
     stored, _ = await bring(axis, *FILES.values())
     async with axis.running():
         answer = await send(axis, apart(axis, FILES, **TO_KHAC))
-    axis.bodies.path_of(stored.digest).write_bytes(b"something else")
+    axis.bodies.get_path(stored.digest).write_bytes(b"something else")
     with pytest.raises(AxisError) as caught:
         take(axis, answer.id, "1")
     assert caught.value.code == "body.corrupt"
@@ -203,9 +212,9 @@ async def test_a_part_that_is_missing_or_another_is_found_by_name(
     one, two = await bring(axis, *FILES.values())
     async with axis.running():
         answer = await send(axis, apart(axis, FILES, **TO_KHAC))
-    assert list(check(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
-    spoil(axis.bodies.path_of(one.digest), axis.bodies.path_of(two.digest))
-    (found,) = check(axis.engine, axis.bodies, axis.sealer, deep=deep)
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
+    spoil(axis.bodies.get_path(one.digest), axis.bodies.get_path(two.digest))
+    (found,) = check_consistency(axis.engine, axis.bodies, axis.sealer, deep=deep)
     assert (found.what, found.invariant) == (what, "I1")
     assert found.name == f"{answer.id} cid:1"
 
@@ -214,7 +223,7 @@ async def test_a_part_that_is_missing_or_another_is_found_by_name(
 
 
 def sweep(axis: Installation, *, later: timedelta = timedelta(hours=80)):
-    return collect(axis.engine, axis.bodies, SETTINGS, now=now() + later, wall=late)
+    return clean_up_attachments(axis.engine, axis.bodies, SETTINGS, now=now() + later, wall=late)
 
 
 def files(axis: Installation) -> int:
@@ -234,11 +243,11 @@ async def test_bytes_that_two_systems_brought_stay_for_the_other(axis: Installat
     await bring(axis, one)
     await bring(axis, one, system="khac")
     with transaction(axis.engine) as connection:
-        from axis.store.detached_attachments import parts_brought
+        from axis.store.detached_attachments import find_uploaded_attachments
 
         later = now() + timedelta(hours=60)
         digest = hashlib.sha256(one).digest()
-        parts_brought(connection, "khac", [("sha256", digest)], now=later)
+        find_uploaded_attachments(connection, "khac", [("sha256", digest)], now=later)
     done = sweep(axis)
     assert (done.ended, done.removed, files(axis), axis.count("part")) == (1, 0, 1, 1)
 
@@ -247,7 +256,7 @@ async def test_a_file_that_came_a_moment_ago_stays_whatever_the_record_says(
     axis: Installation,
 ) -> None:
     await bring(axis, *FILES.values())
-    done = collect(axis.engine, axis.bodies, SETTINGS, now=now() + timedelta(hours=80))
+    done = clean_up_attachments(axis.engine, axis.bodies, SETTINGS, now=now() + timedelta(hours=80))
     assert (done.ended, done.removed, files(axis)) == (2, 0, 2)
     await bring(axis, *FILES.values())  # uploading it again removes the mark
     assert axis.count("part", "ended_at is null") == 2
@@ -268,33 +277,33 @@ async def test_a_part_goes_with_the_last_package_that_names_it(axis: Installatio
         take_anyway(axis, first)
     assert caught.value.code == "delivery.purged"
     finish(axis, second)
-    hold(axis.engine, axis.sealer, str(second.id), who="a", why="b", now=now())
+    place_legal_hold(axis.engine, axis.sealer, str(second.id), who="a", why="b", now=now())
     run(axis, later=timedelta(days=80))
     assert files(axis) == 3
-    lift(axis.engine, axis.sealer, str(second.id), who="a", why="b", now=now())
+    lift_legal_hold(axis.engine, axis.sealer, str(second.id), who="a", why="b", now=now())
     run(axis, later=timedelta(days=80))
     assert files(axis) == 0
 
 
 def run(axis: Installation, *, later: timedelta) -> None:
     at = now() + later
-    purge(axis.engine, axis.bodies, axis.sealer, DOCUMENTS, now=at, wall=late)
-    collect(axis.engine, axis.bodies, SETTINGS, now=at, wall=late)
+    purge_expired_bodies(axis.engine, axis.bodies, axis.sealer, DOCUMENTS, now=at, wall=late)
+    clean_up_attachments(axis.engine, axis.bodies, SETTINGS, now=at, wall=late)
 
 
 def finish(axis: Installation, package: Package) -> None:
     delivery_id = delivery_of(axis, package.id)
     at = {"delivery_id": delivery_id, "system_id": "khac", "now": now()}
-    fetch(axis.engine, axis.bodies, axis.sealer, **at)
-    confirm(axis.engine, axis.sealer, **at)
+    fetch_delivery(axis.engine, axis.bodies, axis.sealer, **at)
+    confirm_delivery(axis.engine, axis.sealer, **at)
 
 
 def take_anyway(axis: Installation, package: Package) -> None:
-    from axis.store.deliveries import deliveries_of
+    from axis.store.deliveries import list_package_deliveries
 
     with transaction(axis.engine) as connection:
-        (delivery,) = deliveries_of(connection, [package.id])
-    fetch_part(
+        (delivery,) = list_package_deliveries(connection, [package.id])
+    fetch_delivery_attachment(
         axis.engine,
         axis.bodies,
         axis.sealer,

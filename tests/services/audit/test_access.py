@@ -15,21 +15,21 @@ from click.testing import CliRunner, Result
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.errors import AxisError
-from axis.ledger.entry import LoggedEntry, Sealer, parse_leaf
-from axis.ledger.events import Event
-from axis.ledger.opening import open_entry
-from axis.services.accounts.os_account import account
+from axis.ledger.entry import EntrySealer, StoredLedgerEntry, parse_leaf
+from axis.ledger.events import LedgerEvent
+from axis.ledger.opening import verify_entry_opening
+from axis.services.accounts.os_account import get_os_account
 from axis.settings import Settings, load_settings
 from axis.store import ledger
 from axis.store.engine import open_engine, transaction
-from axis.store.exports import record_export
-from axis.store.migrate import upgrade
-from axis.workers.notary.process import sequence_pending
+from axis.store.exports import insert_export_entry
+from axis.store.migrate import upgrade_schema
+from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 from tests.support.ledger import entry, sealed
 
 AT = datetime.now(UTC)
-SEALER = Sealer(b"k" * 32)
+SEALER = EntrySealer(b"k" * 32)
 SIZE = 20
 WHY = "decision 12/QĐ-TTr"
 
@@ -60,7 +60,7 @@ def users(postgresql: PrivatePostgreSQL, postgresql_url: str) -> Iterator[Users]
             urls[role] = engine.url.set(username=name, password="p").render_as_string(
                 hide_password=False
             )
-    upgrade(engine)
+    upgrade_schema(engine)
     yield Users(owner, urls["axis_auditor"], urls["axis_worker"])
     with engine.begin() as connection:
         for role in urls:
@@ -85,8 +85,8 @@ def home(users: Users, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Setti
     settings = load_settings()
     engine = open_engine(users.owner)
     with transaction(engine) as connection:
-        ledger.append(connection, sealed(SEALER, SIZE))
-    sequence_pending(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+        ledger.append_ledger_entries(connection, sealed(SEALER, SIZE))
+    sequence_pending_entries(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
     engine.dispose()
     return settings
 
@@ -104,12 +104,12 @@ def code_of(result: Result) -> str:
     return result.exception.code
 
 
-def recorded(users: Users, settings: Settings) -> LoggedEntry | None:
+def recorded(users: Users, settings: Settings) -> StoredLedgerEntry | None:
     """Return what was recorded after the first 20 entries."""
     engine = open_engine(users.owner)
-    sequence_pending(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+    sequence_pending_entries(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
     with transaction(engine) as connection:
-        entry = ledger.entry_at(connection, AT.year, SIZE)
+        entry = ledger.find_entry_by_index(connection, AT.year, SIZE)
     engine.dispose()
     return entry
 
@@ -129,11 +129,11 @@ def test_an_auditor_takes_an_export_without_the_keys_of_the_notary(
         home.path(f"{name}.away").rename(home.path(name))
     entry = recorded(users, home)
     assert entry is not None
-    assert parse_leaf(entry.leaf).event == Event.LEDGER_EXPORT
-    opened = open_entry(entry.leaf, entry.salt, entry.opening)
-    assert (opened["who"], opened["why"]) == (account(), WHY)
+    assert parse_leaf(entry.leaf).event == LedgerEvent.LEDGER_EXPORT
+    opened = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
+    assert (opened["who"], opened["why"]) == (get_os_account(), WHY)
     assert opened["system"].startswith("axis_auditor_")
-    for secret in (account(), WHY):
+    for secret in (get_os_account(), WHY):
         assert secret.encode() not in entry.leaf
     # Questions about one document need no other rights.
     of_one = ("--document", "7816/VPCP-TTĐT", "--why", WHY)
@@ -150,7 +150,7 @@ def test_a_report_is_asked_for_and_recorded_likewise(
     assert call(*words, "--why", WHY).exit_code == 0
     entry = recorded(users, home)
     assert entry is not None
-    assert open_entry(entry.leaf, entry.salt, entry.opening)["why"] == WHY
+    assert verify_entry_opening(entry.leaf, entry.salt, entry.opening)["why"] == WHY
 
 
 @pytest.mark.parametrize("user", ["owner", "worker"])
@@ -168,7 +168,7 @@ def test_an_account_that_is_not_named_gets_nothing(
 ) -> None:
     monkeypatch.setenv("AXIS_AUDIT_PEOPLE", '["somebody-else"]')
     assert code_of(export(tmp_path / "out")) == "audit.not-an-auditor"
-    monkeypatch.setenv("AXIS_AUDIT_PEOPLE", json.dumps(["somebody-else", account()]))
+    monkeypatch.setenv("AXIS_AUDIT_PEOPLE", json.dumps(["somebody-else", get_os_account()]))
     assert export(tmp_path / "out").exit_code == 0, home
 
 
@@ -180,20 +180,20 @@ def test_what_a_user_who_may_only_read_can_write_is_the_record_of_an_export_and_
     users: Users,
 ) -> None:
     engine = open_engine(users.auditor)
-    forged = SEALER.seal(entry(1, Event.CONTENT_HANDOVER))
-    wrong = SEALER.seal(entry(2, Event.LEDGER_EXPORT))
+    forged = SEALER.seal(entry(1, LedgerEvent.CONTENT_HANDOVER))
+    wrong = SEALER.seal(entry(2, LedgerEvent.LEDGER_EXPORT))
     wrong = type(wrong)(
         **{name: getattr(wrong, name) for name in wrong.__struct_fields__ if name != "leaf_hash"},
         leaf_hash=bytes(32),
     )
     for refused in (forged, wrong):
         with pytest.raises(sa.exc.ProgrammingError), transaction(engine) as connection:
-            record_export(connection, refused)
+            insert_export_entry(connection, refused)
     with pytest.raises(sa.exc.ProgrammingError), transaction(engine) as connection:
-        ledger.append(connection, [forged])
+        ledger.append_ledger_entries(connection, [forged])
     engine.dispose()
     worker = open_engine(users.worker)
-    right = SEALER.seal(entry(3, Event.LEDGER_EXPORT))
+    right = SEALER.seal(entry(3, LedgerEvent.LEDGER_EXPORT))
     with pytest.raises(sa.exc.ProgrammingError), transaction(worker) as connection:
-        record_export(connection, right)
+        insert_export_entry(connection, right)
     worker.dispose()

@@ -6,48 +6,48 @@ from datetime import UTC, datetime
 
 import pytest
 
-from axis.directory.change import Facts
+from axis.directory.change import DirectoryFacts
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
-    ALWAYS,
-    FOREVER,
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
     CodeFact,
     NameFact,
     OfficeFact,
     ParentFact,
     StandingFact,
-    micros,
+    to_micros,
 )
 from axis.errors import AxisError
-from axis.services.audit.branch import Branch, branch_of
-from axis.services.audit.rows import COLUMNS, Choice, Row
+from axis.services.audit.branch import DirectoryBranch, build_directory_branch
+from axis.services.audit.rows import EXPORT_COLUMNS, ExportFilter, ExportRow
 
 REFORM = datetime(2025, 7, 1, tzinfo=UTC)
 BEFORE = datetime(2025, 6, 1, tzinfo=UTC)
 AFTER = datetime(2025, 8, 1, tzinfo=UTC)
-EVER = (ALWAYS, FOREVER)
+EVER = (MIN_TIMESTAMP, MAX_TIMESTAMP)
 NAMES = ("province", "district", "commune", "other")
 
 
 def directory() -> Directory:
     """A province with a district and its commune, which goes to another province with its code."""
-    split = micros(REFORM)
+    split = to_micros(REFORM)
     parents = (
         ("district", "province", *EVER),
-        ("commune", "district", ALWAYS, split),
-        ("commune", "other", split, FOREVER),
+        ("commune", "district", MIN_TIMESTAMP, split),
+        ("commune", "other", split, MAX_TIMESTAMP),
     )
     codes = (
         ("province", "H41", *EVER),
         ("district", "01.H41", *EVER),
-        ("commune", "02.H41", ALWAYS, split),
-        ("commune", "02.H42", split, FOREVER),
-        ("other", "02.H41", split, FOREVER),
+        ("commune", "02.H41", MIN_TIMESTAMP, split),
+        ("commune", "02.H42", split, MAX_TIMESTAMP),
+        ("other", "02.H41", split, MAX_TIMESTAMP),
         ("other", "H42", *EVER),
     )
     return Directory.build(
         1,
-        Facts(
+        DirectoryFacts(
             offices=tuple(OfficeFact(name, "committee") for name in NAMES),
             standings=tuple(StandingFact(name, "provincial", "active", *EVER) for name in NAMES),
             names=tuple(NameFact(name, name, False, *EVER) for name in NAMES),
@@ -57,15 +57,19 @@ def directory() -> Directory:
     )
 
 
-def row(sender: str, at: datetime) -> Row:
-    empty: Row = dict.fromkeys(COLUMNS)
+def row(sender: str, at: datetime) -> ExportRow:
+    empty: ExportRow = dict.fromkeys(EXPORT_COLUMNS)
     return empty | {"sender": sender, "time": at.isoformat()}
 
 
 def test_a_branch_is_all_below_an_office_at_the_instant() -> None:
-    assert branch_of(directory(), "H41", BEFORE).office_ids == {"province", "district", "commune"}
-    assert branch_of(directory(), "H41", AFTER).office_ids == {"province", "district"}
-    assert branch_of(directory(), "02.H42", AFTER).office_ids == {"commune"}
+    assert build_directory_branch(directory(), "H41", BEFORE).office_ids == {
+        "province",
+        "district",
+        "commune",
+    }
+    assert build_directory_branch(directory(), "H41", AFTER).office_ids == {"province", "district"}
+    assert build_directory_branch(directory(), "02.H42", AFTER).office_ids == {"commune"}
 
 
 @pytest.mark.parametrize(
@@ -80,28 +84,30 @@ def test_a_branch_is_all_below_an_office_at_the_instant() -> None:
     ],
 )
 def test_rows_are_chosen_by_who_had_the_code_then(sender: str, at: datetime, wanted: bool) -> None:
-    choice = Choice(branch=branch_of(directory(), "H41", BEFORE))
-    assert choice.wants(row(sender, at)) is wanted
+    choice = ExportFilter(branch=build_directory_branch(directory(), "H41", BEFORE))
+    assert choice.matches(row(sender, at)) is wanted
 
 
 def test_offices_may_be_named_beside_a_branch() -> None:
-    choice = Choice(offices=frozenset(("H42",)), branch=branch_of(directory(), "H41", AFTER))
-    assert choice.wants(row("H42", AFTER))
-    assert choice.wants(row("01.H41", AFTER))
-    assert not choice.wants(row("H99", AFTER))
+    choice = ExportFilter(
+        offices=frozenset(("H42",)), branch=build_directory_branch(directory(), "H41", AFTER)
+    )
+    assert choice.matches(row("H42", AFTER))
+    assert choice.matches(row("01.H41", AFTER))
+    assert not choice.matches(row("H99", AFTER))
 
 
 def test_the_same_branch_is_described_alike_whenever_it_is_asked_for() -> None:
     def told(at: datetime) -> str:
-        return str(branch_of(directory(), "H41", at))
+        return str(build_directory_branch(directory(), "H41", at))
 
     assert told(AFTER) == told(datetime(2025, 9, 1, tzinfo=UTC))
     assert told(AFTER) != told(BEFORE)
-    named: Branch = branch_of(directory(), "H41", BEFORE, as_of="2025-06-01")
+    named: DirectoryBranch = build_directory_branch(directory(), "H41", BEFORE, as_of="2025-06-01")
     assert str(named).startswith("H41 as of 2025-06-01: 3 offices, sha256:")
 
 
 def test_a_branch_under_nobody_is_refused() -> None:
     with pytest.raises(AxisError) as refused:
-        branch_of(directory(), "H77", AFTER)
+        build_directory_branch(directory(), "H77", AFTER)
     assert refused.value.code == "office.unknown"

@@ -10,10 +10,14 @@ import pytest
 import sqlalchemy as sa
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
-from axis.services.audit.consistency import INVARIANTS, check
-from axis.services.deliveries.mailbox import confirm, fetch, waiting
+from axis.services.audit.consistency import INVARIANT_BY_VIOLATION, check_consistency
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
 from axis.store.engine import open_engine, transaction
-from axis.store.ledger import sequence, take_over
+from axis.store.ledger import claim_notary_role, sequence_entries
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.installation import Installation
 
@@ -30,17 +34,20 @@ async def at_work(axis: Installation) -> None:
         ticket = await axis.submit(b"no XML", system="vpcp")
         await axis.verdict(ticket.package_id)
     now = datetime.now(UTC)
-    for waiting_delivery in waiting(axis.engine, "khac")[:3]:
+    for waiting_delivery in list_pending_deliveries(axis.engine, "khac")[:3]:
         facts = {"delivery_id": waiting_delivery.delivery.id, "system_id": "khac", "now": now}
-        fetch(axis.engine, axis.bodies, axis.sealer, **facts)
-        confirm(axis.engine, axis.sealer, **facts)
+        fetch_delivery(axis.engine, axis.bodies, axis.sealer, **facts)
+        confirm_delivery(axis.engine, axis.sealer, **facts)
     with transaction(axis.engine) as connection:
-        epoch = take_over(connection, "test", now)
-        sequence(connection, log=now.year, epoch=epoch, limit=12)
+        epoch = claim_notary_role(connection, "test", now)
+        sequence_entries(connection, log=now.year, epoch=epoch, limit=12)
 
 
 def findings(axis: Installation, **facts: object) -> set[str]:
-    return {finding.what for finding in check(axis.engine, axis.bodies, axis.sealer, **facts)}  # type: ignore[arg-type]
+    return {
+        finding.what
+        for finding in check_consistency(axis.engine, axis.bodies, axis.sealer, **facts)
+    }  # type: ignore[arg-type]
 
 
 def sql(*statements: str) -> Callable[[Installation], None]:
@@ -191,7 +198,7 @@ BROKEN: dict[str, tuple[Callable[[Installation], None], str]] = {
 
 async def test_an_axis_at_work_contradicts_nothing(axis: Installation) -> None:
     await at_work(axis)
-    assert list(check(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
     assert findings(axis, queues={"notice-parked": 1, "notice-unrouted": 2}) == {
         "notice-parked",
         "notice-unrouted",
@@ -241,8 +248,8 @@ def test_every_finding_is_brought_about_by_a_test() -> None:
         "act-without-evidence",
         "readings-changed",
     }  # tests/services/accounts
-    assert brought == set(INVARIANTS)
-    assert set(INVARIANTS.values()) == {f"I{n}" for n in range(1, 9)}
+    assert brought == set(INVARIANT_BY_VIOLATION)
+    assert set(INVARIANT_BY_VIOLATION.values()) == {f"I{n}" for n in range(1, 9)}
 
 
 AGAIN = {

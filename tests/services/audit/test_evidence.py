@@ -18,38 +18,38 @@ from click.testing import CliRunner
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
-from axis.delivery.ids import package_id_of
+from axis.delivery.ids import derive_package_id
 from axis.delivery.values import Package
 from axis.errors import AxisError
-from axis.ledger.entry import Entry, Sealer
-from axis.ledger.events import Event
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
 from axis.ledger.note import VerifierKey
 from axis.services.audit.evidence.container import (
-    MANIFEST,
-    SIGNATURES,
+    MANIFEST_PATH,
+    SIGNATURES_PATH,
     read_container,
     write_container,
 )
-from axis.services.audit.evidence.create import load_seal, make_evidence
+from axis.services.audit.evidence.create import create_evidence_package, load_evidence_signer
 from axis.services.audit.evidence.verify import verify_evidence
 from axis.services.audit.evidence.xades import sign_files
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import signer_of
-from axis.services.ledger.timestamping import stamp
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import load_log_signer
+from axis.services.ledger.timestamping import timestamp_latest_checkpoint
 from axis.settings import EvidenceSettings, NotarySettings, Settings
-from axis.store.bodies import DiskBodies
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine, transaction
-from axis.store.ledger import append
-from axis.store.packages import add_packages
+from axis.store.ledger import append_ledger_entries
+from axis.store.packages import insert_packages
 from axis.store.tables import METADATA
-from axis.workers.notary.process import sequence_pending
+from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 from tests.support.evidence import AT, make_seal, repacked
 from tests.support.paths import CHECKOUT
 from tests.support.time_stamp_authority import DevelopmentTsa
 
 BODY = b"<edXML>\xc4\x90</edXML>"
-PACKAGE = package_id_of("vpcp", hashlib.sha256(BODY).digest())
+PACKAGE = derive_package_id("vpcp", hashlib.sha256(BODY).digest())
 SIGN = "7816/VPCP-TTĐT"
 SCRIPT = CHECKOUT / "docs" / "verify_receipt.py"
 
@@ -69,14 +69,14 @@ def home(tmp_path_factory: pytest.TempPathFactory, tsa: DevelopmentTsa) -> Setti
         notary=NotarySettings(tsa_url=tsa.url, tsa_roots=str(tsa.roots)),
         evidence=EvidenceSettings(key="seal.key", certificate="seal.pem"),
     )
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     make_seal(folder, ec.generate_private_key(ec.SECP256R1()))
     (folder / "certs/crls").mkdir(parents=True)
     (folder / "certs/crls/ca.crl").write_bytes(b"a list")
-    DiskBodies(settings.path(settings.bodies.path)).put(BODY)
+    DiskBodyStore(settings.path(settings.bodies.path)).put(BODY)
     digest = hashlib.sha256(BODY).digest()
-    accepted = Entry(
-        event=Event.SUBMISSION_ACCEPTANCE,
+    accepted = LedgerEntry(
+        event=LedgerEvent.SUBMISSION_ACCEPTANCE,
         at=AT,
         package_id=PACKAGE,
         body_sha256=digest,
@@ -100,10 +100,10 @@ def home(tmp_path_factory: pytest.TempPathFactory, tsa: DevelopmentTsa) -> Setti
     engine = open_engine(settings.database_url)
     METADATA.create_all(engine)
     with transaction(engine) as connection:
-        add_packages(connection, [record])
-        append(connection, [Sealer(b"k" * 32).seal(accepted)])
-    sequence_pending(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
-    assert stamp(engine, settings, log=2026, now=lambda: AT) is not None
+        insert_packages(connection, [record])
+        append_ledger_entries(connection, [EntrySealer(b"k" * 32).seal(accepted)])
+    sequence_pending_entries(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+    assert timestamp_latest_checkpoint(engine, settings, log=2026, now=lambda: AT) is not None
     engine.dispose()
     return settings
 
@@ -111,14 +111,14 @@ def home(tmp_path_factory: pytest.TempPathFactory, tsa: DevelopmentTsa) -> Setti
 @pytest.fixture(scope="module")
 def container(home: Settings) -> bytes:
     engine = open_engine(home.database_url)
-    content = make_evidence(engine, home, SIGN, now=lambda: AT)
+    content = create_evidence_package(engine, home, SIGN, now=lambda: AT)
     engine.dispose()
     return content
 
 
 @pytest.fixture(scope="module")
 def key(home: Settings) -> VerifierKey:
-    return signer_of(home, 2026).verifier
+    return load_log_signer(home, 2026).verifier
 
 
 def roots(tsa: DevelopmentTsa) -> list[x509.Certificate]:
@@ -132,7 +132,7 @@ def test_the_container_is_as_asic_e_wants_it(container: bytes) -> None:
         names = archive.namelist()
     assert (first.filename, first.compress_type, first.extra) == ("mimetype", 0, b"")
     assert container[30:69] == b"mimetypeapplication/vnd.etsi.asic-e+zip"
-    assert {SIGNATURES, MANIFEST, "README.txt", f"packages/{PACKAGE}.edxml"} <= set(names)
+    assert {SIGNATURES_PATH, MANIFEST_PATH, "README.txt", f"packages/{PACKAGE}.edxml"} <= set(names)
     assert {"trust/axis.vkey", "trust/tsa-roots.pem", "trust/crls/ca.crl"} <= set(names)
 
 
@@ -142,7 +142,7 @@ def test_everything_in_it_verifies_offline(
     evidence = verify_evidence(container, [key], tsa_roots=roots(tsa))
     assert list(evidence.packages.values()) == [hashlib.sha256(BODY).hexdigest()]
     (receipt,) = evidence.receipts.values()
-    assert receipt.leaf.event == Event.SUBMISSION_ACCEPTANCE
+    assert receipt.leaf.event == LedgerEvent.SUBMISSION_ACCEPTANCE
     assert len(evidence.stamped) == 1
     again = verify_evidence(container, [key], seal_sha256=evidence.seal_sha256)
     assert again.stamped == {}
@@ -165,7 +165,7 @@ def test_other_peoples_tools_verify_its_parts(
 
 
 def test_the_seal_itself_carries_a_time_stamp(container: bytes) -> None:
-    signatures = read_container(container)[SIGNATURES]
+    signatures = read_container(container)[SIGNATURES_PATH]
     assert b"EncapsulatedTimeStamp" in signatures
     assert b"SigningCertificateV2" in signatures
 
@@ -179,7 +179,7 @@ def test_xmlsec1_agrees_on_the_signature_where_it_is_installed(
     with zipfile.ZipFile(io.BytesIO(container)) as archive:
         archive.extractall(tmp_path)
     done = subprocess.run(
-        [program, "--verify", "--insecure", "--id-attr:Id", "SignedProperties", SIGNATURES],
+        [program, "--verify", "--insecure", "--id-attr:Id", "SignedProperties", SIGNATURES_PATH],
         cwd=tmp_path,
         capture_output=True,
         check=False,
@@ -198,7 +198,7 @@ def test_what_is_changed_added_or_taken_out_breaks_the_seal(
 ) -> None:
     assert verify_evidence(repacked(container), [key])
     for name, content in read_container(container).items():
-        if name in (SIGNATURES, MANIFEST):
+        if name in (SIGNATURES_PATH, MANIFEST_PATH):
             continue
         changed = bytes([content[0] ^ 1]) + content[1:]
         assert code_of(repacked(container, **{name: changed}), key) == "evidence.signature"
@@ -210,8 +210,8 @@ def test_no_changed_bit_of_the_signed_parts_of_the_signature_passes(
     container: bytes, key: VerifierKey
 ) -> None:
     files = read_container(container)
-    signatures = files.pop(SIGNATURES)
-    files.pop(MANIFEST)
+    signatures = files.pop(SIGNATURES_PATH)
+    files.pop(MANIFEST_PATH)
     end = signatures.index(b"</ds:SignatureValue>")
     start = signatures.index(b"<ds:SignedInfo")
     for bit in random.Random(3).sample(range(start * 8, end * 8), 200):
@@ -225,7 +225,7 @@ def test_a_seal_of_somebody_else_and_a_package_without_a_proof_are_refused(
     home: Settings, container: bytes, key: VerifierKey
 ) -> None:
     assert code_of(container, key, seal_sha256="00" * 32) == "evidence.foreign"
-    seal = load_seal(home)
+    seal = load_evidence_signer(home)
     files = {"packages/other.edxml": b"other"}
     content = write_container(
         files, sign_files(files, {"packages/other.edxml": "text/xml"}, seal, AT), AT
@@ -239,14 +239,16 @@ def test_an_rsa_seal_verifies_too(tmp_path: Path, key: VerifierKey) -> None:
         home=str(tmp_path), evidence=EvidenceSettings(key="seal.key", certificate="seal.pem")
     )
     files = {"đơn vị & số.txt": b"text"}
-    signatures = sign_files(files, {"đơn vị & số.txt": "text/plain"}, load_seal(settings), AT)
+    signatures = sign_files(
+        files, {"đơn vị & số.txt": "text/plain"}, load_evidence_signer(settings), AT
+    )
     assert verify_evidence(write_container(files, signatures, AT), [key]).receipts == {}
 
 
 def test_without_a_seal_there_is_no_courtroom_package(home: Settings, tmp_path: Path) -> None:
     for evidence in (EvidenceSettings(), EvidenceSettings(key="absent", certificate="absent")):
         with pytest.raises(AxisError) as refused:
-            load_seal(Settings(home=str(tmp_path), evidence=evidence))
+            load_evidence_signer(Settings(home=str(tmp_path), evidence=evidence))
         assert refused.value.code == "evidence.no-seal"
 
 
@@ -270,7 +272,9 @@ def test_what_is_no_container_is_refused_as_such(container: bytes, key: Verifier
         zipped(("mimetype", good), ("/out", b"x")),
     ):
         assert code_of(content, key) == "evidence.container-malformed"
-    assert code_of(zipped(("mimetype", good), (SIGNATURES, b"<x")), key) == "evidence.signature"
+    assert (
+        code_of(zipped(("mimetype", good), (SIGNATURES_PATH, b"<x")), key) == "evidence.signature"
+    )
 
 
 def test_the_commands_make_and_verify(
@@ -285,7 +289,7 @@ def test_the_commands_make_and_verify(
     ):
         monkeypatch.setenv(name, value)
     out, vkey = tmp_path / "7816.asice", tmp_path / "axis.vkey"
-    vkey.write_text(f"{signer_of(home, 2026).verifier}\n")
+    vkey.write_text(f"{load_log_signer(home, 2026).verifier}\n")
     made = CliRunner().invoke(axis, ["evidence", "make", SIGN, "--out", str(out)])
     assert made.exit_code == 0, made.output
     words = ["evidence", "verify", str(out), "--key", str(vkey), "--tsa-roots", str(tsa.roots)]

@@ -19,35 +19,35 @@ from click.testing import CliRunner
 
 from axis.delivery.values import Package
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer, parse_leaf
-from axis.ledger.events import Event
-from axis.ledger.opening import open_entry
-from axis.services.accounts.os_account import account
-from axis.services.audit import export as exporting
-from axis.services.audit.export import export_rows
-from axis.services.audit.manifest import Manifest, export_signer, verify_export
-from axis.services.audit.rows import COLUMNS, Choice, Row
-from axis.services.installation.key_files import make_notary_key, make_salt_key
+from axis.ledger.entry import EntrySealer, parse_leaf
+from axis.ledger.events import LedgerEvent
+from axis.ledger.opening import verify_entry_opening
+from axis.services.accounts.os_account import get_os_account
+from axis.services.audit import export
+from axis.services.audit.export import export_audit_rows
+from axis.services.audit.manifest import ExportManifest, load_export_signer, verify_export
+from axis.services.audit.rows import EXPORT_COLUMNS, ExportFilter, ExportRow
+from axis.services.installation.key_files import create_notary_key, create_salt_key
 from axis.settings import Settings
 from axis.store import ledger
 from axis.store.engine import open_engine, transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.packages import add_packages
-from axis.workers.notary.process import sequence_pending
+from axis.store.packages import insert_packages
+from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 from tests.support.ledger import entry, package, sealed
 
 AT = datetime(2026, 11, 21, 20, 0, tzinfo=UTC)
 SIZE = 500
-SEALER = Sealer(b"k" * 32)
+SEALER = EntrySealer(b"k" * 32)
 WHY = ("--why", "12/QĐ-TTr")
 
 
 @pytest.fixture
 def settings(tmp_path: Path) -> Settings:
     settings = Settings(home=str(tmp_path / "home"))
-    make_notary_key(settings.path(settings.notary.key))
-    make_salt_key(settings.path(settings.notary.salt_key))
+    create_notary_key(settings.path(settings.notary.key))
+    create_salt_key(settings.path(settings.notary.salt_key))
     return settings
 
 
@@ -55,7 +55,7 @@ def settings(tmp_path: Path) -> Settings:
 def filled(engine: sa.Engine, settings: Settings) -> sa.Engine:
     """A log of 500 acceptances and one refusal; one package is in the records."""
     refused = SEALER.seal(
-        entry(1_000, Event.SUBMISSION_REJECTION, reason="signature.missing", document="=1+1")
+        entry(1_000, LedgerEvent.SUBMISSION_REJECTION, reason="signature.missing", document="=1+1")
     )
     record = Package(
         id=package(7),
@@ -72,9 +72,9 @@ def filled(engine: sa.Engine, settings: Settings) -> sa.Engine:
         sender="000.00.00.G22",
     )
     with transaction(engine) as connection:
-        add_packages(connection, [record])
-        ledger.append(connection, [*sealed(SEALER, SIZE - 1), refused])
-    sequence_pending(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+        insert_packages(connection, [record])
+        ledger.append_ledger_entries(connection, [*sealed(SEALER, SIZE - 1), refused])
+    sequence_pending_entries(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
     return engine
 
 
@@ -85,12 +85,12 @@ def make(
     form: str,
     part_rows: int = 10**6,
     **choice: object,
-) -> Manifest:
-    manifest, key = export_rows(
+) -> ExportManifest:
+    manifest, key = export_audit_rows(
         engine,
         settings,
         folder,
-        Choice(**choice),  # type: ignore[arg-type]
+        ExportFilter(**choice),  # type: ignore[arg-type]
         why=WHY[1],
         form=form,
         now=AT,
@@ -107,20 +107,22 @@ def read(folder: Path, form: str) -> Iterator[list[str]]:
             case "csv":
                 with path.open(encoding="utf-8-sig", newline="") as file:
                     heading, *rows = csv.reader(file)
-                assert heading == list(COLUMNS.values())
+                assert heading == list(EXPORT_COLUMNS.values())
                 yield from ([cell.removeprefix("'") for cell in row] for row in rows)
             case "jsonl":
                 for line in path.read_text(encoding="utf-8").splitlines():
                     row = json.loads(line)
-                    yield [_text(row[name]) for name in COLUMNS]
+                    yield [_text(row[name]) for name in EXPORT_COLUMNS]
             case "parquet":
                 table = pq.read_table(path)
                 assert table.schema.field("sign").metadata == {b"title": "Số, ký hiệu".encode()}
-                yield from ([_text(row[name]) for name in COLUMNS] for row in table.to_pylist())
+                yield from (
+                    [_text(row[name]) for name in EXPORT_COLUMNS] for row in table.to_pylist()
+                )
             case _:
                 book = openpyxl.load_workbook(path, read_only=True)
                 heading, *rows = book.active.iter_rows(values_only=True)  # type: ignore[union-attr]
-                assert list(heading) == list(COLUMNS.values())
+                assert list(heading) == list(EXPORT_COLUMNS.values())
                 yield from ([_text(cell) for cell in row] for row in rows)
                 book.close()
 
@@ -135,21 +137,23 @@ def test_every_form_says_the_same(filled: sa.Engine, settings: Settings, tmp_pat
         assert make(filled, settings, tmp_path / form, form).rows == SIZE
         exported[form] = list(read(tmp_path / form, form))
     assert exported["csv"] == exported["jsonl"] == exported["parquet"] == exported["xlsx"]
-    row = dict(zip(COLUMNS, exported["csv"][7], strict=True))
+    row = dict(zip(EXPORT_COLUMNS, exported["csv"][7], strict=True))
     assert row["sign"] == "7/VPCP-TTĐT"
     assert row["sender"] == "000.00.00.G22"
     assert row["proof"] == "2026/7"
-    assert dict(zip(COLUMNS, exported["csv"][-1], strict=True))["reason"] == "signature.missing"
+    assert (
+        dict(zip(EXPORT_COLUMNS, exported["csv"][-1], strict=True))["reason"] == "signature.missing"
+    )
 
 
-@pytest.mark.parametrize("form", exporting.WRITERS)
+@pytest.mark.parametrize("form", export.EXPORT_WRITERS)
 def test_what_ends_the_rows_reaches_the_caller(tmp_path: Path, form: str) -> None:
-    def rows() -> Iterator[Row]:
-        yield dict.fromkeys(COLUMNS)
+    def rows() -> Iterator[ExportRow]:
+        yield dict.fromkeys(EXPORT_COLUMNS)
         raise DatabaseUnavailableError(reason="gone")
 
     with pytest.raises(DatabaseUnavailableError):
-        exporting.WRITERS[form](tmp_path / "part", rows())
+        export.EXPORT_WRITERS[form](tmp_path / "part", rows())
 
 
 def test_a_cell_is_never_a_formula(filled: sa.Engine, settings: Settings, tmp_path: Path) -> None:
@@ -200,7 +204,7 @@ def test_an_interrupted_export_goes_on_and_ends_as_if_nothing_had_been(
 ) -> None:
     whole = make(filled, settings, tmp_path / "whole", "csv", 120)
     written = []
-    real = exporting.WRITERS["csv"]
+    real = export.EXPORT_WRITERS["csv"]
 
     def interrupted(path: Path, rows: object) -> None:
         written.append(path.name)
@@ -208,7 +212,7 @@ def test_an_interrupted_export_goes_on_and_ends_as_if_nothing_had_been(
         if len(written) == 3:
             raise KeyboardInterrupt
 
-    monkeypatch.setattr(exporting, "WRITERS", {"csv": interrupted})
+    monkeypatch.setattr(export, "EXPORT_WRITERS", {"csv": interrupted})
     with pytest.raises(KeyboardInterrupt):
         make(filled, settings, tmp_path / "out", "csv", 120)
     assert make(filled, settings, tmp_path / "out", "csv", 120) == whole
@@ -228,7 +232,7 @@ def test_another_export_is_not_mixed_into_the_folder(
 def test_a_changed_or_missing_file_is_found(
     filled: sa.Engine, settings: Settings, tmp_path: Path, name: str
 ) -> None:
-    key = export_signer(settings, 2026)
+    key = load_export_signer(settings, 2026)
     folder = tmp_path / "out"
     make(filled, settings, folder, "csv", 300)
     content = (folder / name).read_bytes()
@@ -246,24 +250,24 @@ def test_the_export_is_itself_on_the_record(
     filled: sa.Engine, settings: Settings, tmp_path: Path
 ) -> None:
     make(filled, settings, tmp_path / "out", "csv")
-    sequence_pending(filled, settings, now=lambda: AT, elapsed=lambda: 0.0)
+    sequence_pending_entries(filled, settings, now=lambda: AT, elapsed=lambda: 0.0)
     with transaction(filled) as connection:
-        last = ledger.entry_at(connection, 2026, SIZE)
+        last = ledger.find_entry_by_index(connection, 2026, SIZE)
     assert last is not None
     leaf = parse_leaf(last.leaf)
-    assert leaf.event == Event.LEDGER_EXPORT
+    assert leaf.event == LedgerEvent.LEDGER_EXPORT
     assert isinstance(leaf.facts, dict)
     assert leaf.facts["rows"] == SIZE
-    opened = open_entry(last.leaf, last.salt, last.opening)
-    assert (opened["who"], opened["why"]) == (account(), WHY[1])
+    opened = verify_entry_opening(last.leaf, last.salt, last.opening)
+    assert (opened["who"], opened["why"]) == (get_os_account(), WHY[1])
 
 
 def test_the_commands_write_and_verify(
     sqlite_engine: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with transaction(sqlite_engine) as connection:
-        ledger.append(connection, sealed(SEALER, 20))
-    sequence_pending(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+        ledger.append_ledger_entries(connection, sealed(SEALER, 20))
+    sequence_pending_entries(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
     monkeypatch.setenv("AXIS_HOME", settings.home)
     monkeypatch.setenv("AXIS_DATABASE_URL", str(sqlite_engine.url))
     out = str(tmp_path / "out")
@@ -279,8 +283,8 @@ def test_the_export_command_takes_a_branch(
     sqlite_engine: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with transaction(sqlite_engine) as connection:
-        ledger.append(connection, sealed(SEALER, 20))
-    sequence_pending(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+        ledger.append_ledger_entries(connection, sealed(SEALER, 20))
+    sequence_pending_entries(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
     monkeypatch.setenv("AXIS_HOME", settings.home)
     monkeypatch.setenv("AXIS_DATABASE_URL", str(sqlite_engine.url))
 
@@ -325,8 +329,8 @@ def test_memory_does_not_grow_with_the_log(
     most = []
     for start, stop in ((0, 6_000), (6_000, 24_000)):
         with transaction(sqlite_engine) as connection:
-            ledger.append(connection, sealed(SEALER, stop - start, start))
-        sequence_pending(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+            ledger.append_ledger_entries(connection, sealed(SEALER, stop - start, start))
+        sequence_pending_entries(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
         # In a process of its own, where no other test takes memory.
         with ProcessPoolExecutor(1, mp_context=get_context("spawn")) as pool:
             measured = pool.submit(peak, str(sqlite_engine.url), settings, tmp_path / str(stop))
@@ -335,7 +339,7 @@ def test_memory_does_not_grow_with_the_log(
 
 
 def test_the_days_of_an_export_are_those_of_vietnam() -> None:
-    day = Choice(begin=date(2026, 11, 22), end=date(2026, 11, 22))
+    day = ExportFilter(begin=date(2026, 11, 22), end=date(2026, 11, 22))
     times = ("21T16:59:59", "21T17:00:00", "22T16:59:59", "22T17:00:00")
-    rows = [dict.fromkeys(COLUMNS, "") | {"time": f"2026-11-{time}Z"} for time in times]
-    assert [day.wants(row) for row in rows] == [False, True, True, False]
+    rows = [dict.fromkeys(EXPORT_COLUMNS, "") | {"time": f"2026-11-{time}Z"} for time in times]
+    assert [day.matches(row) for row in rows] == [False, True, True, False]

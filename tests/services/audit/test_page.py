@@ -21,14 +21,14 @@ import pytest
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from axis.services.deliveries.mailbox import confirm, fetch
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import folder_of, signer_of
-from axis.services.ledger.witness_monitor import attend
+from axis.services.deliveries.mailbox import confirm_delivery, fetch_delivery
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import get_tile_folder, load_log_signer
+from axis.services.ledger.witness_monitor import run_witness_round
 from axis.settings import EvidenceSettings, NotarySettings, Settings
-from axis.store.deliveries import deliveries_of
+from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
-from axis.workers.notary.process import sequence_pending
+from axis.workers.notary.process import sequence_pending_entries
 from tests.support.documents import G22, H41, document, package
 from tests.support.evidence import make_seal
 from tests.support.installation import Installation, build
@@ -66,10 +66,10 @@ async def deliver(axis: Installation) -> bytes:
         ticket = await axis.submit(signed, system="vpcp")
         await axis.verdict(ticket.package_id)
     with transaction(axis.engine) as connection:
-        (delivery,) = deliveries_of(connection, [ticket.package_id])
+        (delivery,) = list_package_deliveries(connection, [ticket.package_id])
     taken = {"delivery_id": delivery.id, "system_id": "nghean", "now": datetime.now(UTC)}
-    fetch(axis.engine, axis.bodies, axis.sealer, **taken)
-    confirm(axis.engine, axis.sealer, **taken)
+    fetch_delivery(axis.engine, axis.bodies, axis.sealer, **taken)
+    confirm_delivery(axis.engine, axis.sealer, **taken)
     return signed
 
 
@@ -99,25 +99,25 @@ def desk(
         notary=notary,
         evidence=EvidenceSettings(key="seal.key", certificate="seal.pem"),
     )
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     make_seal(home, ec.generate_private_key(ec.SECP256R1()))
     year = datetime.now(UTC).year
-    sequence_pending(sqlite_engine, settings)
-    with closing(Served(tmp_path, logs=[signer_of(settings, year)])) as served:
+    sequence_pending_entries(sqlite_engine, settings)
+    with closing(Served(tmp_path, logs=[load_log_signer(settings, year)])) as served:
         watched = NotarySettings(
             tsa_url=tsa.url,
             tsa_roots=str(tsa.roots),
             witness_quorum=1,
             witnesses=(f"{served.url} {SIGNER.verifier}",),
         )
-        attend(
+        run_witness_round(
             sqlite_engine,
             Settings(home=str(home), database=settings.database, notary=watched),
             lambda: datetime.now(UTC),
         )
-    sequence_pending(sqlite_engine, settings)
+    sequence_pending_entries(sqlite_engine, settings)
     _lay_out(folder, settings, body, tsa)
-    handler = partial(SimpleHTTPRequestHandler, directory=str(folder_of(settings, year).path))
+    handler = partial(SimpleHTTPRequestHandler, directory=str(get_tile_folder(settings, year).path))
     with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()

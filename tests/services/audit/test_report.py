@@ -15,21 +15,27 @@ from click.testing import CliRunner
 from openpyxl import load_workbook
 from pypdf import PdfReader
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
-from axis.errors import Fault, Refusal
-from axis.ledger.entry import Sealer
-from axis.services.audit.report import heading, legend, period, sections, write_report
-from axis.services.audit.report_pdf import write_pdf
-from axis.services.audit.report_xlsx import write_xlsx
-from axis.services.installation.key_files import make_notary_key, make_salt_key
+from axis.errors import FaultCategory, Refusal
+from axis.ledger.entry import EntrySealer
+from axis.services.audit.report import (
+    build_report_sections,
+    format_chart_legend,
+    format_report_period,
+    get_report_heading,
+    render_html_report,
+)
+from axis.services.audit.report_pdf import render_pdf_report
+from axis.services.audit.report_xlsx import render_xlsx_report
+from axis.services.installation.key_files import create_notary_key, create_salt_key
 from axis.settings import Settings
 from axis.store import ledger
-from axis.store.audit_statistics import Figures, figures, midnight
+from axis.store.audit_statistics import AuditStatistics, get_local_midnight, select_audit_statistics
 from axis.store.engine import transaction
-from axis.store.packages import add_packages
-from axis.trust.values import Weakness
-from axis.workers.notary.process import sequence_pending
+from axis.store.packages import insert_packages
+from axis.trust.values import SignatureWeakness
+from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 from tests.support.ledger import sealed
 
@@ -62,21 +68,21 @@ RECORDS = [
     record(
         7,
         accepted=False,
-        refusal=Refusal(code="signature.missing", fault=Fault.INPUT),
+        refusal=Refusal(code="signature.missing", fault=FaultCategory.INPUT),
         decided_at=AT - timedelta(days=1),
     ),
     record(8, decided_at=AT - timedelta(days=40)),
 ]
 
 
-def counted(engine: sa.Engine) -> Figures:
+def counted(engine: sa.Engine) -> AuditStatistics:
     with transaction(engine) as connection:
-        add_packages(connection, RECORDS)
+        insert_packages(connection, RECORDS)
     with transaction(engine) as connection:
-        return figures(
+        return select_audit_statistics(
             connection,
-            midnight(date(2026, 7, 1)),
-            midnight(date(2026, 7, 4)),
+            get_local_midnight(date(2026, 7, 1)),
+            get_local_midnight(date(2026, 7, 4)),
             AT + timedelta(days=10),
         )
 
@@ -90,8 +96,8 @@ def test_the_figures_are_those_of_the_period_by_the_clock_of_vietnam(engine: sa.
 
 
 def test_the_report_is_well_formed_and_shows_markup_as_text() -> None:
-    page = write_report(
-        Figures(
+    page = render_html_report(
+        AuditStatistics(
             days={date(2026, 7, 1): (3, 1)},
             refusals={"<script>alert(1)</script>": 1},
             weak={},
@@ -110,7 +116,7 @@ def test_the_report_is_well_formed_and_shows_markup_as_text() -> None:
 
 
 def test_the_pdf_says_the_same_in_vietnamese_letters() -> None:
-    figures = Figures(
+    figures = AuditStatistics(
         days={date(2026, 7, 1) + timedelta(days=n): (n, n % 3) for n in range(92)},
         refusals={"signature.missing": 31},
         weak={"rsa-sha1": 7},
@@ -121,26 +127,31 @@ def test_the_pdf_says_the_same_in_vietnamese_letters() -> None:
     )
     ledger: dict[str, str | int | None] = {"Số mục đã ký": 4567, "Mã băm gốc": "ab" * 32}
     begin, end = date(2026, 7, 1), date(2026, 9, 30)
-    pdf = write_pdf(figures, begin=begin, end=end, ledger=ledger, made_at=AT)
+    pdf = render_pdf_report(figures, begin=begin, end=end, ledger=ledger, made_at=AT)
     reader = PdfReader(BytesIO(pdf))
     text = " ".join(word for page in reader.pages for word in page.extract_text().split())
-    for section in sections(figures, ledger):
+    for section in build_report_sections(figures, ledger):
         assert section.title in text
         for name, value in section.rows:
             assert name in text
             assert str(value) in text
-    for said in (heading(), period(begin, end), legend(figures.days), "Không có."):
+    for said in (
+        get_report_heading(),
+        format_report_period(begin, end),
+        format_chart_legend(figures.days),
+        "Không có.",
+    ):
         assert said in text
-    assert write_pdf(figures, begin=begin, end=end, ledger=ledger, made_at=AT) == pdf
+    assert render_pdf_report(figures, begin=begin, end=end, ledger=ledger, made_at=AT) == pdf
 
 
 def test_the_reader_sees_words_and_only_the_plot_is_coloured() -> None:
     day = date(2026, 7, 1)
-    figures = Figures(
+    figures = AuditStatistics(
         days={day: (3, 1), day + timedelta(days=1): (2, 0)},
         refusals={"signature.missing": 1},
-        weak={Weakness.SHA1: 1},
-        deliveries={State.HELD.value: 2},
+        weak={SignatureWeakness.SHA1: 1},
+        deliveries={DeliveryState.HELD.value: 2},
         held={"no-system": 2},
         due_kept=0,
         due_missed=0,
@@ -150,11 +161,11 @@ def test_the_reader_sees_words_and_only_the_plot_is_coloured() -> None:
         ("en", ("held", "its system is not connected yet")),
     ):
         options = {"begin": day, "end": day, "ledger": {}, "made_at": AT, "lang": lang}
-        (page,) = PdfReader(BytesIO(write_pdf(figures, **options))).pages
+        (page,) = PdfReader(BytesIO(render_pdf_report(figures, **options))).pages
         content = page.get_contents()
         assert content is not None
         assert content.get_data().count(b" re f") == 3  # two days, one of them with refusals
-        book = load_workbook(BytesIO(write_xlsx(figures, **options)))
+        book = load_workbook(BytesIO(render_xlsx_report(figures, **options)))
         cells = [cell.value for row in book.worksheets[0] for cell in row]
         for words in said:
             assert words in page.extract_text()
@@ -167,11 +178,11 @@ def test_the_font_of_the_pdf_has_every_vietnamese_letter() -> None:
     tones = ("", "\u0300", "\u0301", "\u0303", "\u0309", "\u0323")
     letters = "đ" + "".join(normalize("NFC", base + tone) for base in bases for tone in tones)
     ledger: dict[str, str | int | None] = {"chữ": letters, "CHỮ": letters.upper()}
-    nothing = Figures(
+    nothing = AuditStatistics(
         days={}, refusals={}, weak={}, deliveries={}, held={}, due_kept=0, due_missed=0
     )
     day = date(2026, 7, 1)
-    pdf = write_pdf(nothing, begin=day, end=day, ledger=ledger, made_at=AT)
+    pdf = render_pdf_report(nothing, begin=day, end=day, ledger=ledger, made_at=AT)
     text = "".join("".join(page.extract_text() for page in PdfReader(BytesIO(pdf)).pages).split())
     assert letters in text
     assert letters.upper() in text
@@ -181,12 +192,12 @@ def test_the_command_writes_a_file(
     sqlite_engine: sa.Engine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     settings = Settings(home=str(tmp_path))
-    make_notary_key(settings.path(settings.notary.key))
-    make_salt_key(settings.path(settings.notary.salt_key))
+    create_notary_key(settings.path(settings.notary.key))
+    create_salt_key(settings.path(settings.notary.salt_key))
     with transaction(sqlite_engine) as connection:
-        add_packages(connection, RECORDS)
-        ledger.append(connection, sealed(Sealer(b"k" * 32), 5))
-    sequence_pending(sqlite_engine, settings)
+        insert_packages(connection, RECORDS)
+        ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), 5))
+    sequence_pending_entries(sqlite_engine, settings)
     monkeypatch.setenv("AXIS_HOME", settings.home)
     monkeypatch.setenv("AXIS_DATABASE_URL", str(sqlite_engine.url))
     out = tmp_path / "july.html"

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from axis.services.certificates.crl_download import fetch_lists
+from axis.services.certificates.crl_download import download_crls
 from axis.trust.material import TrustFolder
 from tests.support.authority import Made, crl, make
 from tests.support.crl_server import Site
@@ -19,14 +19,14 @@ def der(authority: Made, now: datetime, **rest: timedelta) -> bytes:
 
 
 def test_the_code_says_that_a_list_was_not_taken(tmp_path: Path, now: datetime) -> None:
-    (failed,) = fetch_lists(["file:///etc/passwd"], tmp_path, now=now)
+    (failed,) = download_crls(["file:///etc/passwd"], tmp_path, now=now)
     assert failed.refusal is not None
     assert failed.refusal.code == "certificate.list-not-fetched"
 
 
 def outcomes(site: Site, folder: Path, now: datetime, *paths: str) -> list[str]:
     urls = [path if "://" in path else site.url + path for path in paths]
-    return [fetched.outcome for fetched in fetch_lists(urls, folder, now=now)]
+    return [fetched.outcome for fetched in download_crls(urls, folder, now=now)]
 
 
 def test_a_list_is_taken_kept_and_replaced_by_a_newer_one(
@@ -92,7 +92,7 @@ def test_redirects_are_followed_only_within_the_configured_hosts(
     }
     assert outcomes(site, tmp_path, now, "/moved", "/loop", "/file") == ["taken", *["failed"] * 2]
     site.requested.clear()
-    (refused,) = fetch_lists([f"{site.url}/away"], tmp_path, now=now)
+    (refused,) = download_crls([f"{site.url}/away"], tmp_path, now=now)
     assert elsewhere in str(refused.refusal.facts["reason"])
     assert site.requested == ["/away"]
     assert outcomes(site, tmp_path, now, "/away", elsewhere) == ["taken", "taken"]

@@ -14,16 +14,20 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from axis.errors import AxisError
-from axis.services.certificates.ocsp_download import fetch_answers
+from axis.services.certificates.ocsp_download import download_ocsp_responses
 from axis.services.certificates.trust_source import open_trust_source
 from axis.settings import Settings, TrustSettings
-from axis.store.alarms import alarms
+from axis.store.alarms import select_alarms
 from axis.store.engine import transaction
-from axis.store.trust import bind_certificate, load_registry, register_certificate
-from axis.trust.certificates import Certificate, read_der
-from axis.trust.material import load_folders
-from axis.trust.path import judge_of
-from axis.workers.scheduler.maintenance import Upkeep
+from axis.store.trust import (
+    insert_certificate,
+    insert_certificate_binding,
+    load_certificate_registry,
+)
+from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.trust.material import load_trust_folders
+from axis.trust.path import get_path_validator
+from axis.workers.scheduler.maintenance import MaintenanceJob
 from tests.support.authority import Made, crl, make
 from tests.support.crl_server import Site
 from tests.support.ocsp_responder import responding, write_index
@@ -64,7 +68,7 @@ class World:
 
     def fetch(self, *made: Made, urls: tuple[str, ...], later: timedelta = timedelta()) -> list:
         return list(
-            fetch_answers(
+            download_ocsp_responses(
                 [certificate(subject) for subject in made],
                 [self.issuing.certificate, self.root.certificate],
                 urls,
@@ -77,14 +81,14 @@ class World:
         folders = (self.home / "certs" / name for name in ("anchors", "intermediates", "crls"))
         try:
             at = self.now + SECONDS + later
-            judge_of(load_folders(*folders)).judge(certificate(made), at)
+            get_path_validator(load_trust_folders(*folders)).judge(certificate(made), at)
         except AxisError as error:
             return error.code
         return "valid"
 
 
 def certificate(made: Made) -> Certificate:
-    return read_der(made.certificate.public_bytes(Encoding.DER))
+    return parse_der_certificate(made.certificate.public_bytes(Encoding.DER))
 
 
 @pytest.fixture
@@ -183,22 +187,22 @@ def test_the_clock_brings_answers_and_raises_an_alarm_while_it_cannot(
 ) -> None:
     known = certificate(world.good)
     with transaction(sqlite_engine) as connection:
-        register_certificate(connection, known, at=world.now)
-        bind_certificate(connection, known.sha256, "office-1", valid_from=world.now)
+        insert_certificate(connection, known, at=world.now)
+        insert_certificate_binding(connection, known.sha256, "office-1", valid_from=world.now)
     source = open_trust_source(sqlite_engine, Settings(home=str(world.home)))
 
     def upkeep(url: str, later: timedelta = timedelta()) -> list[tuple[str, int, bool]]:
         settings = Settings(home=str(world.home), trust=TrustSettings(ocsp_urls=(url,)))
-        Upkeep(
+        MaintenanceJob(
             engine=sqlite_engine, settings=settings, clock=lambda: world.now + later
-        ).fetch_ocsp_answers()
+        ).fetch_ocsp_responses()
         with transaction(sqlite_engine) as connection:
-            raised = alarms(connection, over=True)
+            raised = select_alarms(connection, over=True)
         return [(alarm.code, alarm.times, alarm.ended_at is None) for alarm in raised]
 
     def admitted(later: timedelta = timedelta()) -> str:
         with transaction(sqlite_engine) as connection:
-            registry = load_registry(connection, source.current(connection))
+            registry = load_certificate_registry(connection, source.get_material(connection))
         try:
             registry.admit(known.sha256, office_id="office-1", at=world.now + SECONDS + later)
         except AxisError as error:
@@ -222,12 +226,12 @@ def test_the_clock_brings_lists_too(world: World, sqlite_engine: sa.Engine) -> N
         site.files["/list"] = crl(world.issuing, now=world.now).public_bytes(Encoding.DER)
         urls = (f"{site.url}/list", f"{site.url}/absent")
         settings = Settings(home=str(world.home), trust=TrustSettings(crl_urls=urls))
-        upkeep = Upkeep(engine=sqlite_engine, settings=settings, clock=lambda: world.now)
+        upkeep = MaintenanceJob(engine=sqlite_engine, settings=settings, clock=lambda: world.now)
         assert upkeep.fetch_revocation_lists() == 1
     finally:
         site.close()
-    material = open_trust_source(sqlite_engine, settings).current()
-    assert judge_of(material).judge(certificate(world.good), world.now).sources
+    material = open_trust_source(sqlite_engine, settings).get_material()
+    assert get_path_validator(material).judge(certificate(world.good), world.now).sources
     with transaction(sqlite_engine) as connection:
-        (alarm,) = alarms(connection)
+        (alarm,) = select_alarms(connection)
     assert (alarm.code, alarm.subject) == ("certificate.list-not-fetched", urls[1])

@@ -13,23 +13,23 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from msgspec.structs import replace
 
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
-from axis.envelope.limits import Limits
+from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.certificates import revocation
-from axis.services.certificates.crl_download import name_crl_file
-from axis.services.certificates.trust_source import load_available_material, open_trust_source
-from axis.services.packages.reference_data import ReferenceSource
+from axis.services.certificates.crl_download import get_crl_filename
+from axis.services.certificates.trust_source import load_available_trust_material, open_trust_source
+from axis.services.packages.reference_data import ReferenceDataCache
 from axis.settings import DatabaseSettings, Settings, TrustSettings
-from axis.store.alarms import alarms
+from axis.store.alarms import select_alarms
 from axis.store.attachments import read_report_files
-from axis.store.bodies import DiskBodies
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import transaction
-from axis.store.revocation import find_response, list_crl_versions
-from axis.store.trust import bind_certificate, register_certificate
-from axis.trust.certificates import Certificate, read_der
-from axis.trust.path import ValidPath, judge_of
-from axis.workers.scheduler.maintenance import Upkeep
+from axis.store.revocation import find_ocsp_response, list_crl_versions
+from axis.store.trust import insert_certificate, insert_certificate_binding
+from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.trust.path import ValidCertificatePath, get_path_validator
+from axis.workers.scheduler.maintenance import MaintenanceJob
 from tests.support.authority import Made, crl, make
 from tests.support.crl_server import Site, site
 from tests.support.ocsp_responder import AuthorityResponder
@@ -40,7 +40,7 @@ HOUR = timedelta(hours=1)
 
 
 def read(made: Made) -> Certificate:
-    return read_der(made.certificate.public_bytes(Encoding.DER))
+    return parse_der_certificate(made.certificate.public_bytes(Encoding.DER))
 
 
 class Deployment:
@@ -65,13 +65,15 @@ class Deployment:
         )
         self.source = open_trust_source(engine, self.settings)
         self.other = open_trust_source(engine, replace(self.settings, home=str(home / "other")))
-        self.upkeep = Upkeep(engine=engine, settings=self.settings, clock=lambda: self.now)
+        self.upkeep = MaintenanceJob(engine=engine, settings=self.settings, clock=lambda: self.now)
 
     def register(self, *offices: Made) -> None:
         with transaction(self.engine) as connection:
             for certificate in map(read, offices):
-                register_certificate(connection, certificate, at=self.now)
-                bind_certificate(connection, certificate.sha256, "office", valid_from=self.now)
+                insert_certificate(connection, certificate, at=self.now)
+                insert_certificate_binding(
+                    connection, certificate.sha256, "office", valid_from=self.now
+                )
 
     def advance(self, time: timedelta) -> None:
         self.now = self.responder.now = self.now + time
@@ -88,15 +90,15 @@ class Deployment:
         (result,) = revocation.fetch_crls(self.source, self.settings, now=self.now)
         return result.outcome
 
-    def judge(self, made: Made) -> ValidPath | str:
+    def judge(self, made: Made) -> ValidCertificatePath | str:
         try:
-            return judge_of(self.other.current()).judge(read(made), self.now)
+            return get_path_validator(self.other.get_material()).judge(read(made), self.now)
         except AxisError as error:
             return error.code
 
     def list_alarms(self) -> list[str]:
         with transaction(self.engine) as connection:
-            return [alarm.subject for alarm in alarms(connection)]
+            return [alarm.subject for alarm in select_alarms(connection)]
 
 
 @pytest.fixture
@@ -114,11 +116,11 @@ def test_ocsp_alone_is_enough_on_every_machine(both: Deployment) -> None:
     office = both.offices[0]
     both.register(office)
     assert both.judge(office) == "certificate.revocation-unknown"
-    assert both.upkeep.fetch_ocsp_answers() == 2
+    assert both.upkeep.fetch_ocsp_responses() == 2
     assert len(both.judge(office).sources) == 2
-    assert len(load_available_material(both.settings).stored_answers) == 2
+    assert len(load_available_trust_material(both.settings).stored_answers) == 2
     both.advance(HOUR)
-    assert both.upkeep.fetch_ocsp_answers() == 0
+    assert both.upkeep.fetch_ocsp_responses() == 0
     both.advance(HOUR)
     both.responder.revoked[both.issuing.certificate.serial_number] = both.now
     assert both.fetch(both.issuing) == ["revoked"]
@@ -128,16 +130,16 @@ def test_ocsp_alone_is_enough_on_every_machine(both: Deployment) -> None:
 def test_a_new_response_invalidates_only_its_own_path(axis: Deployment) -> None:
     first, second, *_ = axis.offices
     axis.register(first, second)
-    axis.upkeep.fetch_ocsp_answers()
-    references = ReferenceSource(axis.engine, limits=Limits(), trust=axis.other.folder)
-    before = references.current()
-    assert references.current() is before
+    axis.upkeep.fetch_ocsp_responses()
+    references = ReferenceDataCache(axis.engine, limits=PackageLimits(), trust=axis.other.folder)
+    before = references.get_current()
+    assert references.get_current() is before
     axis.advance(2 * HOUR)
     kept = before.registry.admit(read(first).sha256, office_id="office", at=axis.now)
     before.registry.admit(read(second).sha256, office_id="office", at=axis.now)
     axis.responder.revoked[second.certificate.serial_number] = axis.now
     assert axis.fetch(second, skip=read(axis.issuing).sha256.__eq__) == ["revoked"]
-    after = references.current()
+    after = references.get_current()
     assert after.directory is before.directory
     assert after.registry.admit(read(first).sha256, office_id="office", at=axis.now) is kept
     with pytest.raises(AxisError) as caught:
@@ -154,10 +156,12 @@ def test_responses_are_fetched_for_certificates_that_are_not_registered(both: De
     assert both.fetch(person, carried=[carried.certificate]) == ["fresh", "fresh"]
     both.register(both.offices[0])
     both.fetch(both.offices[0])
-    revocation.delete_expired(both.source, both.settings, now=both.now + timedelta(days=8))
+    revocation.purge_expired_revocation_data(
+        both.source, both.settings, now=both.now + timedelta(days=8)
+    )
     with transaction(both.engine) as connection:
-        assert find_response(connection, read(person).sha256) is None
-        assert find_response(connection, read(both.offices[0]).sha256) is not None
+        assert find_ocsp_response(connection, read(person).sha256) is None
+        assert find_ocsp_response(connection, read(both.offices[0]).sha256) is not None
 
 
 def test_an_intermediate_that_a_crl_covers_is_not_asked_about(axis: Deployment) -> None:
@@ -178,22 +182,22 @@ def test_a_failed_query_is_repeated_with_a_growing_delay(axis: Deployment) -> No
     del axis.site.files["/ocsp"]
     queried = []
     for _ in range(4):
-        queried.append(axis.upkeep.fetch_ocsp_answers())
+        queried.append(axis.upkeep.fetch_ocsp_responses())
         assert len(axis.list_alarms()) == 2
         axis.advance(timedelta(minutes=1))
     assert queried == [2, 2, 0, 2]
     axis.site.files["/ocsp"] = axis.responder
     axis.fetch(axis.offices[0])  # as `axis cert fetch` does
     axis.advance(timedelta(minutes=4))
-    assert (axis.upkeep.fetch_ocsp_answers(), axis.list_alarms()) == (0, [])
+    assert (axis.upkeep.fetch_ocsp_responses(), axis.list_alarms()) == (0, [])
 
 
 def test_a_stored_crl_overrides_an_older_file(both: Deployment) -> None:
     office, folder = both.offices[0], both.other.folder.crl_folder
     for name, made in (("root.der", both.root), ("issuing.crl", both.issuing)):
         (folder / name).write_bytes(crl(made, now=both.now - HOUR).public_bytes(Encoding.DER))
-    assert isinstance(both.judge(office), ValidPath)
-    earlier_download = both.source.folder.crl_folder / name_crl_file(f"{both.site.url}/crl")
+    assert isinstance(both.judge(office), ValidCertificatePath)
+    earlier_download = both.source.folder.crl_folder / get_crl_filename(f"{both.site.url}/crl")
     earlier_download.write_bytes((folder / "issuing.crl").read_bytes())
     newer = crl(both.issuing, now=both.now, revoked=[office.certificate])
     assert [both.publish(newer), both.publish(newer)] == ["taken", "unchanged"]
@@ -201,10 +205,12 @@ def test_a_stored_crl_overrides_an_older_file(both: Deployment) -> None:
     assert not earlier_download.exists()
     later = both.now + timedelta(days=8)
     for trust, count in ((both.settings.trust, 1), (TrustSettings(), 0)):
-        revocation.delete_expired(both.source, replace(both.settings, trust=trust), now=later)
+        revocation.purge_expired_revocation_data(
+            both.source, replace(both.settings, trust=trust), now=later
+        )
         with transaction(both.engine) as connection:
             assert len(list_crl_versions(connection)) == count
-    assert len(both.other.current().crls) == 2
+    assert len(both.other.get_material().crls) == 2
 
 
 def test_a_forged_crl_neither_replaces_nor_blocks_the_real_one(axis: Deployment) -> None:
@@ -213,13 +219,13 @@ def test_a_forged_crl_neither_replaces_nor_blocks_the_real_one(axis: Deployment)
     older = crl(axis.issuing, now=axis.now - HOUR)
     outcomes = [axis.publish(each) for each in (forged, real, forged, older)]
     assert outcomes == ["taken", "taken", "failed", "failed"]
-    assert axis.other.current().crls == (real,)
+    assert axis.other.get_material().crls == (real,)
 
 
 def test_only_changed_files_are_read_again(axis: Deployment) -> None:
     axis.fetch(axis.offices[0])
     with transaction(axis.engine) as connection:
-        response = find_response(connection, read(axis.offices[0]).sha256)
+        response = find_ocsp_response(connection, read(axis.offices[0]).sha256)
     folder = axis.other.folder
     for number in range(40):
         (folder.crl_folder / f"{number:02}.ors").write_bytes(response)
@@ -241,7 +247,7 @@ def test_the_signer_of_a_pdf_file_is_checked_by_ocsp_and_the_responses_are_kept(
     checker = SignatureChecker(
         engine=sqlite_engine,
         settings=deployment.settings,
-        bodies=DiskBodies(tmp_path / "bodies"),
+        bodies=DiskBodyStore(tmp_path / "bodies"),
         trust=deployment.source,
         clock=lambda: now + HOUR,
     )

@@ -10,17 +10,22 @@ from uuid import UUID, uuid4
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
-from axis.ledger.opening import open_entry
-from axis.services.deliveries.actions import Act, Done, Order, perform
-from axis.services.search.trace.history import gather
-from axis.services.search.trace.timeline import tell
-from axis.store.deliveries import deliveries_of
-from axis.store.delivery_search import Filter, choose
+from axis.ledger.opening import verify_entry_opening
+from axis.services.deliveries.actions import (
+    ActionRequest,
+    ActionResult,
+    OperatorAction,
+    apply_operator_action,
+)
+from axis.services.search.trace.history import load_document_history
+from axis.services.search.trace.timeline import build_timelines
+from axis.store.deliveries import list_package_deliveries
+from axis.store.delivery_search import DeliveryFilter, select_deliveries
 from axis.store.engine import transaction
-from axis.store.ledger import entries_of
-from axis.store.pending_packages import set_aside
+from axis.store.ledger import list_package_entries
+from axis.store.pending_packages import mark_packages_set_aside
 from axis.store.tables.delivery_tracking import OPERATOR_ACT
 from tests.support.bulk_deliveries import put
 from tests.support.commands import call
@@ -35,11 +40,13 @@ def now() -> datetime:
     return datetime.now(UTC)
 
 
-def order(axis: Installation, act: str, *deliveries: Delivery, to: str | None = None) -> Done:
-    return perform(
+def order(
+    axis: Installation, act: str, *deliveries: Delivery, to: str | None = None
+) -> ActionResult:
+    return apply_operator_action(
         axis.engine,
         axis.sealer,
-        Order(act=Act(act), who="Lan", why="thử", to=to),
+        ActionRequest(act=OperatorAction(act), who="Lan", why="thử", to=to),
         [delivery.id for delivery in deliveries],
         chosen={},
         act_id=uuid4(),
@@ -47,37 +54,39 @@ def order(axis: Installation, act: str, *deliveries: Delivery, to: str | None = 
     )
 
 
-def stands(axis: Installation, delivery: Delivery) -> dict[str, State]:
+def stands(axis: Installation, delivery: Delivery) -> dict[str, DeliveryState]:
     with transaction(axis.engine) as connection:
-        return {d.address: d.state for d in deliveries_of(connection, [delivery.package_id])}
+        return {
+            d.address: d.state for d in list_package_deliveries(connection, [delivery.package_id])
+        }
 
 
 @pytest.mark.parametrize(
     ("before", "act", "after"),
     [
-        (State.ROUTED, "park", State.PARKED),
-        (State.PARKED, "park", State.PARKED),
-        (State.PARKED, "release", State.ROUTED),
-        (State.HELD, "release", State.ROUTED),
-        (State.ROUTED, "retry", State.ROUTED),
-        (State.FETCHED, "retry", State.FETCHED),
-        (State.HELD, "give-up", State.UNDELIVERABLE),
-        (State.ROUTED, "give-up", State.UNDELIVERABLE),
-        (State.CONFIRMED, "park", None),
-        (State.CONFIRMED, "give-up", None),
-        (State.RECALLED, "release", None),
-        (State.HELD, "park", None),
+        (DeliveryState.ROUTED, "park", DeliveryState.PARKED),
+        (DeliveryState.PARKED, "park", DeliveryState.PARKED),
+        (DeliveryState.PARKED, "release", DeliveryState.ROUTED),
+        (DeliveryState.HELD, "release", DeliveryState.ROUTED),
+        (DeliveryState.ROUTED, "retry", DeliveryState.ROUTED),
+        (DeliveryState.FETCHED, "retry", DeliveryState.FETCHED),
+        (DeliveryState.HELD, "give-up", DeliveryState.UNDELIVERABLE),
+        (DeliveryState.ROUTED, "give-up", DeliveryState.UNDELIVERABLE),
+        (DeliveryState.CONFIRMED, "park", None),
+        (DeliveryState.CONFIRMED, "give-up", None),
+        (DeliveryState.RECALLED, "release", None),
+        (DeliveryState.HELD, "park", None),
     ],
 )
 def test_an_act_takes_the_step_of_the_table_or_is_refused(
-    axis: Installation, before: State, act: str, after: State | None
+    axis: Installation, before: DeliveryState, act: str, after: DeliveryState | None
 ) -> None:
     (delivery,) = put(axis, 1, at=now(), state=before, system="khac", address=H14)
     done = order(axis, act, delivery)
     assert stands(axis, delivery) == {H14: after or before}
     if after is None:
         assert [refusal.code for _, refusal in done.refused] == [
-            "delivery.over" if before is State.RECALLED else "delivery.transition"
+            "delivery.over" if before is DeliveryState.RECALLED else "delivery.transition"
         ]
     again = order(axis, act, delivery)
     if act != "retry" and after is not None and act != "release":
@@ -88,27 +97,31 @@ def test_an_act_stands_in_the_ledger_with_who_and_why(axis: Installation) -> Non
     (delivery,) = put(axis, 1, at=now())
     order(axis, "park", delivery)
     with transaction(axis.engine) as connection:
-        (entry,) = entries_of(connection, [delivery.package_id])
+        (entry,) = list_package_entries(connection, [delivery.package_id])
         act = connection.execute(sa.select(OPERATOR_ACT)).one()
-    values = open_entry(entry.leaf, entry.salt, entry.opening)
+    values = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
     assert (values["who"], values["why"]) == ("Lan", "thử")
     assert '"Lan"' not in entry.leaf.decode()
     assert (act.act, act.who, act.why, act.deliveries) == ("park", "Lan", "thử", 1)
-    (chapter,) = tell(gather(axis.engine, str(delivery.package_id)), lang="vi", name_of=str)
+    (chapter,) = build_timelines(
+        load_document_history(axis.engine, str(delivery.package_id)), lang="vi", name_of=str
+    )
     assert chapter.lines[0].text.endswith("(Lan: thử)")
 
 
 def test_a_redirected_delivery_goes_on_as_another(axis: Installation) -> None:
-    (delivery,) = put(axis, 1, at=now(), state=State.HELD, held_reason="divided", system=None)
+    (delivery,) = put(
+        axis, 1, at=now(), state=DeliveryState.HELD, held_reason="divided", system=None
+    )
     assert order(axis, "redirect", delivery, to=G17).moved == [delivery.id]
-    assert stands(axis, delivery) == {H41: State.REDIRECTED, G17: State.ROUTED}
+    assert stands(axis, delivery) == {H41: DeliveryState.REDIRECTED, G17: DeliveryState.ROUTED}
     with transaction(axis.engine) as connection:
-        instead = deliveries_of(connection, [delivery.package_id])[1]
+        instead = list_package_deliveries(connection, [delivery.package_id])[1]
     assert (instead.redirect_of, instead.system_id) == (delivery.id, "khac")
     refused = order(axis, "redirect", instead, to=G17).refused
     assert [refusal.code for _, refusal in refused] == ["dispatch.already-addressed"]
     assert order(axis, "redirect", instead, to=H41).moved == [instead.id], "redirected by mistake"
-    assert stands(axis, delivery) == {H41: State.ROUTED, G17: State.REDIRECTED}
+    assert stands(axis, delivery) == {H41: DeliveryState.ROUTED, G17: DeliveryState.REDIRECTED}
 
 
 @pytest.mark.parametrize(("act", "to"), [("release", None), ("redirect", AWAY)])
@@ -117,30 +130,30 @@ def test_what_nobody_takes_is_not_let_go(
 ) -> None:
     axis = axis_on_postgresql
     address = H41 if to else AWAY
-    (delivery,) = put(axis, 1, at=now(), state=State.HELD, system=None, address=address)
+    (delivery,) = put(axis, 1, at=now(), state=DeliveryState.HELD, system=None, address=address)
     done = order(axis, act, delivery, to=to)
     assert [refusal.code for _, refusal in done.refused] == ["dispatch.no-way"]
-    assert stands(axis, delivery) == {address: State.HELD}
+    assert stands(axis, delivery) == {address: DeliveryState.HELD}
 
 
 def test_deliveries_are_chosen_by_what_is_known_of_them(axis: Installation) -> None:
     start = now()
     (old,) = put(axis, 1, at=start - timedelta(hours=3))
-    (parked,) = put(axis, 1, at=start, state=State.PARKED, held_reason="not-taken", first=1)
+    (parked,) = put(axis, 1, at=start, state=DeliveryState.PARKED, held_reason="not-taken", first=1)
     (other,) = put(axis, 1, at=start, system="khac", address=H14, first=2)
-    put(axis, 1, at=start, state=State.CONFIRMED, first=3)
+    put(axis, 1, at=start, state=DeliveryState.CONFIRMED, first=3)
 
     def chosen(**facts: object) -> set[UUID]:
         with transaction(axis.engine) as connection:
-            found = choose(connection, Filter(**facts), limit=10)  # type: ignore[arg-type]
+            found = select_deliveries(connection, DeliveryFilter(**facts), limit=10)  # type: ignore[arg-type]
         return {match.delivery.id for match in found}
 
     assert chosen() == {old.id, parked.id, other.id}
     assert chosen(system_id="khac") == {other.id}
     assert chosen(address=H14) == {other.id}
-    assert chosen(states=(State.PARKED,)) == {parked.id}
-    assert chosen(states=(State.OFFERED,)) == set()
-    assert chosen(states=(State.ROUTED,)) == {old.id, other.id}
+    assert chosen(states=(DeliveryState.PARKED,)) == {parked.id}
+    assert chosen(states=(DeliveryState.OFFERED,)) == set()
+    assert chosen(states=(DeliveryState.ROUTED,)) == {old.id, other.id}
     assert chosen(cause="not-taken") == {parked.id}
     assert chosen(before=start - timedelta(hours=1)) == {old.id}
     assert chosen(document="2/VPCP-TTĐT") == {other.id}
@@ -152,10 +165,10 @@ def test_the_command_shows_first_and_acts_when_told(axis_on_postgresql: Installa
     deliveries = put(axis, 3, at=now())
     shown = call(axis, "park", "--system", "nghean", "--why", "repair")
     assert shown.exit_code == 0, shown.output
-    assert stands(axis, deliveries[0]) == {H41: State.ROUTED}
+    assert stands(axis, deliveries[0]) == {H41: DeliveryState.ROUTED}
     done = call(axis, "park", "--system", "nghean", "--why", "repair", "--by", "Lan", "--yes")
     assert done.exit_code == 0, done.output
-    assert [stands(axis, delivery)[H41] for delivery in deliveries] == [State.PARKED] * 3
+    assert [stands(axis, delivery)[H41] for delivery in deliveries] == [DeliveryState.PARKED] * 3
     listed = call(axis, "stuck", "--json")
     assert listed.output.count('"by-operator"') == 3
     assert '"owner":' in listed.output.replace(": ", ":")
@@ -185,7 +198,7 @@ async def test_a_package_that_was_set_aside_is_listed_and_judged_when_told(
     ticket = await axis.submit(axis.sign(G22, package(document())), system="vpcp")
     assert ticket.notice is not None
     with transaction(axis.engine) as connection:
-        set_aside(connection, [(ticket.notice, "KeyError")], at=now())
+        mark_packages_set_aside(connection, [(ticket.notice, "KeyError")], at=now())
 
     async def said(*words: str) -> list[dict]:
         done = await asyncio.to_thread(call, axis, *words, "--json")

@@ -8,12 +8,12 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
 from axis.services.deliveries.reconciliation import (
     DeliveredDocument,
-    Difference,
-    compare,
+    DiscrepancyKind,
+    find_discrepancies,
     read_register,
 )
 from cli import axis as command
@@ -22,7 +22,7 @@ from tests.support.installation import Installation
 
 
 def given(
-    number: int, state: State = State.CONFIRMED, *, document: str | None = None
+    number: int, state: DeliveryState = DeliveryState.CONFIRMED, *, document: str | None = None
 ) -> DeliveredDocument:
     return DeliveredDocument(
         delivery_id=f"d{number}",
@@ -35,7 +35,7 @@ def given(
 
 
 def differences(register: str, *deliveries: DeliveredDocument) -> list[tuple[str, int | None, str]]:
-    differences = compare(read_register(register.encode(), source="")[0], deliveries)
+    differences = find_discrepancies(read_register(register.encode(), source="")[0], deliveries)
     return [
         (difference.name, difference.line, difference.difference.value)
         for difference in differences
@@ -50,27 +50,27 @@ def test_registers_that_agree_have_no_difference() -> None:
 def test_each_difference_has_its_name() -> None:
     text = "delivery_id\nd1\nd1\nd2\nd3\nd9\n"
     assert differences(
-        text, given(1), given(2, State.FETCHED), given(3, State.RECALLED), given(4)
+        text, given(1), given(2, DeliveryState.FETCHED), given(3, DeliveryState.RECALLED), given(4)
     ) == [
-        ("d1", 3, Difference.TWICE),
-        ("d2", 4, Difference.UNCONFIRMED),
-        ("d3", 5, Difference.NEVER_GIVEN),
-        ("d9", 6, Difference.UNKNOWN),
-        ("4/VPCP", None, Difference.MISSING),
+        ("d1", 3, DiscrepancyKind.TWICE),
+        ("d2", 4, DiscrepancyKind.UNCONFIRMED),
+        ("d3", 5, DiscrepancyKind.NEVER_GIVEN),
+        ("d9", 6, DiscrepancyKind.UNKNOWN),
+        ("4/VPCP", None, DiscrepancyKind.MISSING),
     ]
 
 
 def test_a_document_and_its_update_are_two_lines_of_one_name() -> None:
     both = (given(1, document="same"), given(2, document="same"))
     assert differences("document_id\nsame\nsame\n", *both) == []
-    assert differences("document_id\nsame\n", *both) == [("2/VPCP", None, Difference.MISSING)]
+    assert differences("document_id\nsame\n", *both) == [("2/VPCP", None, DiscrepancyKind.MISSING)]
 
 
 def test_a_book_of_incoming_documents_is_compared_by_number_and_notation() -> None:
     text = "STT;Số, ký hiệu;Trích yếu\n1;1/vpcp;V/v A\n2; 3/VPCP ;V/v B\n\n;Tổng cộng: 2;\n"
     assert differences(text, given(1), given(2)) == [
-        ("3/VPCP", 3, Difference.UNKNOWN),
-        ("2/VPCP", None, Difference.MISSING),
+        ("3/VPCP", 3, DiscrepancyKind.UNKNOWN),
+        ("2/VPCP", None, DiscrepancyKind.MISSING),
     ]
 
 

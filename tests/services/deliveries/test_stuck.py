@@ -7,12 +7,12 @@ from datetime import UTC, datetime, timedelta
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import Health
-from axis.delivery.reach import LastCall
-from axis.delivery.states import State
+from axis.delivery.backoff import NotificationHealth
+from axis.delivery.reach import LastSystemActivity
+from axis.delivery.states import DeliveryState
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.systems import last_calls, note_calls, save_health
+from axis.store.systems import list_last_requests, save_last_requests, save_queue_health
 from axis.store.tables.delivery import DELIVERY
 from tests.support.bulk_deliveries import put
 from tests.support.commands import call
@@ -36,16 +36,21 @@ def test_what_goes_on_as_it_should_is_not_stuck_and_what_is_asked_for_is_shown(
     assert "never called" in asked[0]["why"]
 
     (late,) = put(axis, 1, at=start - timedelta(days=2), system="khac", address=H14, first=1)
-    (aside,) = put(axis, 1, at=start, state=State.PARKED, held_reason="not-taken", first=2)
+    (aside,) = put(axis, 1, at=start, state=DeliveryState.PARKED, held_reason="not-taken", first=2)
     (deaf,) = put(axis, 1, at=start, first=3)
     with transaction(axis.engine) as connection:
-        save_health(
-            connection, "nghean", Health(failures=3, next_try_at=start, opened_at=None), "full"
+        save_queue_health(
+            connection,
+            "nghean",
+            NotificationHealth(failures=3, next_try_at=start, opened_at=None),
+            "full",
         )
-        called = LastCall(at=start - timedelta(hours=3), door="vxp")
-        note_calls(connection, {"khac": called})
-        note_calls(connection, {"khac": LastCall(at=start - timedelta(hours=9), door="rest")})
-        assert last_calls(connection) == {"khac": called}
+        called = LastSystemActivity(at=start - timedelta(hours=3), door="vxp")
+        save_last_requests(connection, {"khac": called})
+        save_last_requests(
+            connection, {"khac": LastSystemActivity(at=start - timedelta(hours=9), door="rest")}
+        )
+        assert list_last_requests(connection) == {"khac": called}
     rows = {
         delivery["delivery_id"]: delivery
         for delivery in map(json.loads, call(axis, "stuck", "--json").stdout.splitlines())

@@ -12,7 +12,7 @@ import pytest
 from click.testing import CliRunner
 
 from axis.store.engine import transaction
-from axis.store.messages import messages_by_id
+from axis.store.messages import find_messages
 from cli import axis as axis_command
 from tests.support.documents import G22, H41
 from tests.support.installation import Installation
@@ -82,7 +82,7 @@ async def test_the_page_alone_adds_a_type_and_it_is_carried(
         answer = await axis.verdict(ticket.package_id, timeout_s=120)
         assert answer.accepted, answer.refusal
         with transaction(axis.engine) as connection:
-            assert messages_by_id(connection, [answer.id])[answer.id].type == "meeting"
+            assert find_messages(connection, [answer.id])[answer.id].type == "meeting"
 
     run("axis type frame xsd/meeting/1/examples/answer.xml --type meeting/1 --out answer.edxml")
     async with axis.running():

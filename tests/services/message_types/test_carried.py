@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from axis.delivery.values import Package
-from axis.envelope.types.compose import File
+from axis.envelope.types.compose import MessageAttachmentFile
 from axis.envelope.values import DocumentId, StatusCode
-from axis.services.deliveries.mailbox import fetch, waiting
+from axis.services.deliveries.mailbox import fetch_delivery, list_pending_deliveries
 from axis.store.engine import transaction
-from axis.store.messages import messages_by_id, stories_of
+from axis.store.messages import find_messages, list_package_cases
 from tests.support.documents import G22, H41, document, status
 from tests.support.installation import Installation
 from tests.support.messages import activate, dossier, framed
@@ -45,7 +45,7 @@ async def test_a_dossier_is_carried_once_in_order_and_to_those_who_take_it(
         assert again.refusal.facts["accepts"] == "document/1.0, status/1.0"
 
         activate(axis, "dossier", systems=("vpcp",))
-        file = File(content_id="don", name="don.pdf", data=b"%PDF" * 4000)
+        file = MessageAttachmentFile(content_id="don", name="don.pdf", data=b"%PDF" * 4000)
         whole = await judged(
             axis, H41, dossier(A, 1, step="submission"), "dossier/1", "nghean", file
         )
@@ -79,17 +79,17 @@ async def test_a_dossier_is_carried_once_in_order_and_to_those_who_take_it(
         assert (await axis.submit(early, system="nghean")).package_id == ticket.package_id
         last = await judged(axis, H41, dossier(A, 6, step="result"), "dossier/1", "nghean")
         assert last.accepted, last.refusal
-    listed = [offer.delivery.package_id for offer in waiting(axis.engine, "vpcp")]
+    listed = [offer.delivery.package_id for offer in list_pending_deliveries(axis.engine, "vpcp")]
     with transaction(axis.engine) as connection:
-        found = messages_by_id(connection, listed)
-        assert stories_of(connection, listed[:1]) == {whole.id: [("dossier", A)]}
+        found = find_messages(connection, listed)
+        assert list_package_cases(connection, listed[:1]) == {whole.id: [("dossier", A)]}
     assert [found[package_id].revision for package_id in listed] == [1, 2, 3, 4, 5, 6]
     assert found[last.id].step == "result"
     assert dict(found[last.id].facts)["procedure"] == "1.001193"
 
     # What is fetched is what was signed; the statuses of the type can be told, others cannot.
-    one = waiting(axis.engine, "vpcp")[-2]
-    _, body = fetch(
+    one = list_pending_deliveries(axis.engine, "vpcp")[-2]
+    _, body = fetch_delivery(
         axis.engine,
         axis.bodies,
         axis.sealer,

@@ -10,27 +10,27 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.values import Package
-from axis.errors import Fault, Refusal
-from axis.ledger.entry import Sealer
-from axis.ledger.events import Event
-from axis.services.deliveries.due import Due
-from axis.services.reports.daily import Day
-from axis.services.reports.days import take_day
-from axis.services.reports.messages import Standing, league
-from axis.services.reports.periods import Kind, parse_period
-from axis.settings import ClockSettings
-from axis.store.assignments import assignments, due_between
+from axis.errors import FaultCategory, Refusal
+from axis.ledger.entry import EntrySealer
+from axis.ledger.events import LedgerEvent
+from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.reports.daily import DailyTally
+from axis.services.reports.days import get_daily_report
+from axis.services.reports.messages import AnswerStatus, rank_offices_by_answer
+from axis.services.reports.periods import PeriodKind, parse_period
+from axis.settings import SchedulerSettings
+from axis.store.assignments import list_due_assignments, select_assignments
 from axis.store.engine import transaction
 from axis.store.tables.delivery_tracking import REMINDER
 from axis.store.tables.directory import SUCCESSION
 from axis.store.tables.ledger import LEDGER_INBOX
-from axis.store.types import load_types, roles
+from axis.store.types import load_type_registry, select_type_roles
 from tests.support.report_rows import at, delivery, keep, package, status
 from tests.support.tasks import KEY, added, said
 
 
-def day_of(engine: sa.Engine, day: str, now: datetime) -> dict[tuple[str, str], Day]:
-    report = take_day(engine, parse_period(Kind.DAILY, f"2026-11-{day}"), now=now)
+def day_of(engine: sa.Engine, day: str, now: datetime) -> dict[tuple[str, str], DailyTally]:
+    report = get_daily_report(engine, parse_period(PeriodKind.DAILY, f"2026-11-{day}"), now=now)
     return {(line.place.office_id, line.type): line.tally for line in report.lines}
 
 
@@ -44,28 +44,29 @@ def test_more_time_moves_the_due_day_and_completed_means_an_answer_or_status_06(
     keep(engine, status("05", sent[0], at("19 09:00")), status("06", sent[0], at("25 16:59")))
     said(engine, "complete", "h14", ("vpcp",), "20 17:01")
     with transaction(engine) as connection:
-        rules = load_types(connection).ruling("task")
+        rules = load_type_registry(connection).ruling("task")
         found = {
-            assignment.office_id: assignment for assignment in assignments(connection, rules, [KEY])
+            assignment.office_id: assignment
+            for assignment in select_assignments(connection, rules, [KEY])
         }
-        before = assignments(connection, rules, [KEY], as_of=at("17 12:00"))
-        soon = due_between(
+        before = select_assignments(connection, rules, [KEY], as_of=at("17 12:00"))
+        soon = list_due_assignments(
             connection, rules, since=at("18 12:00"), until=at("21 12:00"), as_of=at("18 12:00")
         )
-        assert roles(connection).papers == ("document", "task")
-        assert roles(connection).letters == ("document",)
+        assert select_type_roles(connection).papers == ("document", "task")
+        assert select_type_roles(connection).letters == ("document",)
     assert {assignment.due_at for assignment in before} == {at("20 17:00")}
     assert {assignment.office_id for assignment in soon} == {"h14", "h37"}
     assert (found["h41"].asked_due_at, found["h41"].due_at) == (at("20 17:00"), at("25 17:00"))
     assert found["h41"].answered_at == at("25 16:59")
     standings = {
         one.office_id: (place, how)
-        for place, one, how in league(found.values(), now=at("26 09:00"))
+        for place, one, how in rank_offices_by_answer(found.values(), now=at("26 09:00"))
     }
     assert standings == {
-        "h41": (1, Standing.IN_TIME),
-        "h14": (2, Standing.LATE),
-        "h37": (None, Standing.MISSING),
+        "h41": (1, AnswerStatus.IN_TIME),
+        "h14": (2, AnswerStatus.LATE),
+        "h37": (None, AnswerStatus.MISSING),
     }
     # The report of 17:00 has each on the day on which it is due, as it was known then.
     day = day_of(engine, "20", at("27 09:00"))
@@ -92,10 +93,10 @@ def test_the_office_that_took_another_s_place_answers_for_it(engine: sa.Engine) 
     }
     with transaction(engine) as connection:
         connection.execute(sa.insert(SUCCESSION).values(merged))
-        rules = load_types(connection).ruling("task")
+        rules = load_type_registry(connection).ruling("task")
         found = {
             assignment.office_id: assignment.answered_at
-            for assignment in assignments(connection, rules, [KEY])
+            for assignment in select_assignments(connection, rules, [KEY])
         }
     assert found == {"h41": at("19 09:00"), "h14": None}
 
@@ -106,13 +107,13 @@ def test_who_got_more_time_is_reminded_of_the_new_day_too(engine: sa.Engine) -> 
 
     def remind(now: str) -> set[tuple[UUID, str]]:
         """Let the clock look at an instant; return whom it has reminded so far, and of what."""
-        due = Due(
+        due = DeliveryScheduler(
             engine=engine,
-            settings=ClockSettings(),
-            sealer=Sealer(bytes(32)),
+            settings=SchedulerSettings(),
+            sealer=EntrySealer(bytes(32)),
             clock=lambda: at(now),
         )
-        due.remind()
+        due.send_reminders()
         with transaction(engine) as connection:
             rows = connection.execute(sa.select(REMINDER.c.delivery_id, REMINDER.c.kind))
             return {(row.delivery_id, row.kind) for row in rows}
@@ -129,7 +130,7 @@ def test_who_got_more_time_is_reminded_of_the_new_day_too(engine: sa.Engine) -> 
     with transaction(engine) as connection:
         leaves = connection.scalars(sa.select(LEDGER_INBOX.c.leaf)).all()
     events = [json.loads(leaf)["event"] for leaf in leaves]
-    assert events.count(Event.DEADLINE_REMINDER.value) == 3
+    assert events.count(LedgerEvent.DEADLINE_REMINDER.value) == 3
 
 
 def test_what_was_refused_is_told_until_it_is_sent_again(engine: sa.Engine) -> None:
@@ -137,7 +138,7 @@ def test_what_was_refused_is_told_until_it_is_sent_again(engine: sa.Engine) -> N
 
     def refused(document_id: str, when: str, code: str) -> Package:
         own = package("h41", at(when), kind="dossier", business_type=None)
-        refusal = Refusal(code=code, fault=Fault.INPUT, facts={})
+        refusal = Refusal(code=code, fault=FaultCategory.INPUT, facts={})
         facts = {"document_id": document_id, "accepted": False, "refusal": refusal}
         return replace(own, sender="H41", sender_office=None, **facts)  # type: ignore[arg-type]
 

@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from axis.envelope.types.errors import TypeRefusedError
-from axis.envelope.types.folder import folder_of
+from axis.envelope.types.folder import get_bundled_type_folder
 from axis.errors import AxisError
 from cli import axis as axis_command
 from tests.support.installation import Installation
@@ -35,7 +35,7 @@ async def test_a_type_goes_from_its_folder_to_its_retirement(
         return [json.loads(line) for line in run(*words, "--json").splitlines()]
 
     folder = tmp_path / "task" / "1"
-    shutil.copytree(folder_of("task", "1"), folder)
+    shutil.copytree(get_bundled_type_folder("task", "1"), folder)
     rules = folder / "type.toml"
     whole = rules.read_text()
     rules.write_text(whole.replace('"Title"', '"Titel"').replace('due = "DueAt"', 'due = "Code"'))

@@ -13,11 +13,15 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from axis.envelope.types.errors import TypeRefusedError
-from axis.envelope.types.folder import folder_of
+from axis.envelope.types.folder import get_bundled_type_folder
 from axis.envelope.values import DocumentId, ResponseForTask
-from axis.services.deliveries.due import Due
-from axis.services.deliveries.mailbox import confirm, fetch, waiting
-from axis.settings import ClockSettings
+from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
+from axis.settings import SchedulerSettings
 from cli import axis as axis_command
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.installation import Installation
@@ -48,7 +52,7 @@ def far_day() -> str:
 
 
 def copy_of(name: str, folder: Path) -> Path:
-    shutil.copytree(folder_of(name, "1"), folder / name / "1")
+    shutil.copytree(get_bundled_type_folder(name, "1"), folder / name / "1")
     return folder / name / "1"
 
 
@@ -71,14 +75,14 @@ async def test_reports_and_tasks_are_followed_to_their_end(
         await send(
             G22, report("request", sender=G22, to=(H41, H14), due=instant), "report/1", "vpcp"
         )
-        reminding = Due(
+        reminding = DeliveryScheduler(
             engine=axis.engine,
-            settings=ClockSettings(),
+            settings=SchedulerSettings(),
             sealer=axis.sealer,
             clock=lambda: datetime.now(UTC),
         )
         for _ in range(2):
-            reminding.remind()
+            reminding.send_reminders()
         assert axis.count("reminder", "kind = 'due-soon'") == 2
         await send(H41, report("report", sender=H41, to=(G22,)), "report/1", "nghean")
         await send(
@@ -87,7 +91,7 @@ async def test_reports_and_tasks_are_followed_to_their_end(
             "report/1",
             "nghean",
         )
-        reminding.remind()
+        reminding.send_reminders()
         assert axis.count("reminder", "kind = 'due-soon'") == 2
         first, second = ask("type", "league", "report", "KTXH-01/2026-02")
         assert (first["code"], first["place"], first["standing"]) == (H41, 1, "in-time")
@@ -147,10 +151,10 @@ async def test_reports_and_tasks_are_followed_to_their_end(
         ("provincial", 1, 1)
     ]
     assert [(row["level"], row["waiting"]) for row in hours if row["came"]] == [("central", 1)]
-    for offer in waiting(axis.engine, "vpcp"):
+    for offer in list_pending_deliveries(axis.engine, "vpcp"):
         which = {"delivery_id": offer.delivery.id, "system_id": "vpcp", "now": datetime.now(UTC)}
-        fetch(axis.engine, axis.bodies, axis.sealer, **which)
-        confirm(axis.engine, axis.sealer, **which)
+        fetch_delivery(axis.engine, axis.bodies, axis.sealer, **which)
+        confirm_delivery(axis.engine, axis.sealer, **which)
     async with axis.running():
         await send(H41, dossier("D-1", 1, step="submission"), "dossier/1", "nghean")
         again = await axis.submit(

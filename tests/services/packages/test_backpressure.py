@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import PublishUnconfirmedError
-from axis.broker.publisher import Publisher
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import INTAKE_QUEUE, declare_topology
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
-from axis.services.packages.backpressure import Backpressure
+from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.errors import IntakeBusyError
 from axis.settings import IntakeSettings
 
@@ -27,13 +27,13 @@ class Elapsed:
 
 async def test_nothing_is_taken_while_the_queue_is_long(amqp_url: str, tmp_path: Path) -> None:
     elapsed = Elapsed()
-    async with connected(amqp_url, name="test") as connection:
+    async with open_connection(amqp_url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_topology(channel)
         settings = IntakeSettings(waiting=3, free_bytes=0, retry_after_s=7)
-        backpressure = Backpressure(channel, tmp_path, settings, elapsed=elapsed)
+        backpressure = IntakeBackpressure(channel, tmp_path, settings, elapsed=elapsed)
         await backpressure.check()
-        publisher = Publisher(channel, window=5, timeout_s=10)
+        publisher = NoticePublisher(channel, window=5, timeout_s=10)
         for _ in range(3):
             await publisher.publish(b"{}", routing_key=INTAKE_QUEUE)
         await backpressure.check()  # the last result is reused
@@ -54,10 +54,10 @@ async def test_nothing_is_taken_while_the_queue_is_long(amqp_url: str, tmp_path:
 async def test_nothing_is_taken_while_the_disk_is_nearly_full(
     amqp_url: str, tmp_path: Path
 ) -> None:
-    async with connected(amqp_url, name="test") as connection:
+    async with open_connection(amqp_url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_topology(channel)
-        backpressure = Backpressure(channel, tmp_path, IntakeSettings(free_bytes=1 << 60))
+        backpressure = IntakeBackpressure(channel, tmp_path, IntakeSettings(free_bytes=1 << 60))
         with pytest.raises(IntakeBusyError) as caught:
             await backpressure.check()
     assert caught.value.code == "intake.busy"
@@ -67,20 +67,20 @@ async def test_nothing_is_taken_while_the_disk_is_nearly_full(
 async def test_nothing_is_taken_while_the_disk_of_the_bodies_is_away(
     amqp_url: str, tmp_path: Path
 ) -> None:
-    async with connected(amqp_url, name="test") as connection:
+    async with open_connection(amqp_url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
-        backpressure = Backpressure(channel, tmp_path / "not mounted", IntakeSettings())
+        backpressure = IntakeBackpressure(channel, tmp_path / "not mounted", IntakeSettings())
         with pytest.raises(IntakeBusyError) as caught:
             await backpressure.check()
     assert caught.value.facts["reason"] == "disk-away"
 
 
 async def test_nothing_is_taken_while_rabbitmq_is_away(amqp_url: str, tmp_path: Path) -> None:
-    async with connected(amqp_url, name="test") as connection:
+    async with open_connection(amqp_url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_topology(channel)
         await channel.close()
-        backpressure = Backpressure(channel, tmp_path, IntakeSettings(free_bytes=0))
+        backpressure = IntakeBackpressure(channel, tmp_path, IntakeSettings(free_bytes=0))
         with pytest.raises(IntakeBusyError) as caught:
             await backpressure.check()
     assert caught.value.facts["reason"] == "broker-away"
@@ -99,12 +99,14 @@ async def test_nothing_is_taken_while_rabbitmq_has_an_alarm_and_all_as_soon_as_i
             return str(error.facts["reason"])
         return None
 
-    async with connected(own_rabbitmq.url, name="test") as connection:
+    async with open_connection(own_rabbitmq.url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_topology(channel)
         asking = await open_channel(connection, confirms=False)
-        backpressure = Backpressure(asking, tmp_path, IntakeSettings(free_bytes=0), elapsed=elapsed)
-        publisher = Publisher(channel, window=5, timeout_s=3)
+        backpressure = IntakeBackpressure(
+            asking, tmp_path, IntakeSettings(free_bytes=0), elapsed=elapsed
+        )
+        publisher = NoticePublisher(channel, window=5, timeout_s=3)
         await publisher.publish(b"{}", routing_key=INTAKE_QUEUE)
         await asyncio.to_thread(
             own_rabbitmq.rabbitmqctl, "set_vm_memory_high_watermark", "absolute", "1MB"

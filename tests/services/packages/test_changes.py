@@ -8,34 +8,39 @@ from uuid import UUID
 import pytest
 from msgspec.structs import replace
 
-from axis.delivery.states import State
-from axis.delivery.status_rules import Kind, Outcome
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome
 from axis.delivery.values import Delivery, Package
-from axis.directory.reorganisations import Act, Successor
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
-from axis.directory.values import SuccessionKind, micros
+from axis.directory.values import SuccessionKind, to_micros
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
     DocumentEnvelope,
     DocumentId,
     OrganId,
-    Receiver,
+    ReceiverChange,
     ReceiverType,
-    Replacement,
+    ReplacementInfo,
     StatusCode,
 )
 from axis.errors import AxisError
-from axis.ledger.events import Event
-from axis.services.audit.consistency import check
-from axis.services.deliveries.mailbox import confirm, fetch, refuse, waiting
-from axis.services.search.trace.history import gather
-from axis.services.search.trace.timeline import tell
-from axis.store.deliveries import deliveries_of
-from axis.store.directory_changes import change_directory
+from axis.ledger.events import LedgerEvent
+from axis.services.audit.consistency import check_consistency
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+    refuse_delivery,
+)
+from axis.services.search.trace.history import load_document_history
+from axis.services.search.trace.timeline import build_timelines
+from axis.store.deliveries import list_package_deliveries
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.ledger import entries_of
-from axis.store.requests import requests_among
+from axis.store.ledger import list_package_entries
+from axis.store.requests import list_change_requests
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import SYSTEM_OF, Installation
 
@@ -63,38 +68,42 @@ async def report(
 
 def deliveries(axis: Installation, *packages: Package) -> dict[str, Delivery]:
     with transaction(axis.engine) as connection:
-        sent = deliveries_of(connection, [package.id for package in packages])
+        sent = list_package_deliveries(connection, [package.id for package in packages])
     return {delivery.address: delivery for delivery in sent}
 
 
 def states(axis: Installation, *packages: Package) -> dict[str, str]:
     return {
-        address: State.ROUTED.value if delivery.state is State.OFFERED else delivery.state.value
+        address: DeliveryState.ROUTED.value
+        if delivery.state is DeliveryState.OFFERED
+        else delivery.state.value
         for address, delivery in deliveries(axis, *packages).items()
     }
 
 
-def outcomes(axis: Installation, paper: Package) -> set[tuple[str, Kind, Outcome]]:
+def outcomes(axis: Installation, paper: Package) -> set[tuple[str, ChangeKind, ChangeOutcome]]:
     with transaction(axis.engine) as connection:
-        requests = requests_among(connection, [paper.id])
+        requests = list_change_requests(connection, [paper.id])
         addresses = {
             delivery.id: delivery.address
-            for delivery in deliveries_of(connection, [r.target_package_id for r in requests])
+            for delivery in list_package_deliveries(
+                connection, [r.target_package_id for r in requests]
+            )
         }
     return {(addresses[r.delivery_id], r.kind, r.outcome) for r in requests}
 
 
 def take(axis: Installation, delivery: Delivery, *, keep: bool = True) -> None:
     facts = {"delivery_id": delivery.id, "system_id": delivery.system_id, "now": now()}
-    fetch(axis.engine, axis.bodies, axis.sealer, **facts)
+    fetch_delivery(axis.engine, axis.bodies, axis.sealer, **facts)
     if keep:
-        confirm(axis.engine, axis.sealer, **facts)
+        confirm_delivery(axis.engine, axis.sealer, **facts)
 
 
 def events(axis: Installation, package_id: UUID) -> list[str]:
     with transaction(axis.engine) as connection:
-        leaves = [entry.leaf.decode() for entry in entries_of(connection, [package_id])]
-    return [event.name for leaf in leaves for event in Event if f'"{event.value}"' in leaf]
+        leaves = [entry.leaf.decode() for entry in list_package_entries(connection, [package_id])]
+    return [event.name for leaf in leaves for event in LedgerEvent if f'"{event.value}"' in leaf]
 
 
 def change(
@@ -103,7 +112,7 @@ def change(
     recipients = tuple(recipient.organ_id for recipient in about.recipients)
     return replace(
         document(number, to=to or recipients, sender=about.sender.organ_id),
-        business=Business(doc_type=kind, document_id=about.document_id, **business),
+        business=BusinessInfo(doc_type=kind, document_id=about.document_id, **business),
     )
 
 
@@ -124,23 +133,25 @@ async def test_a_recalled_document_is_never_given_out_to_who_has_not_taken_it(
             AWAY: "recalled",
         }
         assert outcomes(axis, recall) == {
-            (H41, Kind.RECALL, Outcome.STOPPED),
-            (H14, Kind.RECALL, Outcome.PENDING),
-            (G17, Kind.RECALL, Outcome.STOPPED),
-            (AWAY, Kind.RECALL, Outcome.STOPPED),
+            (H41, ChangeKind.RECALL, ChangeOutcome.STOPPED),
+            (H14, ChangeKind.RECALL, ChangeOutcome.PENDING),
+            (G17, ChangeKind.RECALL, ChangeOutcome.STOPPED),
+            (AWAY, ChangeKind.RECALL, ChangeOutcome.STOPPED),
         }
         for address in (H41, G17):
             with pytest.raises(AxisError) as caught:
                 take(axis, before[address])
             assert caught.value.code == "delivery.over"
         assert (await report(axis, "15", paper, by=H14)).accepted
-        assert (H14, Kind.RECALL, Outcome.AGREED) in outcomes(axis, recall)
+        assert (H14, ChangeKind.RECALL, ChangeOutcome.AGREED) in outcomes(axis, recall)
         answer = await report(axis, "16", paper, by=H14)
         assert answer.refusal is not None
         assert answer.refusal.code == "status.answered-before"
     assert events(axis, sent.id).count("CONSIGNMENT_RECALLED") == 3
     assert events(axis, sent.id).count("CHANGE_REQUEST") == 1
-    assert {w.delivery.package_id for w in waiting(axis.engine, "khac")} == {recall.id}
+    assert {w.delivery.package_id for w in list_pending_deliveries(axis.engine, "khac")} == {
+        recall.id
+    }
 
 
 async def test_a_recall_that_comes_a_moment_after_its_document_stops_it(
@@ -188,11 +199,11 @@ async def test_a_status_13_asks_one_receiver_before_and_after_it_has_completed(
         assert deliveries(axis, sent)[H41].status_code == "06"
         asks = await report(axis, "13", paper, by=G22, to=H41)
         assert asks.accepted
-        assert outcomes(axis, asks) == {(H41, Kind.TAKE_BACK, Outcome.PENDING)}
+        assert outcomes(axis, asks) == {(H41, ChangeKind.TAKE_BACK, ChangeOutcome.PENDING)}
         assert (await report(axis, "16", paper)).accepted
-        assert outcomes(axis, asks) == {(H41, Kind.TAKE_BACK, Outcome.REFUSED)}
+        assert outcomes(axis, asks) == {(H41, ChangeKind.TAKE_BACK, ChangeOutcome.REFUSED)}
         again = await report(axis, "13", paper, by=G22, to=H14)
-        assert outcomes(axis, again) == {(H14, Kind.TAKE_BACK, Outcome.STOPPED)}
+        assert outcomes(axis, again) == {(H14, ChangeKind.TAKE_BACK, ChangeOutcome.STOPPED)}
     assert states(axis, sent) == {H41: "confirmed", H14: "recalled"}
     assert deliveries(axis, sent)[H41].status_code == "06"
 
@@ -204,9 +215,9 @@ async def test_an_update_adds_and_removes_receivers(axis: Installation) -> None:
         paper,
         to=(H41,),
         receivers=(
-            Receiver(organ_id=OrganId(H14), receiver_type=ReceiverType.REMOVED),
-            Receiver(organ_id=OrganId(G17), receiver_type=ReceiverType.ADDED),
-            Receiver(organ_id=OrganId(AWAY), receiver_type=ReceiverType.ADDED),
+            ReceiverChange(organ_id=OrganId(H14), receiver_type=ReceiverType.REMOVED),
+            ReceiverChange(organ_id=OrganId(G17), receiver_type=ReceiverType.ADDED),
+            ReceiverChange(organ_id=OrganId(AWAY), receiver_type=ReceiverType.ADDED),
         ),
     )
     async with axis.running():
@@ -214,8 +225,8 @@ async def test_an_update_adds_and_removes_receivers(axis: Installation) -> None:
         changed = await send(axis, update)
     assert states(axis, sent) == {H41: "routed", H14: "recalled", G17: "routed", AWAY: "held"}
     assert outcomes(axis, changed) == {
-        (H41, Kind.UPDATE, Outcome.PENDING),
-        (H14, Kind.REMOVAL, Outcome.STOPPED),
+        (H41, ChangeKind.UPDATE, ChangeOutcome.PENDING),
+        (H14, ChangeKind.REMOVAL, ChangeOutcome.STOPPED),
     }
     take(axis, deliveries(axis, sent)[G17])
     assert events(axis, sent.id).count("CONTENT_CONSIGNMENT") == 3
@@ -228,7 +239,7 @@ async def test_who_is_taken_off_and_added_again_gets_the_version_of_now(
     paper = document(to=(H41, H14))
 
     def listed(number: int, kind: ReceiverType) -> DocumentEnvelope:
-        listing = (Receiver(organ_id=OrganId(H14), receiver_type=kind),)
+        listing = (ReceiverChange(organ_id=OrganId(H14), receiver_type=kind),)
         return change(BusinessType.UPDATE, paper, number=number, to=(H41,), receivers=listing)
 
     async with axis.running():
@@ -242,7 +253,7 @@ async def test_who_is_taken_off_and_added_again_gets_the_version_of_now(
     back = deliveries(axis, now_version)[H14]
     assert (back.position, back.fetched_at, back.confirmed_at) == (1, None, None)
     take(axis, back)
-    assert list(check(axis.engine, axis.bodies, axis.sealer)) == []
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer)) == []
 
 
 async def test_an_heir_recalls_what_the_office_before_it_sent_and_others_do_not(
@@ -252,14 +263,14 @@ async def test_an_heir_recalls_what_the_office_before_it_sent_and_others_do_not(
     paper = document(sender=H14, to=(G17,))
     async with axis.running():
         sent = await send(axis, paper)
-        act = Act(
+        act = OfficeReorganisation(
             kind=SuccessionKind.MERGE,
             old=(H14,),
-            at=micros(now()),
+            at=to_micros(now()),
             legal_basis="NQ 1/2026",
-            new=(Successor(code=H41),),
+            new=(SuccessorOffice(code=H41),),
         )
-        change_directory(
+        update_directory(
             axis.engine,
             lambda directory: plan_reorganisation(directory, [act], source="test"),
             kind="succession",
@@ -286,7 +297,7 @@ async def test_an_update_for_a_receiver_that_nobody_knows_is_refused(
 ) -> None:
     axis = axis_on_postgresql
     paper = document(to=(H14,))
-    added = Receiver(organ_id=OrganId("000.00.00.X99"), receiver_type=ReceiverType.ADDED)
+    added = ReceiverChange(organ_id=OrganId("000.00.00.X99"), receiver_type=ReceiverType.ADDED)
     async with axis.running():
         sent = await send(axis, paper)
         answer = await send(axis, change(BusinessType.UPDATE, paper, receivers=(added,)))
@@ -301,27 +312,31 @@ async def test_a_replacement_asks_and_the_story_shows_the_whole_family(
     first, second = document(1, to=(H41,)), document(2, to=(H41,))
     third = replace(
         document(3, to=(H41,)),
-        business=Business(
+        business=BusinessInfo(
             doc_type=BusinessType.REPLACE,
-            replacements=(Replacement(document_id=DocumentId(second.document_id)),),
+            replacements=(ReplacementInfo(document_id=DocumentId(second.document_id)),),
         ),
     )
     second = replace(
         second,
-        business=Business(
+        business=BusinessInfo(
             doc_type=BusinessType.REPLACE,
-            replacements=(Replacement(document_id=DocumentId(first.document_id)),),
+            replacements=(ReplacementInfo(document_id=DocumentId(first.document_id)),),
         ),
     )
     async with axis.running():
         sent = [await send(axis, package) for package in (first, second, third)]
-        assert outcomes(axis, sent[2]) == {(H41, Kind.REPLACE, Outcome.PENDING)}
+        assert outcomes(axis, sent[2]) == {(H41, ChangeKind.REPLACE, ChangeOutcome.PENDING)}
         assert (await report(axis, "15", second)).accepted
-        assert outcomes(axis, sent[2]) == {(H41, Kind.REPLACE, Outcome.AGREED)}
-        assert outcomes(axis, sent[0]) == {(H41, Kind.REPLACE, Outcome.PENDING)}
-    story = gather(axis.engine, "1/VPCP-TTĐT")
+        assert outcomes(axis, sent[2]) == {(H41, ChangeKind.REPLACE, ChangeOutcome.AGREED)}
+        assert outcomes(axis, sent[0]) == {(H41, ChangeKind.REPLACE, ChangeOutcome.PENDING)}
+    story = load_document_history(axis.engine, "1/VPCP-TTĐT")
     assert {package.id for package in sent} <= {package.id for package in story.packages}
-    lines = [line.text for chapter in tell(story, lang="en", name_of=str) for line in chapter.lines]
+    lines = [
+        line.text
+        for chapter in build_timelines(story, lang="en", name_of=str)
+        for line in chapter.lines
+    ]
     assert f"{H41} is asked: replacement" in lines
 
 
@@ -361,7 +376,7 @@ async def test_a_system_that_cannot_take_a_package_says_so_once(axis: Installati
     delivery = deliveries(axis, sent)[H14]
     facts = {"delivery_id": delivery.id, "system_id": "khac", "why": "hỏng", "now": now()}
     for _ in range(2):
-        assert refuse(axis.engine, axis.sealer, **facts).state is State.REFUSED
+        assert refuse_delivery(axis.engine, axis.sealer, **facts).state is DeliveryState.REFUSED
     with pytest.raises(AxisError) as caught:
         take(axis, delivery)
     assert caught.value.code == "delivery.over"

@@ -7,20 +7,30 @@ from uuid import UUID
 
 import pytest
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import IntakeNotice, encode_notice
 from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, declare_topology
-from axis.services.packages.pending import KILLED, LOOK_EVERY, TRIED_BY_ITSELF, Resubmission
+from axis.services.packages.pending import (
+    MAX_AUTOMATIC_RETRIES,
+    PARKED_CHECK_ROUNDS,
+    WORKER_ENDED_CAUSE,
+    PackageResubmitter,
+)
 from axis.store.engine import transaction
-from axis.store.pending_packages import TOLD_AGAIN_AFTER, add_unjudged, set_aside, unjudged
+from axis.store.pending_packages import (
+    REPUBLISH_AFTER,
+    insert_pending_packages,
+    list_pending_packages,
+    mark_packages_set_aside,
+)
 from tests.support.documents import G22, document, package
 from tests.support.installation import Installation
 from tests.support.queues import queue_depth, until_depth
 from tests.support.scheduler import Time
 
 
-def resubmission(axis: Installation, time: Time | None = None) -> Resubmission:
-    return Resubmission(
+def resubmission(axis: Installation, time: Time | None = None) -> PackageResubmitter:
+    return PackageResubmitter(
         engine=axis.engine, amqp=axis.settings.amqp, clock=time or Time(datetime.now(UTC))
     )
 
@@ -30,17 +40,17 @@ async def promised(axis: Installation, number: int = 1) -> IntakeNotice:
     ticket = await axis.submit(axis.sign(G22, package(document(number))), system="vpcp")
     assert ticket.notice is not None
     with transaction(axis.engine) as connection:
-        add_unjudged(connection, [ticket.notice])
+        insert_pending_packages(connection, [ticket.notice])
     return ticket.notice
 
 
 async def purge(axis: Installation, queue: str = INTAKE_QUEUE) -> None:
-    async with connected(axis.settings.amqp.url, name="test") as connection:
+    async with open_connection(axis.settings.amqp.url, name="test") as connection:
         await (await open_channel(connection, confirms=False)).queue_delete(queue)
 
 
 async def park(axis: Installation, *bodies: bytes) -> None:
-    async with connected(axis.settings.amqp.url, name="test") as connection:
+    async with open_connection(axis.settings.amqp.url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
         await declare_topology(channel)
         for body in bodies:
@@ -50,10 +60,10 @@ async def park(axis: Installation, *bodies: bytes) -> None:
 async def test_what_a_lost_queue_held_is_judged_after_the_start(axis: Installation) -> None:
     notice = await promised(axis)
     await purge(axis)
-    assert await resubmission(axis).round() == 1
+    assert await resubmission(axis).run_round() == 1
     async with axis.running():
         assert (await axis.verdict(notice.package_id)).accepted
-    assert await resubmission(axis).round() == 0
+    assert await resubmission(axis).run_round() == 0
     assert axis.count("unjudged_package") == 0
 
 
@@ -64,10 +74,10 @@ async def test_a_package_is_told_of_again_less_and_less_often(
     await promised(axis)
     time = Time(datetime.now(UTC))
     work = resubmission(axis, time)
-    told = [await work.round()]  # the notice is still in the queue
+    told = [await work.run_round()]  # the notice is still in the queue
     for _ in range(8):
-        time.at += TOLD_AGAIN_AFTER
-        told.append(await work.round())
+        time.at += REPUBLISH_AFTER
+        told.append(await work.run_round())
     assert told == [0, 1, 0, 1, 0, 0, 0, 1, 0]
     assert await queue_depth(axis, INTAKE_QUEUE) == 4
 
@@ -77,18 +87,18 @@ async def test_what_was_set_aside_is_tried_after_a_restart_but_not_for_ever(
 ) -> None:
     notice = await promised(axis)
     await purge(axis)
-    for _ in range(TRIED_BY_ITSELF - 1):
+    for _ in range(MAX_AUTOMATIC_RETRIES - 1):
         with transaction(axis.engine) as connection:
-            set_aside(connection, [(notice, "KeyError")], at=datetime.now(UTC))
+            mark_packages_set_aside(connection, [(notice, "KeyError")], at=datetime.now(UTC))
         time = Time(datetime.now(UTC))
         work = resubmission(axis, time)
-        assert await work.round() == 1
-        assert await work.round() == 0
+        assert await work.run_round() == 1
+        assert await work.run_round() == 0
     with transaction(axis.engine) as connection:
-        set_aside(connection, [(notice, "KeyError")], at=datetime.now(UTC))
-    assert await resubmission(axis).round() == 0
-    assert await resubmission(axis).again(["nghean"]) == 0  # another system's
-    assert await resubmission(axis).again(None) == 1
+        mark_packages_set_aside(connection, [(notice, "KeyError")], at=datetime.now(UTC))
+    assert await resubmission(axis).run_round() == 0
+    assert await resubmission(axis).resubmit_all(["nghean"]) == 0  # another system's
+    assert await resubmission(axis).resubmit_all(None) == 1
     async with axis.running():
         assert (await axis.verdict(notice.package_id)).accepted
 
@@ -99,15 +109,15 @@ async def test_packages_leave_the_parking_queue_and_what_is_no_notice_stays(
     axis = axis_on_postgresql
     notice = await promised(axis)
     work = resubmission(axis)
-    assert await work.round() == 0
+    assert await work.run_round() == 0
     await park(axis, b"garbage", encode_notice(notice))
-    for _ in range(LOOK_EVERY):
-        assert await work.round() == 0  # it waits for a person, or for a restart
+    for _ in range(PARKED_CHECK_ROUNDS):
+        assert await work.run_round() == 0  # it waits for a person, or for a restart
     await until_depth(axis, PARKED_QUEUE, 1)
     with transaction(axis.engine) as connection:
-        (found,) = unjudged(connection)
-    assert (found.notice.package_id, found.cause) == (notice.package_id, KILLED)
-    assert await resubmission(axis).round() == 1
+        (found,) = list_pending_packages(connection)
+    assert (found.notice.package_id, found.cause) == (notice.package_id, WORKER_ENDED_CAUSE)
+    assert await resubmission(axis).run_round() == 1
     assert await queue_depth(axis, PARKED_QUEUE) == 1
 
 
@@ -130,10 +140,10 @@ async def test_an_old_refusal_is_not_the_answer_to_what_was_sent_again(
         received_at=datetime.now(UTC) + timedelta(minutes=1),
     )
     with transaction(axis.engine) as connection:
-        add_unjudged(connection, [again])
-    assert await resubmission(axis).round() == (0 if accepted_before else 1)
+        insert_pending_packages(connection, [again])
+    assert await resubmission(axis).run_round() == (0 if accepted_before else 1)
 
 
 def test_nothing_is_known_of_a_package_that_nobody_waits_for(axis: Installation) -> None:
     with transaction(axis.engine) as connection:
-        assert unjudged(connection, [UUID(int=1)]) == []
+        assert list_pending_packages(connection, [UUID(int=1)]) == []

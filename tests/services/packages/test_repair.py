@@ -6,8 +6,8 @@ from datetime import timedelta
 
 import pytest
 
-from axis.envelope.package import parse
-from axis.services.packages.repair import mend_package
+from axis.envelope.package import parse_package
+from axis.services.packages.repair import repair_package
 from axis.settings import Settings
 from tests.support.directory import act, reorganise
 from tests.support.edxml import document_bytes
@@ -29,12 +29,12 @@ def test_the_senders_code_becomes_the_one_that_counts(country, reform, sender, e
         b"<edXML:OrganId>000.00.00.G22<", f"<edXML:OrganId>{sender}<".encode(), 1
     )
     now = reform + timedelta(days=100)
-    mended = mend_package(body, directory, Settings(), now=now)
-    assert parse(mended.body).envelope.sender.organ_id == expected
+    mended = repair_package(body, directory, Settings(), now=now)
+    assert parse_package(mended.body).envelope.sender.organ_id == expected
     assert len(mended.repairs) == (sender != expected)
 
 
 def test_an_office_signs_under_its_old_code_while_it_may(country, reform, after):
     directory = reorganise(country, act("merge", "H62", reform, "H44"))
     body = document_bytes().replace(b"<edXML:OrganId>000.00.00.G22<", b"<edXML:OrganId>H62<", 1)
-    assert mend_package(body, directory, Settings(), now=after).repairs == ()
+    assert repair_package(body, directory, Settings(), now=after).repairs == ()

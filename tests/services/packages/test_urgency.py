@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from axis.delivery.lanes import Lane
+from axis.delivery.lanes import PriorityLane
 from axis.services.packages.urgency import SCANNED_BYTES, PriorityScanner
 from tests.support.documents import document, package
 
 
-def lane_of(body: bytes, piece: int = 1000) -> Lane:
+def lane_of(body: bytes, piece: int = 1000) -> PriorityLane:
     scanner = PriorityScanner()
     for start in range(0, len(body), piece):
         scanner.feed(body[start : start + piece])
@@ -17,11 +17,12 @@ def lane_of(body: bytes, piece: int = 1000) -> Lane:
 
 
 @pytest.mark.parametrize(
-    ("priority", "lane"), [(0, Lane.NORMAL), (1, Lane.EXPRESS), (4, Lane.EXPRESS)]
+    ("priority", "lane"),
+    [(0, PriorityLane.NORMAL), (1, PriorityLane.EXPRESS), (4, PriorityLane.EXPRESS)],
 )
 @pytest.mark.parametrize("piece", [1, 7, 100_000])
 def test_the_priority_is_found_however_the_package_is_cut(
-    priority: int, lane: Lane, piece: int
+    priority: int, lane: PriorityLane, piece: int
 ) -> None:
     assert lane_of(package(document(priority=priority)), piece) is lane
 
@@ -38,4 +39,4 @@ def test_the_priority_is_found_however_the_package_is_cut(
     ],
 )
 def test_what_says_nothing_in_time_goes_the_normal_way(body: bytes) -> None:
-    assert lane_of(body) is Lane.NORMAL
+    assert lane_of(body) is PriorityLane.NORMAL

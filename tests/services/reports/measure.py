@@ -15,15 +15,15 @@ from tempfile import TemporaryDirectory
 import sqlalchemy as sa
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
-from axis.delivery.workdays import Workdays
-from axis.services.reports.closing import close, take
-from axis.services.reports.periods import Kind, parse_period
-from axis.services.reports.rendering import Form, write
-from axis.services.reports.scope import By, Scope
-from axis.services.reports.sheets import sheet_of
-from axis.services.reports.tally import Tally
+from axis.delivery.workdays import WorkdayCalendar
+from axis.services.reports.closing import close_period, get_period_report
+from axis.services.reports.periods import PeriodKind, parse_period
+from axis.services.reports.rendering import ReportFormat, render_report
+from axis.services.reports.scope import ReportGrouping, ReportScope
+from axis.services.reports.sheets import build_period_sheet
+from axis.services.reports.tally import PeriodTally
 from axis.store.engine import open_engine
-from axis.store.migrate import upgrade
+from axis.store.migrate import upgrade_schema
 
 EXPRESS = timedelta(hours=1)
 PACKAGES = """
@@ -61,7 +61,7 @@ def main(deliveries: int) -> None:
     """Print how long each part takes."""
     with TemporaryDirectory() as folder, PrivatePostgreSQL(Path(folder) / "pg") as server:
         engine = open_engine(server.url.replace("postgresql:", "postgresql+psycopg:"))
-        upgrade(engine)
+        upgrade_schema(engine)
         with engine.begin() as connection:
             for month in ("2026-09", "2026-10"):
                 values = {"month": month, "documents": round(deliveries / 3.6)}
@@ -71,26 +71,26 @@ def main(deliveries: int) -> None:
         with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
             connection.execute(sa.text("vacuum analyze"))
         now = datetime.now(UTC)
-        for kind, key in ((Kind.WEEKLY, "2026-W42"), (Kind.MONTHLY, "2026-10")):
+        for kind, key in ((PeriodKind.WEEKLY, "2026-W42"), (PeriodKind.MONTHLY, "2026-10")):
             period = parse_period(kind, key)
             begin, cpu = time.perf_counter(), time.process_time()
-            report = close(engine, period, now=now, express=EXPRESS, days=Workdays())
+            report = close_period(engine, period, now=now, express=EXPRESS, days=WorkdayCalendar())
             took, on_cpu = time.perf_counter() - begin, time.process_time() - cpu
-            total = Tally.sum(line.tally for line in report.lines)
+            total = PeriodTally.sum(line.tally for line in report.lines)
             print(f"{key}: {total.came} deliveries, {total.documents} documents,", end=" ")
             print(
                 f"{total.asked} with DueDate: {took:.1f} s, of it Python {on_cpu:.1f} s", flush=True
             )
         begin = time.perf_counter()
-        report = take(engine, period, now=now, express=EXPRESS, days=Workdays())
+        report = get_period_report(engine, period, now=now, express=EXPRESS, days=WorkdayCalendar())
         print(f"read again: {time.perf_counter() - begin:.2f} s")
-        for by in (By.OFFICE, By.LEVEL):
-            sheet = sheet_of(report, period, scope=Scope(), by=by, lang="vi")
-            for form in Form:
-                if form is Form.PDF and len(sheet.rows) > 1000:
+        for by in (ReportGrouping.OFFICE, ReportGrouping.LEVEL):
+            sheet = build_period_sheet(report, period, scope=ReportScope(), by=by, lang="vi")
+            for form in ReportFormat:
+                if form is ReportFormat.PDF and len(sheet.rows) > 1000:
                     continue
                 begin = time.perf_counter()
-                size = len(write(sheet, form))
+                size = len(render_report(sheet, form))
                 took = time.perf_counter() - begin
                 print(f"{form.value} by {by.value}, {len(sheet.rows)} rows: {took:.1f} s, {size} B")
         engine.dispose()

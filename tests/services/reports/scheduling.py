@@ -19,7 +19,7 @@ class Working:
     def until_nothing_is_due(self, text: str) -> int:
         self.now = at(text)
         rounds = 0
-        while self.clerk.round():
+        while self.clerk.run_round():
             rounds += 1
             assert rounds < 100
         return rounds

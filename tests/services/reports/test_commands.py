@@ -12,14 +12,18 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner, Result
 
-from axis.delivery.workdays import VIETNAM, Workdays
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
 from axis.errors import AxisError
-from axis.services.reports.closing import close
-from axis.services.reports.periods import Kind, last_closed, period_of
+from axis.services.reports.closing import close_period
+from axis.services.reports.periods import (
+    PeriodKind,
+    get_last_closable_period,
+    get_period_containing,
+)
 from axis.settings import DatabaseSettings, Settings
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from cli import axis as command
+from cli import axis
 from tests.support.documents import G22, H41
 from tests.support.installation import OFFICES
 from tests.support.report_rows import delivery, keep, package
@@ -27,13 +31,13 @@ from tests.support.report_rows import delivery, keep, package
 
 @pytest.fixture
 def config(sqlite_engine: sa.Engine, tmp_path: Path) -> Path:
-    from axis.directory.importing import plan_import
-    from axis.store.directory_changes import change_directory
+    from axis.directory.importing import plan_office_import
+    from axis.store.directory_changes import update_directory
 
     long_ago = datetime(2026, 1, 1, tzinfo=UTC)
-    change_directory(
+    update_directory(
         sqlite_engine,
-        lambda known: plan_import(known, OFFICES.encode(), long_ago, source="test"),
+        lambda known: plan_office_import(known, OFFICES.encode(), long_ago, source="test"),
         kind="import",
         by="test",
         at=long_ago,
@@ -47,7 +51,7 @@ def config(sqlite_engine: sa.Engine, tmp_path: Path) -> Path:
 
 
 def call(config: Path, *words: str) -> Result:
-    return CliRunner().invoke(command, ["--lang", "en", "--config", str(config), "report", *words])
+    return CliRunner().invoke(axis, ["--lang", "en", "--config", str(config), "report", *words])
 
 
 def rows(result: Result) -> list[dict[str, object]]:
@@ -59,7 +63,7 @@ def test_a_week_is_told_of_an_office_a_level_a_province_and_all(
     config: Path, sqlite_engine: sa.Engine, tmp_path: Path
 ) -> None:
     now = datetime.now(UTC)
-    week = last_closed(Kind.WEEKLY, now, Workdays())
+    week = get_last_closable_period(PeriodKind.WEEKLY, now, WorkdayCalendar())
     with transaction(sqlite_engine) as connection:
         directory = load_directory(connection)
     sender, receiver, below = (
@@ -110,7 +114,7 @@ def test_days_off_of_the_settings_count_in_every_report(
     with transaction(sqlite_engine) as connection:
         sender = load_directory(connection).find(G22, datetime.now(UTC))
     assert sender is not None
-    when = datetime(2026, 3, 10, 15, tzinfo=VIETNAM)
+    when = datetime(2026, 3, 10, 15, tzinfo=VIETNAM_TIMEZONE)
     paper = package(sender.office_id, when, signed=when.date() - timedelta(days=1))
     keep(sqlite_engine, paper, delivery(paper, sender.office_id))
 
@@ -128,10 +132,10 @@ def test_a_correction_shows_first_then_is_a_revision_with_its_reason(
     config: Path, sqlite_engine: sa.Engine
 ) -> None:
     now = datetime.now(UTC)
-    week = last_closed(Kind.WEEKLY, now, Workdays())
+    week = get_last_closable_period(PeriodKind.WEEKLY, now, WorkdayCalendar())
     keep(sqlite_engine, package("a", week.begin + timedelta(hours=9)))
     hour = timedelta(hours=1)
-    close(sqlite_engine, week, now=now, express=hour, days=Workdays())
+    close_period(sqlite_engine, week, now=now, express=hour, days=WorkdayCalendar())
     keep(sqlite_engine, package("a", week.begin + timedelta(hours=10)))
     shown = call(config, "correct", week.key, "--why", "a day off was forgotten")
     assert "documents: 1 → 2" in shown.stdout
@@ -172,5 +176,5 @@ def test_a_file_that_cannot_be_written_is_said(config: Path, tmp_path: Path) -> 
     assert result.exception.code == "report.file-unwritable"
     for words in (("--format", "pdf"), ("-O", "x"), ("--office", G22, "--level", "central")):
         assert call(config, "weekly", *words).exit_code == 2
-    day = period_of(Kind.DAILY, datetime.now(VIETNAM).date())
+    day = get_period_containing(PeriodKind.DAILY, datetime.now(VIETNAM_TIMEZONE).date())
     assert call(config, "daily", "--day", day.key).exit_code == 0

@@ -9,39 +9,41 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.delivery.workdays import Workdays
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
-from axis.services.reports.closing import close, correct, take
-from axis.services.reports.figures import Report
-from axis.services.reports.periods import Kind, parse_period
-from axis.services.reports.tally import COUNTS, Tally
+from axis.services.reports.closing import close_period, correct_closed_report, get_period_report
+from axis.services.reports.figures import PeriodReport
+from axis.services.reports.periods import PeriodKind, parse_period
+from axis.services.reports.tally import TALLY_COUNT_FIELDS, PeriodTally
 from axis.store.engine import transaction
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from tests.support.report_rows import at, delivery, keep, package, status
 
-WEEK = parse_period(Kind.WEEKLY, "2026-W46")  # Monday 9 to Sunday 15; closed Monday 16 at noon
+WEEK = parse_period(
+    PeriodKind.WEEKLY, "2026-W46"
+)  # Monday 9 to Sunday 15; closed Monday 16 at noon
 EXPRESS = timedelta(hours=1)
-DAYS = Workdays()
+DAYS = WorkdayCalendar()
 LATER = at("22 10:00")
 
 
-def taken(engine: sa.Engine, now: datetime = LATER) -> dict[str, Tally]:
-    return by_office(take(engine, WEEK, now=now, express=EXPRESS, days=DAYS))
+def taken(engine: sa.Engine, now: datetime = LATER) -> dict[str, PeriodTally]:
+    return by_office(get_period_report(engine, WEEK, now=now, express=EXPRESS, days=DAYS))
 
 
-def by_office(report: Report) -> dict[str, Tally]:
+def by_office(report: PeriodReport) -> dict[str, PeriodTally]:
     return {line.place.office_id: line.tally for line in report.lines}
 
 
-def told(tally: Tally) -> dict[str, int]:
+def told(tally: PeriodTally) -> dict[str, int]:
     """The counts that are not 0."""
-    return {name: getattr(tally, name) for name in COUNTS if getattr(tally, name)}
+    return {name: getattr(tally, name) for name in TALLY_COUNT_FIELDS if getattr(tally, name)}
 
 
-def adds_up(report: Report) -> None:
+def adds_up(report: PeriodReport) -> None:
     for tally in [line.tally for line in report.lines]:
         assert tally.documents == tally.sent_in_time + tally.sent_late + tally.undated
         assert tally.documents == tally.strong + tally.weak + tally.unsigned
@@ -54,7 +56,7 @@ def adds_up(report: Report) -> None:
         assert sum(sum(lane.values()) for lane in tally.times.values()) == (
             tally.in_time + tally.late
         )
-    total = Tally.sum(line.tally for line in report.lines)
+    total = PeriodTally.sum(line.tally for line in report.lines)
     assert total.sends == total.came
 
 
@@ -94,7 +96,7 @@ def test_each_delivery_counts_once_by_what_became_of_it_until_the_close(
     paper = [package("a", at("12 09:00")) for _ in range(3)]
     urgent = package("a", at("12 09:00"), priority=2)
     friday = package("a", at("13 16:00"))
-    express = {"lane": Lane.EXPRESS}
+    express = {"lane": PriorityLane.EXPRESS}
     keep(
         engine,
         *paper,
@@ -103,12 +105,12 @@ def test_each_delivery_counts_once_by_what_became_of_it_until_the_close(
         delivery(paper[0], "b", 0, confirmed_at=at("13 12:00")),
         delivery(paper[0], "c", 1, confirmed_at=at("13 12:00:00.000001")),
         delivery(paper[0], "d", 2, confirmed_at=at("16 12:00:01")),  # after the close
-        delivery(paper[0], "e", 3, state=State.HELD),
-        delivery(paper[1], "b", 0, state=State.RECALLED, ended_at=at("12 10:00")),
-        delivery(paper[1], "c", 1, state=State.REFUSED, ended_at=at("14 10:00")),
-        delivery(paper[1], "d", 2, state=State.EXPIRED, ended_at=at("15 10:00")),
-        delivery(paper[1], "e", 3, state=State.UNDELIVERABLE, ended_at=at("17 10:00")),
-        delivery(paper[2], "b", 0, state=State.REDIRECTED, ended_at=at("12 15:00")),
+        delivery(paper[0], "e", 3, state=DeliveryState.HELD),
+        delivery(paper[1], "b", 0, state=DeliveryState.RECALLED, ended_at=at("12 10:00")),
+        delivery(paper[1], "c", 1, state=DeliveryState.REFUSED, ended_at=at("14 10:00")),
+        delivery(paper[1], "d", 2, state=DeliveryState.EXPIRED, ended_at=at("15 10:00")),
+        delivery(paper[1], "e", 3, state=DeliveryState.UNDELIVERABLE, ended_at=at("17 10:00")),
+        delivery(paper[2], "b", 0, state=DeliveryState.REDIRECTED, ended_at=at("12 15:00")),
         delivery(
             paper[2], "c", 1, routed_at=at("12 15:00"), confirmed_at=at("12 15:10"),
             redirect_of=delivery(paper[2], "b").id,
@@ -118,7 +120,7 @@ def test_each_delivery_counts_once_by_what_became_of_it_until_the_close(
         delivery(urgent, "d", 2, **express),
         delivery(friday, "b", 0, confirmed_at=at("16 12:00")),  # Monday's morning is in time
     )  # fmt: skip
-    report = take(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS)
+    report = get_period_report(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS)
     adds_up(report)
     figures = by_office(report)
     assert {name: told(tally) for name, tally in figures.items()} == {
@@ -131,10 +133,10 @@ def test_each_delivery_counts_once_by_what_became_of_it_until_the_close(
         "e": {"came": 2, "not_taken": 2},
     }  # fmt: skip
     assert report.closed
-    assert figures["c"].took("express", "p50") is None  # one value has no median
-    both = Tally.sum([figures["b"], figures["c"]])
-    assert both.took("express", "p50") == pytest.approx(5400, abs=1800)
-    assert figures["d"].took("normal", "p50") is None
+    assert figures["c"].get_percentile("express", "p50") is None  # one value has no median
+    both = PeriodTally.sum([figures["b"], figures["c"]])
+    assert both.get_percentile("express", "p50") == pytest.approx(5400, abs=1800)
+    assert figures["d"].get_percentile("normal", "p50") is None
 
 
 def test_an_answer_is_a_status_or_a_document_by_the_end_of_the_day(engine: sa.Engine) -> None:
@@ -143,8 +145,8 @@ def test_an_answer_is_a_status_or_a_document_by_the_end_of_the_day(engine: sa.En
     recall = package("a", at("03 09:00"), due_on=date(2026, 11, 12), business_type=1)
     b, c, d = (delivery(due[0], name, n) for n, name in enumerate("bcd"))
     e, f, g = (delivery(due[1], name, n) for n, name in enumerate("efg"))
-    gone = delivery(due[2], "b", 0, state=State.RECALLED, ended_at=at("03 10:00"))
-    refused = delivery(due[2], "c", 1, state=State.REFUSED, ended_at=at("03 10:00"))
+    gone = delivery(due[2], "b", 0, state=DeliveryState.RECALLED, ended_at=at("03 10:00"))
+    refused = delivery(due[2], "c", 1, state=DeliveryState.REFUSED, ended_at=at("03 10:00"))
     given_back = delivery(due[2], "d", 2, confirmed_at=at("03 10:00"))
     reply = package("e", at("12 09:00"))
     late_reply = package("g", at("13 09:00"))
@@ -179,7 +181,7 @@ def test_an_answer_is_a_status_or_a_document_by_the_end_of_the_day(engine: sa.En
                 answered_at=at("04 09:00"),
             )
         )
-    report = take(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS)
+    report = get_period_report(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS)
     adds_up(report)
     asked = {name: told(tally) for name, tally in by_office(report).items() if tally.asked}
     documents = {"documents": 1, "sent_in_time": 1, "strong": 1}
@@ -200,11 +202,11 @@ def test_what_is_over_stays_and_what_goes_on_is_provisional(engine: sa.Engine) -
     with pytest.raises(AxisError, match=r"^report\.period-in-future:") as future:
         taken(engine, at("08 23:59"))
     assert future.value.code == "report.period-in-future"
-    going_on = take(engine, WEEK, now=at("14 09:00"), express=EXPRESS, days=DAYS)
+    going_on = get_period_report(engine, WEEK, now=at("14 09:00"), express=EXPRESS, days=DAYS)
     assert not going_on.closed
     assert told(by_office(going_on)["b"]) == {"came": 1, "under_way": 1, "asked": 1, "awaited": 1}
     with pytest.raises(AxisError, match=r"^report\.period-open:") as early:
-        close(engine, WEEK, now=at("16 11:59"), express=EXPRESS, days=DAYS)
+        close_period(engine, WEEK, now=at("16 11:59"), express=EXPRESS, days=DAYS)
     assert early.value.code == "report.period-open"
     before = taken(engine)
     assert told(before["b"]) == {"came": 1, "not_taken": 1, "asked": 1, "unanswered": 1}
@@ -216,17 +218,17 @@ def test_what_is_over_stays_and_what_goes_on_is_provisional(engine: sa.Engine) -
     keep(engine, status("06", to_b, at("18 10:00")))
     assert taken(engine) == before
     with pytest.raises(AxisError, match=r"^report\.period-open:"):
-        correct(
+        correct_closed_report(
             engine, WEEK, now=LATER, express=EXPRESS, days=DAYS, who="lan", why="nothing is closed"
         )
-    closed = close(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS)
+    closed = close_period(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS)
     assert closed.revision == 1
     assert by_office(closed) == before
     # Rows that should never have come: what is kept does not change, a correction does.
     keep(engine, package("z", at("12 09:00")))
     assert "z" not in taken(engine)
-    assert close(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS) == closed
-    again = correct(
+    assert close_period(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS) == closed
+    again = correct_closed_report(
         engine, WEEK, now=LATER, express=EXPRESS, days=DAYS, who="lan", why="rows were missing"
     )
     assert (again.revision, again.why) == (2, "rows were missing")
@@ -234,4 +236,4 @@ def test_what_is_over_stays_and_what_goes_on_is_provisional(engine: sa.Engine) -
 
 
 def test_a_week_without_a_document_has_no_lines(tmp_path: Path, engine: sa.Engine) -> None:
-    assert take(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS).lines == []
+    assert get_period_report(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS).lines == []

@@ -12,24 +12,29 @@ import pypdf
 import pytest
 from lxml import html
 
-from axis.delivery.workdays import Workdays
+from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError, Lang
-from axis.services.reports.daily import Day, DayLine, DayReport
-from axis.services.reports.figures import Line, Report
-from axis.services.reports.locations import Place
-from axis.services.reports.periods import Kind, parse_period
-from axis.services.reports.rendering import Form, write
-from axis.services.reports.scope import By, Scope
-from axis.services.reports.sheets import Sheet, day_sheet_of, sheet_of, span
-from axis.services.reports.tally import Tally
+from axis.services.reports.daily import DailyReport, DailyReportLine, DailyTally
+from axis.services.reports.figures import PeriodReport, PeriodReportLine
+from axis.services.reports.locations import OfficeSnapshot
+from axis.services.reports.periods import PeriodKind, parse_period
+from axis.services.reports.rendering import ReportFormat, render_report
+from axis.services.reports.scope import ReportGrouping, ReportScope
+from axis.services.reports.sheets import (
+    ReportSheet,
+    build_daily_sheet,
+    build_period_sheet,
+    format_report_duration,
+)
+from axis.services.reports.tally import PeriodTally
 
-WEEK = parse_period(Kind.WEEKLY, "2026-W46")
-CLOSES = WEEK.closes_at(Workdays())
+WEEK = parse_period(PeriodKind.WEEKLY, "2026-W46")
+CLOSES = WEEK.closes_at(WorkdayCalendar())
 HOSTILE = '=HYPERLINK("http://x","y")'
 TAG = "<script>alert(1)</script>"
 
 
-def report(*names: str, **facts: object) -> Report:
+def report(*names: str, **facts: object) -> PeriodReport:
     values: dict[str, object] = {
         "period": WEEK.key,
         "as_of": CLOSES,
@@ -38,22 +43,24 @@ def report(*names: str, **facts: object) -> Report:
         "directory_version": 7,
         "revision": 1,
         "lines": [
-            Line(
-                place=Place(office_id=f"o{n}", code=f"H{n}", name=name, level="commune"),
-                tally=Tally(documents=1000 * n, came=7, times={"normal": {5: 3}}),
+            PeriodReportLine(
+                place=OfficeSnapshot(office_id=f"o{n}", code=f"H{n}", name=name, level="commune"),
+                tally=PeriodTally(documents=1000 * n, came=7, times={"normal": {5: 3}}),
             )
             for n, name in enumerate(names, start=1)
         ],
     }
-    return Report(**(values | facts))  # type: ignore[arg-type]
+    return PeriodReport(**(values | facts))  # type: ignore[arg-type]
 
 
-def sheet(*names: str, lang: Lang = "vi", **facts: object) -> Sheet:
-    return sheet_of(report(*names, **facts), WEEK, scope=Scope(), by=By.OFFICE, lang=lang)
+def sheet(*names: str, lang: Lang = "vi", **facts: object) -> ReportSheet:
+    return build_period_sheet(
+        report(*names, **facts), WEEK, scope=ReportScope(), by=ReportGrouping.OFFICE, lang=lang
+    )
 
 
 def test_a_page_loads_nothing_and_shows_hostile_names_as_they_are() -> None:
-    page = write(sheet("UBND xã Hòa Sơn", TAG), Form.HTML)
+    page = render_report(sheet("UBND xã Hòa Sơn", TAG), ReportFormat.HTML)
     tree = html.fromstring(page)
     assert tree.get("lang") == "vi"
     assert not tree.xpath("//script | //link | //img | //@src | //@href | //@onclick")
@@ -61,19 +68,19 @@ def test_a_page_loads_nothing_and_shows_hostile_names_as_they_are() -> None:
     assert texts == ["UBND xã Hòa Sơn", TAG]
     assert tree.xpath("(//table)[1]/tfoot//td[text()='3.000']")
     assert "Từ 09/11/2026 đến 15/11/2026" in tree.text_content()
-    english = write(sheet("x", lang="en"), Form.HTML).decode()
+    english = render_report(sheet("x", lang="en"), ReportFormat.HTML).decode()
     assert "Weekly report 2026-W46" in english
     assert "1,000" in english
 
 
 def test_no_cell_is_a_formula() -> None:
     for name in (HOSTILE, "+1", "-1", "@x", "\tx"):
-        text = write(sheet(name), Form.CSV).decode("utf-8-sig")
+        text = render_report(sheet(name), ReportFormat.CSV).decode("utf-8-sig")
         rows = list(csv.reader(io.StringIO(text)))
         assert rows[1][1] == f"'{name}"
         assert rows[1][5] == "1000"
         assert rows[-1][0] == "Tổng cộng"
-        book = openpyxl.load_workbook(io.BytesIO(write(sheet(name), Form.XLSX)))
+        book = openpyxl.load_workbook(io.BytesIO(render_report(sheet(name), ReportFormat.XLSX)))
         assert book.sheetnames == ["Số liệu", "Giải thích"]
         cells = [cell for row in book["Số liệu"] for cell in row if cell.value == name]
         assert [cell.data_type for cell in cells] == ["s"]
@@ -81,7 +88,7 @@ def test_no_cell_is_a_formula() -> None:
 
 
 def test_a_pdf_has_vietnamese_letters_and_every_table() -> None:
-    content = write(sheet("UBND xã Hòa Sơn", "Thượng tọa Ữ ỹ"), Form.PDF)
+    content = render_report(sheet("UBND xã Hòa Sơn", "Thượng tọa Ữ ỹ"), ReportFormat.PDF)
     pages = pypdf.PdfReader(io.BytesIO(content)).pages
     text = "\n".join(page.extract_text() for page in pages)
     for words in ("Báo cáo tuần 2026-W46", "Thượng tọa Ữ ỹ", "Thời hạn trả lời", "Tổng cộng"):
@@ -90,17 +97,17 @@ def test_a_pdf_has_vietnamese_letters_and_every_table() -> None:
 
 def test_a_pdf_that_nobody_would_print_is_refused() -> None:
     with pytest.raises(AxisError, match=r"^report\.too-long-for-pdf:") as caught:
-        write(sheet(*(["x"] * 1001)), Form.PDF)
+        render_report(sheet(*(["x"] * 1001)), ReportFormat.PDF)
     assert caught.value.code == "report.too-long-for-pdf"
 
 
-@pytest.mark.parametrize("form", Form)
-def test_the_same_figures_give_the_same_bytes(form: Form) -> None:
-    assert write(sheet("a", "b"), form) == write(sheet("a", "b"), form)
+@pytest.mark.parametrize("form", ReportFormat)
+def test_the_same_figures_give_the_same_bytes(form: ReportFormat) -> None:
+    assert render_report(sheet("a", "b"), form) == render_report(sheet("a", "b"), form)
 
 
 def test_programs_get_keys_that_do_not_depend_on_the_language() -> None:
-    lines = write(sheet("a"), Form.JSON).splitlines()
+    lines = render_report(sheet("a"), ReportFormat.JSON).splitlines()
     (row,) = [json.loads(line) for line in lines]
     assert row | {"level": "commune", "documents": 1000, "closed": True, "revision": 1} == row
     assert row["as_of"] == "2026-11-16T05:00:00.000Z"
@@ -117,28 +124,30 @@ def test_a_report_says_what_it_lacks() -> None:
 
 
 def test_a_day_tells_causes_and_owners_in_words() -> None:
-    day = parse_period(Kind.DAILY, "2026-11-20")
-    report = DayReport(
+    day = parse_period(PeriodKind.DAILY, "2026-11-20")
+    report = DailyReport(
         period=day.key,
         as_of=day.end,
         made_at=day.end,
         closed=True,
         directory_version=1,
         lines=[
-            DayLine(
-                place=Place(office_id="o", code="H1", name="a", level="central"),
+            DailyReportLine(
+                place=OfficeSnapshot(office_id="o", code="H1", name="a", level="central"),
                 type="document",
-                tally=Day(left=2, why={"waits-routed": 1, "no-system": 1}, owners={"receiver": 2}),
+                tally=DailyTally(
+                    left=2, why={"waits-routed": 1, "no-system": 1}, owners={"receiver": 2}
+                ),
             ),
-            DayLine(
-                place=Place(office_id="o", code="H1", name="a", level="central"),
+            DailyReportLine(
+                place=OfficeSnapshot(office_id="o", code="H1", name="a", level="central"),
                 type="dossier",
-                tally=Day(arose=3, delivered=3, due=3, in_time=3),
+                tally=DailyTally(arose=3, delivered=3, due=3, in_time=3),
             ),
         ],
         types={"document": ("Văn bản", "Document"), "dossier": ("Hồ sơ", "Dossier")},
     )
-    told = day_sheet_of(report, day, scope=Scope(), by=By.OFFICE, lang="vi")
+    told = build_daily_sheet(report, day, scope=ReportScope(), by=ReportGrouping.OFFICE, lang="vi")
     assert told.rows[0].values["why"] == "hệ thống của đơn vị chưa kết nối: 1, chờ hệ thống nhận: 1"
     assert told.rows[0].values["owners"] == "nơi nhận: 2"
     assert [(row.labels["code"], row.labels["type"]) for row in told.rows] == [
@@ -148,14 +157,14 @@ def test_a_day_tells_causes_and_owners_in_words() -> None:
     short = "Hồ sơ: phát sinh 3, đã nhận 3, còn lại 0; đến hạn 3, đúng hạn 3, quá hạn 0."
     assert short in told.under
     assert "17:00 19/11/2026 – 17:00 20/11/2026" in told.under
-    by_type = day_sheet_of(report, day, scope=Scope(), by=By.TYPE, lang="en")
+    by_type = build_daily_sheet(report, day, scope=ReportScope(), by=ReportGrouping.TYPE, lang="en")
     assert [(row.facts["type"], row.values["in_time"]) for row in by_type.rows] == [
         ("document", 0),
         ("dossier", 3),
     ]
-    for form in Form:
-        name = b"Dossier" if form in (Form.HTML, Form.CSV) else b""
-        assert name in write(by_type, form)
+    for form in ReportFormat:
+        name = b"Dossier" if form in (ReportFormat.HTML, ReportFormat.CSV) else b""
+        assert name in render_report(by_type, form)
 
 
 @pytest.mark.parametrize(
@@ -169,4 +178,4 @@ def test_a_day_tells_causes_and_owners_in_words() -> None:
     ],
 )
 def test_times_are_told_in_words(seconds: float | None, text: str) -> None:
-    assert span(seconds, "vi") == text
+    assert format_report_duration(seconds, "vi") == text

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import sqlalchemy as sa
 
-from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.ports import find_free_ports
 from axis.sections import AlertSettings, ReportSettings, ScheduledReport
 from axis.settings import Settings
-from axis.store.alarms import alarms
+from axis.store.alarms import select_alarms
 from axis.store.engine import transaction
 from tests.services.reports.scheduling import Working
 from tests.support.mail_server import PASSWORD, USER, Inbox, mail_server
@@ -27,7 +27,7 @@ def test_a_report_is_mailed_once_though_the_server_was_away_and_the_file_goes_wi
     password = tmp_path / "smtp.password"
     password.write_bytes(PASSWORD + b"\n")
     password.chmod(0o600)
-    (port,) = free_ports(1)
+    (port,) = find_free_ports(1)
     inbox = Inbox(port=int(port))
     settings = Settings(
         home=str(tmp_path),
@@ -49,7 +49,7 @@ def test_a_report_is_mailed_once_though_the_server_was_away_and_the_file_goes_wi
 
     def wrong() -> list[tuple[str, str]]:
         with transaction(sqlite_engine) as connection:
-            return [(alarm.code, alarm.subject) for alarm in alarms(connection)]
+            return [(alarm.code, alarm.subject) for alarm in select_alarms(connection)]
 
     with endpoint_at(tmp_path):  # its certificate is the mail server's, too
         work = Working(sqlite_engine, settings)
@@ -57,9 +57,9 @@ def test_a_report_is_mailed_once_though_the_server_was_away_and_the_file_goes_wi
         assert wrong() == [("alert.mail-unsent", "tuan")]
         with mail_server(tmp_path / "endpoint.pem", inbox):
             work.now += timedelta(minutes=4)
-            assert work.clerk.round() == 0  # a server that is away is not asked all the time
+            assert work.clerk.run_round() == 0  # a server that is away is not asked all the time
             work.now += timedelta(minutes=2)
-            assert work.clerk.round() == 1
+            assert work.clerk.run_round() == 1
             work.until_nothing_is_due("10 09:00")
     (mail,) = inbox.of(MANAGER)
     assert mail["Subject"] == "Báo cáo tuan 2026-W45"

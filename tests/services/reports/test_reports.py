@@ -11,14 +11,19 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.delivery.workdays import VIETNAM, Workdays
-from axis.services.reports.daily import Days, add_due, add_refused, count
-from axis.services.reports.deadlines import Kept, measure
-from axis.store.assignments import Assignment
-from axis.store.messages import Refused
-from axis.store.reports import Line
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis.services.reports.daily import (
+    DailyTallies,
+    add_due_requests,
+    add_refused_packages,
+    count_daily_deliveries,
+)
+from axis.services.reports.deadlines import DeadlineCompliance, measure_deadline_compliance
+from axis.store.assignments import OfficeAssignment
+from axis.store.messages import RefusedPackageCount
+from axis.store.reports import ReportDeliveryRow
 from cli import axis as command
 from tests.support.bulk_deliveries import put
 from tests.support.documents import H14
@@ -28,10 +33,10 @@ FRIDAY = date(2026, 11, 20)
 
 
 def at(text: str) -> datetime:
-    return datetime.fromisoformat(f"2026-11-{text}").replace(tzinfo=VIETNAM)
+    return datetime.fromisoformat(f"2026-11-{text}").replace(tzinfo=VIETNAM_TIMEZONE)
 
 
-def line(routed: str, **facts: object) -> Line:
+def line(routed: str, **facts: object) -> ReportDeliveryRow:
     values: dict[str, object] = {
         "office_id": "receiver",
         "address": "H14",
@@ -40,8 +45,8 @@ def line(routed: str, **facts: object) -> Line:
         "sender": "G22",
         "document_id": "G22,2026/11/20,7/VPCP",
         "sign": "7/VPCP",
-        "lane": Lane.NORMAL,
-        "state": State.ROUTED,
+        "lane": PriorityLane.NORMAL,
+        "state": DeliveryState.ROUTED,
         "cause": None,
         "received_at": at(routed),
         "routed_at": at(routed),
@@ -49,28 +54,32 @@ def line(routed: str, **facts: object) -> Line:
         "due_on": None,
         "status_code": None,
     }
-    return Line(**(values | facts))  # type: ignore[arg-type]
+    return ReportDeliveryRow(**(values | facts))  # type: ignore[arg-type]
 
 
-def kept(*lines: Line, now: str) -> dict[str, Kept]:
-    return measure(lines, now=at(now), express=timedelta(hours=1), days=Workdays())
+def kept(*lines: ReportDeliveryRow, now: str) -> dict[str, DeadlineCompliance]:
+    return measure_deadline_compliance(
+        lines, now=at(now), express=timedelta(hours=1), days=WorkdayCalendar()
+    )
 
 
 def test_each_office_is_measured_by_what_it_sent_and_what_it_took() -> None:
-    confirmed = {"state": State.CONFIRMED}
+    confirmed = {"state": DeliveryState.CONFIRMED}
     figures = kept(
         line("20 09:00", confirmed_at=at("20 17:00"), **confirmed),
         line("20 09:00", confirmed_at=at("23 13:00"), **confirmed),
-        line("20 09:00", lane=Lane.EXPRESS, confirmed_at=at("20 10:30"), **confirmed),
-        line("20 09:00", lane=Lane.EXPRESS),
+        line("20 09:00", lane=PriorityLane.EXPRESS, confirmed_at=at("20 10:30"), **confirmed),
+        line("20 09:00", lane=PriorityLane.EXPRESS),
         line("23 12:30"),
-        line("20 09:00", state=State.EXPIRED),
+        line("20 09:00", state=DeliveryState.EXPIRED),
         line("20 09:00", due_on=FRIDAY, status_code="06"),
         line("20 09:00", due_on=FRIDAY, status_code="05"),
         now="23 12:00",
     )
-    assert figures["sender"] == Kept(sent=8, sent_late=1)
-    assert figures["receiver"] == Kept(came=8, in_time=1, late=2, open_late=1, due=2, done=1)
+    assert figures["sender"] == DeadlineCompliance(sent=8, sent_late=1)
+    assert figures["receiver"] == DeadlineCompliance(
+        came=8, in_time=1, late=2, open_late=1, due=2, done=1
+    )
 
 
 @pytest.mark.parametrize(
@@ -88,16 +97,16 @@ def test_the_day_of_signing_stands_in_the_documents_name(document_id, sent_late)
 
 
 def test_what_is_left_at_five_has_a_cause_and_an_owner() -> None:
-    days = count(
+    days = count_daily_deliveries(
         [
-            line("20 09:00", state=State.CONFIRMED),
-            line("20 10:00", state=State.RECALLED),
+            line("20 09:00", state=DeliveryState.CONFIRMED),
+            line("20 10:00", state=DeliveryState.RECALLED),
             line("20 11:00"),
-            line("20 12:00", state=State.HELD, cause="no-successor"),
-            line("19 17:00", state=State.CONFIRMED),  # arose after 17:00: of this day
+            line("20 12:00", state=DeliveryState.HELD, cause="no-successor"),
+            line("19 17:00", state=DeliveryState.CONFIRMED),  # arose after 17:00: of this day
             line("20 17:00"),  # of the next
-            line("19 10:00", state=State.PARKED, cause="not-taken"),
-            line("19 10:00", state=State.CONFIRMED),
+            line("19 10:00", state=DeliveryState.PARKED, cause="not-taken"),
+            line("19 10:00", state=DeliveryState.CONFIRMED),
             line("20 09:00", type="task"),
         ],
         day=FRIDAY,
@@ -114,16 +123,18 @@ def test_what_is_left_at_five_has_a_cause_and_an_owner() -> None:
 
 
 def test_nothing_is_late_before_its_deadline() -> None:
-    lines = [line("20 09:00", state=State.CONFIRMED), line("20 10:00")]
+    lines = [line("20 09:00", state=DeliveryState.CONFIRMED), line("20 10:00")]
     for now, late, awaited in (("20 16:59", 0, 1), ("20 17:00", 1, 0)):
-        days = count(lines, day=FRIDAY, day_close=["document"], as_of=at(now))
+        days = count_daily_deliveries(lines, day=FRIDAY, day_close=["document"], as_of=at(now))
         day = days["receiver", "document"]
         assert (day.due, day.in_time, day.late, day.awaited) == (2, 1, late, awaited), now
 
 
 def test_what_was_asked_for_is_in_time_or_late_and_what_was_refused_is_its_senders() -> None:
-    def asked(due: str, answered: str | None, state: State = State.CONFIRMED) -> Assignment:
-        return Assignment(
+    def asked(
+        due: str, answered: str | None, state: DeliveryState = DeliveryState.CONFIRMED
+    ) -> OfficeAssignment:
+        return OfficeAssignment(
             story="T",
             office_id="receiver",
             address="H14",
@@ -136,20 +147,22 @@ def test_what_was_asked_for_is_in_time_or_late_and_what_was_refused_is_its_sende
             answered_at=at(answered) if answered else None,
         )
 
-    days: Days = {}
-    add_due(
+    days: DailyTallies = {}
+    add_due_requests(
         days,
         "task",
         [
             asked("20 17:00", "20 17:00"),
             asked("20 17:00", "20 17:01"),
             asked("20 17:00", None),
-            asked("20 17:00", None, State.ROUTED),
-            asked("20 17:00", None, State.RECALLED),
+            asked("20 17:00", None, DeliveryState.ROUTED),
+            asked("20 17:00", None, DeliveryState.RECALLED),
         ],
     )
-    refused = [Refused(type="task", sender="H14", code="order.revision-early", packages=2)]
-    add_refused(days, refused, {"H14": "receiver"})
+    refused = [
+        RefusedPackageCount(type="task", sender="H14", code="order.revision-early", packages=2)
+    ]
+    add_refused_packages(days, refused, {"H14": "receiver"})
     day = days["receiver", "task"]
     assert (day.due, day.in_time, day.late, day.refused) == (4, 1, 3, 2)
     assert day.why == {"not-answered": 1, "order.revision-early": 2}
@@ -157,7 +170,7 @@ def test_what_was_asked_for_is_in_time_or_late_and_what_was_refused_is_its_sende
 
 
 def test_the_reports_are_read_from_the_records(axis: Installation) -> None:
-    now = datetime.now(VIETNAM)
+    now = datetime.now(VIETNAM_TIMEZONE)
     put(axis, 3, at=now - timedelta(days=3), system="khac", address=H14)
     config = Path(axis.settings.home) / "axis.toml"
     config.write_bytes(msgspec.toml.encode(axis.settings))

@@ -10,21 +10,21 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.workdays import Workdays
+from axis.delivery.workdays import WorkdayCalendar
 from axis.sections import ReportSettings, ScheduledReport
-from axis.services.reports.errors import ScheduleWrongError
-from axis.services.reports.files import put_file
-from axis.services.reports.periods import Kind, parse_period
-from axis.services.reports.schedule import entry_of
+from axis.services.reports.errors import InvalidScheduleError
+from axis.services.reports.files import write_report_file
+from axis.services.reports.periods import PeriodKind, parse_period
+from axis.services.reports.schedule import parse_schedule_entry
 from axis.settings import Settings
-from axis.store.alarms import alarms
+from axis.store.alarms import select_alarms
 from axis.store.engine import transaction
-from axis.store.reports import closed_report
+from axis.store.reports import select_closed_report
 from axis.store.tables.reports import REPORT_FILE
 from tests.services.reports.scheduling import Working
 from tests.support.report_rows import at, delivery, keep, package
 
-DAYS = Workdays()
+DAYS = WorkdayCalendar()
 
 
 def said(name: str = "tuan", report: str = "weekly", **facts: object) -> ScheduledReport:
@@ -58,8 +58,8 @@ def test_figures_are_closed_and_files_written_once_and_made_up_for_after_an_outa
     assert (line["came"], line["not_taken"], line["closed"]) == (1, 1, True)
     assert (folder / "tuan-2026-W45.csv").exists()
     with transaction(engine) as connection:
-        assert closed_report(connection, "2026-W45") is not None
-        assert closed_report(connection, "2026-10") is None
+        assert select_closed_report(connection, "2026-W45") is not None
+        assert select_closed_report(connection, "2026-10") is None
     # Once: who takes a file away does not get it again.
     written.unlink()
     assert work.until_nothing_is_due("09 12:03") == 0
@@ -91,11 +91,11 @@ def test_a_crash_between_file_and_record_writes_the_same_bytes_again(
     file = tmp_path / "reports" / "tuan-2026-W45.html"
 
     def crash(path: Path, content: bytes) -> None:
-        put_file(path, content)
+        write_report_file(path, content)
         raise KeyboardInterrupt
 
     with monkeypatch.context() as broken:
-        broken.setattr("axis.workers.scheduler.reports.put_file", crash)
+        broken.setattr("axis.workers.scheduler.reports.write_report_file", crash)
         with pytest.raises(KeyboardInterrupt):
             Working(sqlite_engine, configured).until_nothing_is_due("10 08:00")
     before = file.read_bytes()
@@ -117,11 +117,11 @@ def test_what_cannot_be_written_raises_an_alarm_and_delays_nothing_else(
     )
     work = Working(sqlite_engine, configured)
     for _ in range(3):
-        work.clerk.round()
+        work.clerk.run_round()
 
     def wrong() -> set[tuple[str, str]]:
         with transaction(sqlite_engine) as connection:
-            return {(alarm.code, alarm.subject) for alarm in alarms(connection)}
+            return {(alarm.code, alarm.subject) for alarm in select_alarms(connection)}
 
     assert wrong() == {
         ("report.file-unwritable", "no-folder"),
@@ -130,7 +130,7 @@ def test_what_cannot_be_written_raises_an_alarm_and_delays_nothing_else(
     }
     assert (tmp_path / "reports" / "good-2026-W45.csv").exists()
     (tmp_path / "full").unlink()
-    work.clerk.round()
+    work.clerk.run_round()
     assert (tmp_path / "full" / "no-folder-2026-W45.csv").exists()
     assert ("report.file-unwritable", "no-folder") not in wrong()
 
@@ -152,19 +152,19 @@ def test_what_cannot_be_written_raises_an_alarm_and_delays_nothing_else(
     ],
 )
 def test_an_entry_that_cannot_be_followed_is_refused(facts: dict[str, object]) -> None:
-    with pytest.raises(ScheduleWrongError) as caught:
-        entry_of(said(**facts))  # type: ignore[arg-type]
+    with pytest.raises(InvalidScheduleError) as caught:
+        parse_schedule_entry(said(**facts))  # type: ignore[arg-type]
     assert caught.value.code == "report.schedule-wrong"
 
 
 def test_a_file_waits_for_the_time_of_the_day_that_is_wished() -> None:
-    week = parse_period(Kind.WEEKLY, "2026-W46")
-    day = parse_period(Kind.DAILY, "2026-11-20")
+    week = parse_period(PeriodKind.WEEKLY, "2026-W46")
+    day = parse_period(PeriodKind.DAILY, "2026-11-20")
     due = [
-        entry_of(said(at="13:30")).due_at(week, DAYS),
-        entry_of(said(at="07:30")).due_at(week, DAYS),
-        entry_of(said(report="daily")).due_at(day, DAYS),
-        entry_of(said(report="daily", at="07:00")).due_at(day, DAYS),
+        parse_schedule_entry(said(at="13:30")).due_at(week, DAYS),
+        parse_schedule_entry(said(at="07:30")).due_at(week, DAYS),
+        parse_schedule_entry(said(report="daily")).due_at(day, DAYS),
+        parse_schedule_entry(said(report="daily", at="07:00")).due_at(day, DAYS),
     ]
     assert due == [at("16 13:30"), at("17 07:30"), at("20 17:01"), at("21 07:00")]
     assert week.first == date(2026, 11, 9)

@@ -6,13 +6,17 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from axis.delivery.workdays import VIETNAM, Workdays
-from axis.envelope.dates import write_date
+from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import ResponseFor, StatusCode
-from axis.services.deliveries.mailbox import confirm, fetch, waiting
-from axis.services.reports.closing import take
-from axis.services.reports.periods import Kind, period_of
-from axis.services.reports.tally import COUNTS
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
+from axis.services.reports.closing import get_period_report
+from axis.services.reports.periods import PeriodKind, get_period_containing
+from axis.services.reports.tally import TALLY_COUNT_FIELDS
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import Installation
 
@@ -20,8 +24,10 @@ NOT_CONNECTED = "000.09.09.H41"
 
 
 async def test_a_circular_its_receipts_and_its_answers_are_counted(axis: Installation) -> None:
-    today = datetime.now(VIETNAM).date()
-    asks = replace(document(to=(H41, H14, NOT_CONNECTED), priority=1), due_date=write_date(today))
+    today = datetime.now(VIETNAM_TIMEZONE).date()
+    asks = replace(
+        document(to=(H41, H14, NOT_CONNECTED), priority=1), due_date=format_edxml_date(today)
+    )
     replies = replace(
         document(1, sender=H14, to=(G22,)),
         response_for=(ResponseFor(document_id=asks.document_id),),
@@ -34,26 +40,28 @@ async def test_a_circular_its_receipts_and_its_answers_are_counted(axis: Install
 
         await goes_through(G22, package(asks), "vpcp")
         for system in ("nghean", "khac"):
-            (waiting_delivery,) = waiting(axis.engine, system)
+            (waiting_delivery,) = list_pending_deliveries(axis.engine, system)
             now, mine = (
                 datetime.now(UTC),
                 {"delivery_id": waiting_delivery.delivery.id, "system_id": system},
             )
-            fetch(axis.engine, axis.bodies, axis.sealer, now=now, **mine)
-            confirm(axis.engine, axis.sealer, now=now, **mine)
+            fetch_delivery(axis.engine, axis.bodies, axis.sealer, now=now, **mine)
+            confirm_delivery(axis.engine, axis.sealer, now=now, **mine)
         for code in (StatusCode.REGISTERED, StatusCode.COMPLETED):
             await goes_through(H41, status(code, asks, reporter=H41, target=G22), "nghean")
         await goes_through(H14, package(replies), "khac")
     now = datetime.now(UTC)
-    report = take(
+    report = get_period_report(
         axis.engine,
-        period_of(Kind.MONTHLY, today),
+        get_period_containing(PeriodKind.MONTHLY, today),
         now=now,
         express=timedelta(hours=1),
-        days=Workdays(),
+        days=WorkdayCalendar(),
     )
     figures = {
-        line.place.code: {name: n for name in COUNTS if (n := getattr(line.tally, name))}
+        line.place.code: {
+            name: n for name in TALLY_COUNT_FIELDS if (n := getattr(line.tally, name))
+        }
         for line in report.lines
     }
     # Signed in 2015, so sent late; the answer is addressed to G22 and waits there.

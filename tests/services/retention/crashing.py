@@ -7,16 +7,16 @@ import signal
 import sys
 from datetime import UTC, datetime
 
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.services.installation.key_files import read_key_file
-from axis.services.retention import purge as room
-from axis.services.retention.classes import Retention
+from axis.services.retention import purge
+from axis.services.retention.classes import RetentionRule
 from axis.settings import load_settings
-from axis.store.bodies import DiskBodies
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine
 
 POINTS = ("recorded", "removing", "removed")
-DOCUMENTS = (Retention(name="documents", kind="document", accepted=True, days=30),)
+DOCUMENTS = (RetentionRule(name="documents", kind="document", accepted=True, days=30),)
 
 
 def die(*_args: object, **_facts: object) -> None:
@@ -24,7 +24,7 @@ def die(*_args: object, **_facts: object) -> None:
 
 
 def crash_at(point: str) -> None:
-    real_remove, real_file = room._remove, room.remove_unneeded
+    real_remove, real_file = purge._delete_purged_files, purge.remove_unreferenced_body
     calls = {"remove": 0, "file": 0}
 
     def remove(*args: object, **facts: object) -> None:
@@ -39,18 +39,18 @@ def crash_at(point: str) -> None:
             die()
         return real_file(*args, **facts)
 
-    room._remove, room.remove_unneeded = remove, remove_file
+    purge._delete_purged_files, purge.remove_unreferenced_body = remove, remove_file
     if point == "removed":
-        room.mark_removed = die
+        purge.mark_bodies_removed = die
 
 
 if __name__ == "__main__":
     crash_at(sys.argv[1])
     settings = load_settings()
-    room.purge(
+    purge.purge_expired_bodies(
         open_engine(settings.database_url),
-        DiskBodies(settings.path(settings.bodies.path)),
-        Sealer(read_key_file(settings.path(settings.notary.salt_key))),
+        DiskBodyStore(settings.path(settings.bodies.path)),
+        EntrySealer(read_key_file(settings.path(settings.notary.salt_key))),
         DOCUMENTS,
         now=datetime.now(UTC),
         wall=lambda: 1e12,

@@ -7,11 +7,11 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import Lane
-from axis.store.deliveries import overdue
+from axis.delivery.lanes import PriorityLane
+from axis.store.deliveries import lock_overdue_deliveries
 from axis.store.engine import transaction
-from axis.store.reminders import unreminded
-from axis.store.retention import left_to_remove, purgeable
+from axis.store.reminders import lock_deliveries_to_remind
+from axis.store.retention import list_pending_removals, list_purgeable_bodies
 
 NOW = datetime(2026, 11, 22, tzinfo=UTC)
 
@@ -53,17 +53,19 @@ def blocks(engine: sa.Engine) -> dict[str, int]:
     with transaction(engine) as connection:
         sa.event.listen(connection, "before_cursor_execute", note)
         for name, ask in {
-            "purgeable": lambda: purgeable(
+            "purgeable": lambda: list_purgeable_bodies(
                 connection,
                 kind="document",
                 accepted=True,
                 before=NOW - timedelta(days=365),
                 limit=200,
             ),
-            "left": lambda: left_to_remove(connection, after=None, limit=200),
-            "overdue": lambda: overdue(connection, Lane.NORMAL, before=NOW, limit=500),
-            "unreminded": lambda: unreminded(
-                connection, "late", Lane.NORMAL, before=NOW, limit=500
+            "left": lambda: list_pending_removals(connection, after=None, limit=200),
+            "overdue": lambda: lock_overdue_deliveries(
+                connection, PriorityLane.NORMAL, before=NOW, limit=500
+            ),
+            "unreminded": lambda: lock_deliveries_to_remind(
+                connection, "late", PriorityLane.NORMAL, before=NOW, limit=500
             ),
         }.items():
             ask()

@@ -10,13 +10,13 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
-from axis.services.audit.consistency import check
-from axis.services.deliveries.mailbox import fetch
-from axis.services.retention.hold import hold, lift
-from axis.services.retention.purge import purge
-from axis.store.bodies.store import YOUNG_S
+from axis.services.audit.consistency import check_consistency
+from axis.services.deliveries.mailbox import fetch_delivery
+from axis.services.retention.hold import lift_legal_hold, place_legal_hold
+from axis.services.retention.purge import purge_expired_bodies
+from axis.store.bodies.store import MIN_REMOVAL_AGE_S
 from axis.store.deliveries import save_deliveries
 from axis.store.engine import transaction
 from tests.services.retention.crashing import DOCUMENTS, POINTS
@@ -33,7 +33,7 @@ def now() -> datetime:
 
 
 def late() -> float:
-    return time.time() + 2 * YOUNG_S
+    return time.time() + 2 * MIN_REMOVAL_AGE_S
 
 
 def over(axis: Installation, count: int, *, first: int = 0, ago: timedelta = OLD):
@@ -43,7 +43,7 @@ def over(axis: Installation, count: int, *, first: int = 0, ago: timedelta = OLD
     deliveries = put(axis, count, at=now() - ago, first=first, system="khac", address=H14)
     at = now() - ago
     ended = [
-        replace(delivery, state=State.CONFIRMED, fetched_at=at, confirmed_at=at)
+        replace(delivery, state=DeliveryState.CONFIRMED, fetched_at=at, confirmed_at=at)
         for delivery in deliveries
     ]
     with transaction(axis.engine) as connection:
@@ -58,7 +58,9 @@ def files(axis: Installation) -> int:
 
 
 def run(axis: Installation, *, wall=late):
-    return purge(axis.engine, axis.bodies, axis.sealer, DOCUMENTS, now=now(), wall=wall)
+    return purge_expired_bodies(
+        axis.engine, axis.bodies, axis.sealer, DOCUMENTS, now=now(), wall=wall
+    )
 
 
 def test_what_is_over_its_time_goes_and_the_rest_stays(axis: Installation) -> None:
@@ -79,7 +81,7 @@ def test_what_was_purged_is_not_given_out_and_says_why(axis: Installation) -> No
     (delivery,) = over(axis, 1)
     run(axis)
     with pytest.raises(AxisError) as caught:
-        fetch(
+        fetch_delivery(
             axis.engine,
             axis.bodies,
             axis.sealer,
@@ -93,16 +95,16 @@ def test_what_was_purged_is_not_given_out_and_says_why(axis: Installation) -> No
 def test_what_is_on_hold_stays_until_the_hold_is_lifted(axis: Installation) -> None:
     first, second = over(axis, 2)
     facts = {"who": "Lan", "why": "thanh tra", "now": now()}
-    assert hold(axis.engine, axis.sealer, "0/VPCP-TTĐT", **facts) == [first.package_id]
-    assert hold(axis.engine, axis.sealer, str(first.package_id), **facts) == []
+    assert place_legal_hold(axis.engine, axis.sealer, "0/VPCP-TTĐT", **facts) == [first.package_id]
+    assert place_legal_hold(axis.engine, axis.sealer, str(first.package_id), **facts) == []
     assert run(axis).removed == 1
     assert not axis.bodies.has(_digest(1))
     assert axis.bodies.has(_digest(0))
-    assert lift(axis.engine, axis.sealer, "0/VPCP-TTĐT", **facts) == [first.package_id]
+    assert lift_legal_hold(axis.engine, axis.sealer, "0/VPCP-TTĐT", **facts) == [first.package_id]
     assert run(axis).removed == 1
     assert second.package_id != first.package_id
     with pytest.raises(AxisError) as caught:
-        hold(axis.engine, axis.sealer, "nothing", **facts)
+        place_legal_hold(axis.engine, axis.sealer, "nothing", **facts)
     assert caught.value.code == "document.unknown"
 
 
@@ -118,7 +120,9 @@ def test_a_body_that_came_again_a_moment_ago_stays(axis_on_postgresql: Installat
 def test_a_purge_killed_at_a_step_is_finished_by_the_next(axis: Installation, point: str) -> None:
     over(axis, 6)
     assert start(axis, point).wait(60) == -signal.SIGKILL
-    findings = {finding.what for finding in check(axis.engine, axis.bodies, axis.sealer)}
+    findings = {
+        finding.what for finding in check_consistency(axis.engine, axis.bodies, axis.sealer)
+    }
     assert "body-missing" not in findings
     run(axis)
     assert (axis.count("body_purge", "removed_at is not null"), files(axis)) == (6, 0)

@@ -14,20 +14,26 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner
 
-from axis.delivery.progress import Sum
-from axis.delivery.states import State
+from axis.delivery.progress import DocumentProgress
+from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
-from axis.services.search import indexing as filling
-from axis.services.search.indexing import Filler
-from axis.services.search.queries import find
-from axis.services.search.trace.history import candidates
-from axis.services.search.trace.summary import SUMS
+from axis.services.search import indexing
+from axis.services.search.indexing import SearchIndexer
+from axis.services.search.queries import search_documents
+from axis.services.search.trace.history import find_candidate_documents
+from axis.services.search.trace.summary import PROGRESS_LABELS
 from axis.store import search
-from axis.store.deliveries import add_deliveries
-from axis.store.delivery_search import Filter, choose
+from axis.store.deliveries import insert_deliveries
+from axis.store.delivery_search import DeliveryFilter, select_deliveries
 from axis.store.engine import transaction
 from axis.store.packages import replace_verdicts
-from axis.store.search import Indexed, Standing, Wanted, save_indexed, words_of
+from axis.store.search import (
+    DocumentStatusFilter,
+    SearchIndexEntry,
+    SearchQuery,
+    extract_search_words,
+    save_search_index_entries,
+)
 from axis.store.tables.console import DOCUMENT_SEARCH
 from cli import axis
 from tests.support.search_documents import NOW, Shelf, _delivery
@@ -49,7 +55,12 @@ def test_words_count_without_marks_and_in_any_order(shelf: Shelf) -> None:
     assert shelf.find("3 QĐ") == ["3/QĐ-BXD"]
     assert shelf.find("mua nang") == []
     assert shelf.find("đ & | ! ' ( :* --") == []
-    assert words_of("Đường  đường", "7816/VPCP-TTĐT") == ("duong", "7816", "vpcp", "ttdt")
+    assert extract_search_words("Đường  đường", "7816/VPCP-TTĐT") == (
+        "duong",
+        "7816",
+        "vpcp",
+        "ttdt",
+    )
 
 
 def test_eth_and_d_with_stroke_are_one_letter(shelf: Shelf) -> None:
@@ -62,9 +73,11 @@ def test_eth_and_d_with_stroke_are_one_letter(shelf: Shelf) -> None:
             typed = sign.replace("Đ", letter).replace("\u00d0", letter)
             assert shelf.find(typed) == [sign]
             with transaction(shelf.engine) as connection:
-                packages = choose(connection, Filter(document=typed), limit=9)
+                packages = select_deliveries(connection, DeliveryFilter(document=typed), limit=9)
             assert [package.sign for package in packages] == [sign]
-            assert [package.sign for package in candidates(shelf.engine, typed)] == [sign]
+            assert [package.sign for package in find_candidate_documents(shelf.engine, typed)] == [
+                sign
+            ]
     shelf.fill()
     for words in ("cau do mau", "đò mẫu", "\u00d0ò"):
         assert shelf.find(words) == [with_eth, ordinary]
@@ -74,9 +87,13 @@ def test_rows_that_were_written_with_an_eth_are_found(shelf: Shelf) -> None:
     package = shelf.put("V/v cầu \u00d0ò Mẫu", "2/TT\u00d0T")
     words = ("v", "cau", "\u00f0o", "mau", "2", "tt\u00f0t")  # as earlier releases kept them
     with transaction(shelf.engine) as connection:
-        save_indexed(
+        save_search_index_entries(
             connection,
-            [Indexed(package_id=package.id, at=package.decided_at, words=words, offices=())],
+            [
+                SearchIndexEntry(
+                    package_id=package.id, at=package.decided_at, words=words, offices=()
+                )
+            ],
         )
     assert shelf.find("do mau") == [package.sign]
     assert shelf.find("ttdt 2") == [package.sign]
@@ -85,55 +102,59 @@ def test_rows_that_were_written_with_an_eth_are_found(shelf: Shelf) -> None:
 
 def test_a_number_is_found_before_its_words_are_written(shelf: Shelf) -> None:
     first = shelf.put("một", "7816/VPCP-TTĐT")
-    page = find(shelf.engine, Wanted(text=" 7816/VPCP-TTĐT "))
+    page = search_documents(shelf.engine, SearchQuery(text=" 7816/VPCP-TTĐT "))
     assert page.only == first.id
     shelf.put("hai", "7816/VPCP-TTĐT", sender="o-other")
-    page = find(shelf.engine, Wanted(text="7816/VPCP-TTĐT"))
+    page = search_documents(shelf.engine, SearchQuery(text="7816/VPCP-TTĐT"))
     assert (len(page.named), page.only) == (2, None)
     shelf.fill()
-    page = find(shelf.engine, Wanted(text="7816/VPCP-TTĐT"))
+    page = search_documents(shelf.engine, SearchQuery(text="7816/VPCP-TTĐT"))
     assert (len(page.named), len(page.fitting)) == (2, 0)
     third = shelf.put("trả lời công văn 7816/VPCP-TTĐT", "9/BXD")
     shelf.fill()
-    page = find(shelf.engine, Wanted(text="7816/VPCP-TTĐT"), also_words=True)
+    page = search_documents(shelf.engine, SearchQuery(text="7816/VPCP-TTĐT"), also_words=True)
     assert [listed.package.id for listed in page.fitting] == [third.id]
-    assert find(shelf.engine, Wanted(text=str(first.id))).only == first.id
-    named = find(shelf.engine, Wanted(text="7816/VPCP-TTĐT", only_of="o-other")).named
+    assert search_documents(shelf.engine, SearchQuery(text=str(first.id))).only == first.id
+    named = search_documents(
+        shelf.engine, SearchQuery(text="7816/VPCP-TTĐT", only_of="o-other")
+    ).named
     assert [listed.package.subject for listed in named] == ["hai"]
 
 
 def test_offices_days_and_how_far_narrow_a_search(shelf: Shelf) -> None:
     day = timedelta(days=1)
-    shelf.put("họp", "1/A", to=["o-1", "o-2"], state=State.HELD, at=NOW)
-    shelf.put("họp", "2/A", to=["o-1"], state=State.CONFIRMED, at=NOW + day)
-    shelf.put("họp", "3/A", sender="o-1", to=["o-3"], state=State.ROUTED, at=NOW + 2 * day)
+    shelf.put("họp", "1/A", to=["o-1", "o-2"], state=DeliveryState.HELD, at=NOW)
+    shelf.put("họp", "2/A", to=["o-1"], state=DeliveryState.CONFIRMED, at=NOW + day)
+    shelf.put("họp", "3/A", sender="o-1", to=["o-3"], state=DeliveryState.ROUTED, at=NOW + 2 * day)
     shelf.put("họp", "4/A", to=[], at=NOW + 3 * day, accepted=False)
     shelf.fill()
     assert shelf.find("hop") == ["4/A", "3/A", "2/A", "1/A"]
     assert shelf.find("hop", office_ids=("o-1",)) == ["3/A", "2/A", "1/A"]
     assert shelf.find(office_ids=("o-2", "o-3")) == ["3/A", "1/A"]
     assert shelf.find(since=NOW + day, until=NOW + 2 * day) == ["2/A"]
-    assert shelf.find("hop", standing=Standing.STUCK) == ["1/A"]
-    assert shelf.find("hop", standing=Standing.UNDER_WAY) == ["3/A", "1/A"]
-    assert shelf.find("hop", standing=Standing.DELIVERED) == ["2/A"]
-    assert shelf.find("hop", standing=Standing.REFUSED) == ["4/A"]
+    assert shelf.find("hop", standing=DocumentStatusFilter.STUCK) == ["1/A"]
+    assert shelf.find("hop", standing=DocumentStatusFilter.UNDER_WAY) == ["3/A", "1/A"]
+    assert shelf.find("hop", standing=DocumentStatusFilter.DELIVERED) == ["2/A"]
+    assert shelf.find("hop", standing=DocumentStatusFilter.REFUSED) == ["4/A"]
     assert shelf.find("hop", only_of="o-2") == ["1/A"]
-    listed = find(shelf.engine, Wanted(text="hop", office_ids=("o-2",))).fitting[0]
-    assert (listed.sum, listed.states) == (Sum.UNDER_WAY, {State.HELD: 2})
+    listed = search_documents(shelf.engine, SearchQuery(text="hop", office_ids=("o-2",))).fitting[0]
+    assert (listed.sum, listed.states) == (DocumentProgress.UNDER_WAY, {DeliveryState.HELD: 2})
 
 
 def test_an_office_finds_by_its_own_deliveries_what_others_sent_it(shelf: Shelf) -> None:
-    package = shelf.put("họp", "1/A", to=["o-1"], state=State.CONFIRMED)
+    package = shelf.put("họp", "1/A", to=["o-1"], state=DeliveryState.CONFIRMED)
     with transaction(shelf.engine) as connection:
-        add_deliveries(connection, [_delivery(package, 1, "o-2", State.HELD)])
+        insert_deliveries(connection, [_delivery(package, 1, "o-2", DeliveryState.HELD)])
     shelf.fill()
 
-    def found(office: str) -> set[Standing]:
-        return {key for key in Standing if shelf.find("hop", standing=key, only_of=office)}
+    def found(office: str) -> set[DocumentStatusFilter]:
+        return {
+            key for key in DocumentStatusFilter if shelf.find("hop", standing=key, only_of=office)
+        }
 
-    assert found("o-1") == {Standing.DELIVERED}
-    assert found("o-2") == {Standing.STUCK, Standing.UNDER_WAY}
-    assert found("o-sender") == {Standing.STUCK, Standing.UNDER_WAY}
+    assert found("o-1") == {DocumentStatusFilter.DELIVERED}
+    assert found("o-2") == {DocumentStatusFilter.STUCK, DocumentStatusFilter.UNDER_WAY}
+    assert found("o-sender") == {DocumentStatusFilter.STUCK, DocumentStatusFilter.UNDER_WAY}
     assert shelf.find(office_ids=("o-2",), only_of="o-1") == []
     assert shelf.find(office_ids=("o-sender",), only_of="o-1") == ["1/A"]
     assert shelf.find(office_ids=("o-2",), only_of="o-sender") == ["1/A"]
@@ -146,7 +167,7 @@ def test_pages_follow_each_other_without_gaps_also_where_instants_are_equal(shel
     shelf.fill()
     seen, after = [], None
     for _ in range(4):
-        page = find(shelf.engine, Wanted(text="giao"), after=after, limit=10)
+        page = search_documents(shelf.engine, SearchQuery(text="giao"), after=after, limit=10)
         seen += [listed.package.sign for listed in page.fitting]
         after = page.after
         if after is None:
@@ -157,25 +178,27 @@ def test_pages_follow_each_other_without_gaps_also_where_instants_are_equal(shel
 def test_what_the_newest_do_not_fill_comes_from_farther_back_or_from_the_index(
     shelf: Shelf, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(search, "NEWEST", 5)
-    monkeypatch.setattr(search, "LOOKED_AT", 5)
-    monkeypatch.setattr(search, "FEW", -1)
+    monkeypatch.setattr(search, "INITIAL_SCAN_DEPTH", 5)
+    monkeypatch.setattr(search, "UNFILTERED_SCAN_DEPTH", 5)
+    monkeypatch.setattr(search, "MAX_MATCHES_FOR_INDEX", -1)
     for number in range(20):
         rare = number in (2, 9, 18)
         shelf.put("họp bất thường" if rare else "họp", f"{number}/A", to=["o-1"])
     shelf.fill()
     for deepest in (0, 20, 120_000):  # the index; a little deeper for a small page; all there is
-        monkeypatch.setattr(search, "DEEPEST", deepest)
+        monkeypatch.setattr(search, "MAX_SCAN_DEPTH", deepest)
         assert shelf.find("bat thuong") == ["18/A", "9/A", "2/A"]
-        first = find(shelf.engine, Wanted(text="bat thuong"), limit=1)
-        rest = find(shelf.engine, Wanted(text="bat thuong"), after=first.after, limit=2)
+        first = search_documents(shelf.engine, SearchQuery(text="bat thuong"), limit=1)
+        rest = search_documents(
+            shelf.engine, SearchQuery(text="bat thuong"), after=first.after, limit=2
+        )
         signs = [listed.package.sign for page in (first, rest) for listed in page.fitting]
         assert (signs, rest.after) == (["18/A", "9/A", "2/A"], None)
     seen, after, pages = [], None, 0
     while pages < 10:
-        page = find(
+        page = search_documents(
             shelf.engine,
-            Wanted(standing=Standing.UNDER_WAY, since=NOW - timedelta(days=1)),
+            SearchQuery(standing=DocumentStatusFilter.UNDER_WAY, since=NOW - timedelta(days=1)),
             after=after,
         )
         seen += [listed.package.sign for listed in page.fitting]
@@ -194,12 +217,12 @@ def test_frequent_words_and_a_rare_state_go_back_step_by_step(
         monkeypatch.setattr(search, name, value)
     shelf = Shelf(postgresql_engine)
     for number in range(12):
-        shelf.put("họp", f"{number}/A", accepted=number != 3, state=State.CONFIRMED)
+        shelf.put("họp", f"{number}/A", accepted=number != 3, state=DeliveryState.CONFIRMED)
     shelf.fill()
-    wanted = Wanted(text="hop", standing=Standing.REFUSED)
-    pages = [find(postgresql_engine, wanted)]
+    wanted = SearchQuery(text="hop", standing=DocumentStatusFilter.REFUSED)
+    pages = [search_documents(postgresql_engine, wanted)]
     while (after := pages[-1].after) is not None:
-        pages.append(find(postgresql_engine, wanted, after=after))
+        pages.append(search_documents(postgresql_engine, wanted, after=after))
     assert [[listed.package.sign for listed in page.fitting] for page in pages] == [[], ["3/A"], []]
     assert pages[0].looked_back_to is not None
 
@@ -207,13 +230,13 @@ def test_frequent_words_and_a_rare_state_go_back_step_by_step(
 def test_the_filler_follows_changes_and_never_writes_twice(
     shelf: Shelf, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(filling, "LOT", 3)
+    monkeypatch.setattr(indexing, "INDEX_BATCH_SIZE", 3)
     for number in range(8):
         shelf.put("họp", f"{number}/A")
     shelf.put("01", None, kind="status")
     assert shelf.fill() == 8
     assert shelf.fill() == 0
-    assert Filler(shelf.engine).round(NOW) == 0
+    assert SearchIndexer(shelf.engine).run_round(NOW) == 0
     late = shelf.put("đến muộn", "late/A", at=NOW - timedelta(minutes=5))
     shelf.fill()
     assert shelf.find("den muon") == ["late/A"]
@@ -223,9 +246,9 @@ def test_the_filler_follows_changes_and_never_writes_twice(
     shelf.fill()
     assert shelf.find("den muon") == []
     assert shelf.find("doi ten") == ["late/A"]
-    again = _delivery(late, 7, "o-new", State.ROUTED)
+    again = _delivery(late, 7, "o-new", DeliveryState.ROUTED)
     with transaction(shelf.engine) as connection:
-        add_deliveries(connection, [replace(again, redirect_of=uuid.uuid4())])
+        insert_deliveries(connection, [replace(again, redirect_of=uuid.uuid4())])
     shelf.fill()
     assert shelf.find(office_ids=("o-new",)) == ["late/A"]
     with transaction(shelf.engine) as connection:
@@ -243,17 +266,17 @@ def test_a_circular_to_every_office_is_found_by_each(shelf: Shelf) -> None:
 def test_a_search_that_takes_too_long_says_how_to_narrow_it(
     postgresql_engine: sa.Engine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(search, "PATIENCE_MS", 50)
-    real = search._fitting
+    monkeypatch.setattr(search, "STATEMENT_TIMEOUT_MS", 50)
+    real = search._build_match_conditions
 
     def slow(*arguments: Any) -> list[sa.ColumnElement[bool]]:
         return [*real(*arguments), sa.func.pg_sleep(1).cast(sa.Text) == ""]
 
     Shelf(postgresql_engine).put("họp", "1/A")
-    Filler(postgresql_engine).round(NOW)
-    monkeypatch.setattr(search, "_fitting", slow)
+    SearchIndexer(postgresql_engine).run_round(NOW)
+    monkeypatch.setattr(search, "_build_match_conditions", slow)
     with pytest.raises(AxisError, match=r"^search\.too-wide:"):
-        find(postgresql_engine, Wanted(text="hop"))
+        search_documents(postgresql_engine, SearchQuery(text="hop"))
 
 
 def test_the_command_finds_and_says_when_it_does_not(
@@ -271,7 +294,7 @@ def test_the_command_finds_and_says_when_it_does_not(
     row = json.loads(run("lien", "thong", "--json").stdout)
     assert (row["sign"], row["sum"]) == ("7816/VPCP-TTĐT", "under-way")
     shown = run("lien", "thong").stdout
-    assert SUMS[Sum.UNDER_WAY][0] in shown
+    assert PROGRESS_LABELS[DocumentProgress.UNDER_WAY][0] in shown
     assert "under-way" not in shown
     assert run("lien", "--from", "2026-11-20", "--to", "2026-11-20", "--json").exit_code == 0
     nothing = run("khong", "co")
@@ -288,7 +311,7 @@ def test_the_command_finds_what_was_sent_a_moment_ago(
     shelf.put("V/v cầu Đò Mẫu", "12/UBND", at=now)
     url = sqlite_engine.url.render_as_string(hide_password=False)
     env = {"AXIS_HOME": str(tmp_path), "AXIS_DATABASE_URL": url, "LANG": "C"}
-    clock_process = Timer(1, shelf.filler.round, [now])
+    clock_process = Timer(1, shelf.filler.run_round, [now])
     clock_process.start()
     found = CliRunner().invoke(axis, ["search", "cau", "do", "mau"], env=env)
     clock_process.join()

@@ -10,18 +10,32 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError
-from axis.services.deliveries.reminders import DUE, ESCALATE, REMIND
-from axis.services.retention.hold import hold
-from axis.services.search.trace.history import candidates, gather, gather_one, visible_to
-from axis.services.search.trace.summary import STATES, is_summed_up, sum_up
-from axis.services.search.trace.timeline import REMINDERS, SENTENCES, STATUSES, tell
-from axis.store.directory import names_of
+from axis.services.deliveries.reminders import KIND_DUE_SOON, KIND_ESCALATE, KIND_REMIND
+from axis.services.retention.hold import place_legal_hold
+from axis.services.search.trace.history import (
+    filter_history_for_office,
+    find_candidate_documents,
+    load_document_history,
+    load_unambiguous_history,
+)
+from axis.services.search.trace.summary import (
+    DELIVERY_STATE_LABELS,
+    has_many_receivers,
+    summarize_deliveries,
+)
+from axis.services.search.trace.timeline import (
+    BUSINESS_STATUS_LABELS,
+    EVENT_TEXTS,
+    REMINDER_TEXTS,
+    build_timelines,
+)
+from axis.store.directory import find_office_names
 from axis.store.engine import transaction
-from axis.store.packages import add_packages
+from axis.store.packages import insert_packages
 from cli import axis as axis_command
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.installation import Installation
@@ -38,13 +52,13 @@ async def test_a_document_is_found_by_id_document_id_and_number(axis: Installati
         "7816/VPCP-TTĐT",
         " 7816/VPCP-TTĐT ",
     ):
-        story = gather(axis.engine, name)
+        story = load_document_history(axis.engine, name)
         assert [package.id for package in story.packages] == [ticket.package_id]
         assert len(story.deliveries) == 2
 
 
 def test_every_reminder_has_a_sentence() -> None:
-    assert set(REMINDERS) == {DUE, f"late-{REMIND}", f"late-{ESCALATE}"}
+    assert set(REMINDER_TEXTS) == {KIND_DUE_SOON, f"late-{KIND_REMIND}", f"late-{KIND_ESCALATE}"}
 
 
 async def test_the_story_is_told_in_both_languages(axis_on_postgresql: Installation) -> None:
@@ -54,9 +68,9 @@ async def test_the_story_is_told_in_both_languages(axis_on_postgresql: Installat
         await axis.verdict(refused.package_id)
         ticket = await axis.submit(axis.sign(G22, package(document())), system="vpcp")
         await axis.verdict(ticket.package_id)
-    story = gather(axis.engine, "7816/VPCP-TTĐT")
-    english = tell(story, lang="en", name_of=lambda code: code)
-    vietnamese = tell(story, lang="vi", name_of=lambda code: f"<{code}>")
+    story = load_document_history(axis.engine, "7816/VPCP-TTĐT")
+    english = build_timelines(story, lang="en", name_of=lambda code: code)
+    vietnamese = build_timelines(story, lang="vi", name_of=lambda code: f"<{code}>")
     assert [line.text for line in english[1].lines] == [
         f"accepted by the axis from {G22}",
         f"on its way to {H41}",
@@ -74,16 +88,18 @@ async def test_an_office_sees_its_part_of_a_document(axis_on_postgresql: Install
     async with axis.running():
         ticket = await axis.submit(axis.sign(G22, package(document(to=(H41, H14)))), system="vpcp")
         await axis.verdict(ticket.package_id)
-    hold(axis.engine, axis.sealer, str(ticket.package_id), who="an", why="x", now=datetime.now(UTC))
-    story = gather(axis.engine, str(ticket.package_id))
+    place_legal_hold(
+        axis.engine, axis.sealer, str(ticket.package_id), who="an", why="x", now=datetime.now(UTC)
+    )
+    story = load_document_history(axis.engine, str(ticket.package_id))
     assert len(story.entries) == 4
     to_h14 = next(delivery for delivery in story.deliveries if delivery.address == H14)
     for office_id, count in ((story.packages[0].sender_office, 3), (to_h14.office_id, 2)):
-        seen = visible_to(office_id, story, name="asked")
+        seen = filter_history_for_office(office_id, story, name="asked")
         assert len(seen.entries) == count  # nobody is told of the legal hold
         assert len(seen.deliveries) == count - 1
     with pytest.raises(AxisError) as caught:
-        visible_to("another office", story, name="asked")
+        filter_history_for_office("another office", story, name="asked")
     assert (caught.value.code, caught.value.facts) == ("document.unknown", {"name": "asked"})
 
 
@@ -93,34 +109,36 @@ async def test_a_circular_is_summed_up(axis_on_postgresql: Installation) -> None
     async with axis.running():
         ticket = await axis.submit(axis.sign(G22, package(envelope)), system="vpcp")
         await axis.verdict(ticket.package_id)
-    (chapter,) = tell(
-        gather(axis.engine, str(ticket.package_id)), lang="en", name_of=lambda code: code
+    (chapter,) = build_timelines(
+        load_document_history(axis.engine, str(ticket.package_id)),
+        lang="en",
+        name_of=lambda code: code,
     )
-    assert not is_summed_up(chapter)
+    assert not has_many_receivers(chapter)
     many = replace(
         chapter,
         deliveries=tuple(
             replace(chapter.deliveries[0], address=f"X{n}", state=state)
-            for n, state in enumerate([State.CONFIRMED] * 90 + [State.FETCHED] * 30)
+            for n, state in enumerate([DeliveryState.CONFIRMED] * 90 + [DeliveryState.FETCHED] * 30)
         ),
     )
-    assert is_summed_up(many)
-    lines = list(sum_up(many, lang="vi", name_of=lambda code: f"xã {code}"))
+    assert has_many_receivers(many)
+    lines = list(summarize_deliveries(many, lang="vi", name_of=lambda code: f"xã {code}"))
     assert lines[0] == "120 nơi nhận: 30 đã tải, chưa xác nhận, 90 đã xác nhận"
     assert lines[1] == "  xã X90: đã tải, chưa xác nhận"
     assert lines[-1] == "  … và 10 nơi khác"
-    assert set(STATES) == set(State)
+    assert set(DELIVERY_STATE_LABELS) == set(DeliveryState)
 
 
 def test_a_name_that_nobody_knows_is_a_no(axis_on_postgresql: Installation) -> None:
     with pytest.raises(AxisError) as caught:
-        gather(axis_on_postgresql.engine, "0/KHÔNG-CÓ")
+        load_document_history(axis_on_postgresql.engine, "0/KHÔNG-CÓ")
     assert caught.value.code == "document.unknown"
 
 
 def test_every_status_and_sentence_has_both_languages() -> None:
-    assert set(STATUSES) == {code.value for code in StatusCode}
-    for english, vietnamese in (*SENTENCES.values(), *STATUSES.values()):
+    assert set(BUSINESS_STATUS_LABELS) == {code.value for code in StatusCode}
+    for english, vietnamese in (*EVENT_TEXTS.values(), *BUSINESS_STATUS_LABELS.values()):
         assert english
         assert vietnamese
         assert english != vietnamese
@@ -128,7 +146,7 @@ def test_every_status_and_sentence_has_both_languages() -> None:
 
 def test_names_are_looked_up_without_loading_the_country(axis: Installation) -> None:
     with transaction(axis.engine) as connection:
-        names = names_of(connection, [G22, H41, "nobody"], at=datetime.now(UTC))
+        names = find_office_names(connection, [G22, H41, "nobody"], at=datetime.now(UTC))
     assert names == {G22: "Văn phòng Chính phủ", H41: "UBND tỉnh Nghệ An"}
 
 
@@ -138,7 +156,7 @@ def test_an_office_that_closed_keeps_its_name(axis: Installation) -> None:
     words = ["office", "close", H14, "--on", "2026-01-15", "--basis", "NQ 1/2026"]
     assert CliRunner().invoke(axis_command, words, env=environment).exit_code == 0
     with transaction(axis.engine) as connection:
-        names = names_of(connection, [H14], at=datetime.now(UTC))
+        names = find_office_names(connection, [H14], at=datetime.now(UTC))
     assert names == {H14: "UBND tỉnh Cao Bằng"}
 
 
@@ -167,15 +185,17 @@ def test_a_number_of_several_documents_lists_them(sqlite_engine: sa.Engine) -> N
         _number_seven(H41, "2026-03-02", "Báo cáo năm"),
     ]
     with transaction(sqlite_engine) as connection:
-        add_packages(connection, both[:1])
-    assert [document.id for document in candidates(sqlite_engine, "7/BC")] == [both[0].id]
+        insert_packages(connection, both[:1])
+    assert [document.id for document in find_candidate_documents(sqlite_engine, "7/BC")] == [
+        both[0].id
+    ]
     with transaction(sqlite_engine) as connection:
-        add_packages(connection, both[1:])
-    assert [document.id for document in candidates(sqlite_engine, "7/BC")] == [
+        insert_packages(connection, both[1:])
+    assert [document.id for document in find_candidate_documents(sqlite_engine, "7/BC")] == [
         document.id for document in both
     ]
-    assert candidates(sqlite_engine, str(both[0].document_id)) == []
-    assert candidates(sqlite_engine, str(both[0].id)) == []
+    assert find_candidate_documents(sqlite_engine, str(both[0].document_id)) == []
+    assert find_candidate_documents(sqlite_engine, str(both[0].id)) == []
     environment = {"AXIS_DATABASE_URL": sqlite_engine.url.render_as_string(hide_password=False)}
     asked = CliRunner().invoke(axis_command, ["trace", "7/BC"], env=environment)
     assert isinstance(asked.exception, AxisError)
@@ -184,8 +204,8 @@ def test_a_number_of_several_documents_lists_them(sqlite_engine: sa.Engine) -> N
     for listed in both:
         assert f"{listed.document_id}  {listed.sender}  {listed.subject}" in asked.stderr
     with pytest.raises(AxisError, match=r"^document\.ambiguous:"):
-        gather_one(sqlite_engine, "7/BC")
-    (package,) = gather_one(sqlite_engine, "7/BC", party=H41).packages
+        load_unambiguous_history(sqlite_engine, "7/BC")
+    (package,) = load_unambiguous_history(sqlite_engine, "7/BC", party=H41).packages
     assert package.id == both[1].id
     again = CliRunner().invoke(axis_command, ["trace", str(both[1].document_id)], env=environment)
     assert again.exit_code == 0

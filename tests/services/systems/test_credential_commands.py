@@ -12,15 +12,15 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 import cli
 from axis.settings import Settings
-from axis.trust.pki import KeyKind, init_authority, issue
-from axis.workers.serve.prepare import prepare
+from axis.trust.pki import KeyKind, init_authority, issue_certificate
+from axis.workers.serve.prepare import prepare_installation
 
 
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setenv("AXIS_HOME", str(tmp_path))
     monkeypatch.delenv("AXIS_CONFIG", raising=False)
-    prepare(Settings(home=str(tmp_path)))
+    prepare_installation(Settings(home=str(tmp_path)))
     assert _axis("system add vpcp").exit_code == 0
     return tmp_path
 
@@ -72,18 +72,18 @@ def test_a_certificate_is_bound_to_a_system_once(home: Path):
     now = datetime.now(UTC)
     authority = home / "ca"
     init_authority(authority, now=now, name="Test")
-    _, certificate = issue(authority, name="vpcp", now=now, kind=KeyKind.P256)
+    _, certificate = issue_certificate(authority, name="vpcp", now=now, kind=KeyKind.P256)
     pem = home / "client.pem"
     from cryptography import x509
 
     pem.write_bytes(x509.load_der_x509_certificate(certificate.der).public_bytes(Encoding.PEM))
     digest = certificate.sha256.hex()
     from axis.store.engine import open_engine, transaction
-    from axis.store.trust import register_certificate
+    from axis.store.trust import insert_certificate
 
     engine = open_engine(Settings(home=str(home)).database_url)
     with transaction(engine) as connection:
-        register_certificate(connection, certificate, at=now)
+        insert_certificate(connection, certificate, at=now)
     engine.dispose()
     assert _json(f"system certificate bind vpcp {digest[:8]} --json")[0]["changed"] is True
     assert _json(f"system certificate bind vpcp {digest[:8]} --json")[0]["changed"] is False

@@ -13,35 +13,41 @@ from hypothesis import strategies as st
 
 from axis.errors import AxisError
 from axis.store.access import (
-    access_version,
-    add_secret,
-    add_token,
-    claim_key,
-    end_secrets,
-    end_tokens,
-    list_tokens,
-    load_credentials,
-    revoke_secret,
-    revoke_token,
+    claim_idempotency_key,
+    insert_secret,
+    insert_token,
+    mark_secret_revoked,
+    mark_token_revoked,
+    revoke_system_secrets,
+    revoke_system_tokens,
+    select_access_version,
+    select_all_credentials,
+    select_tokens,
 )
 from axis.store.engine import transaction
-from axis.trust.access.credentials import Credentials
-from axis.trust.access.sealing import demand_strong, open_secret, seal_secret
-from axis.trust.access.tokens import mint, parse_token
-from axis.trust.access.values import ALL_SCOPES, Scope, SharedSecret, Term, Token
+from axis.trust.access.credentials import CredentialSnapshot
+from axis.trust.access.sealing import decrypt_secret, encrypt_secret, require_strong_secret
+from axis.trust.access.tokens import generate_token, parse_token
+from axis.trust.access.values import (
+    DEFAULT_SCOPES,
+    AccessScope,
+    CredentialValidity,
+    SharedSecret,
+    StoredToken,
+)
 
 DAY = timedelta(days=1)
 KEY = bytes(range(32))
 
 
-def _token(now: datetime, *, system: str = "vpcp", days: int = 10) -> tuple[str, Token]:
-    minted = mint()
-    return minted.text, Token(
+def _token(now: datetime, *, system: str = "vpcp", days: int = 10) -> tuple[str, StoredToken]:
+    minted = generate_token()
+    return minted.text, StoredToken(
         id=minted.id,
         system_id=system,
         digest=minted.digest,
-        scopes=ALL_SCOPES,
-        term=Term(created_at=now, expires_at=now + days * DAY),
+        scopes=DEFAULT_SCOPES,
+        term=CredentialValidity(created_at=now, expires_at=now + days * DAY),
         note="",
         created_by="test",
     )
@@ -49,7 +55,7 @@ def _token(now: datetime, *, system: str = "vpcp", days: int = 10) -> tuple[str,
 
 def test_a_token_speaks_for_its_system_until_the_instant_that_it_ends(now: datetime):
     text, token = _token(now)
-    book = Credentials(1, [token])
+    book = CredentialSnapshot(1, [token])
     caller = book.by_token(text, now + 10 * DAY - timedelta(microseconds=1))
     assert (caller.system_id, caller.credential) == ("vpcp", token.id)
     with pytest.raises(AxisError, match=r"^access\.expired:") as caught:
@@ -60,7 +66,7 @@ def test_a_token_speaks_for_its_system_until_the_instant_that_it_ends(now: datet
 def test_what_is_no_token_of_ours_is_answered_alike(now: datetime):
     text, token = _token(now, days=-1)
     other, _ = _token(now)
-    book = Credentials(1, [token])
+    book = CredentialSnapshot(1, [token])
     wrong_secret = text[:-5] + ("AAAAA" if not text.endswith("AAAAA") else "BBBBB")
     for presented in ("", "axt_", other, wrong_secret, text + "x", text.upper(), f"{text}\n"):
         with pytest.raises(AxisError, match=r"^access\.denied:") as caught:
@@ -80,16 +86,18 @@ def test_no_text_is_a_token_by_chance(text: str):
 
 def test_a_credential_is_good_for_its_scopes_and_nothing_else(now: datetime):
     text, token = _token(now)
-    caller = Credentials(1, [replace(token, scopes=frozenset({Scope.SEND}))]).by_token(text, now)
-    caller.demand(Scope.SEND)
+    caller = CredentialSnapshot(1, [replace(token, scopes=frozenset({AccessScope.SEND}))]).by_token(
+        text, now
+    )
+    caller.demand(AccessScope.SEND)
     with pytest.raises(AxisError, match=r"^access\.scope:") as caught:
-        caller.demand(Scope.RECEIVE)
+        caller.demand(AccessScope.RECEIVE)
     assert caught.value.code == "access.scope"
 
 
 def test_a_sealed_secret_opens_only_in_its_own_place():
-    sealed = seal_secret(KEY, b"axis-test-secret", secret_id="a1", system_id="vpcp")
-    assert open_secret(KEY, sealed, secret_id="a1", system_id="vpcp") == b"axis-test-secret"
+    sealed = encrypt_secret(KEY, b"axis-test-secret", secret_id="a1", system_id="vpcp")
+    assert decrypt_secret(KEY, sealed, secret_id="a1", system_id="vpcp") == b"axis-test-secret"
     assert b"axis-test-secret" not in sealed
     other_key = bytes(32)
     flipped = sealed[:-1] + bytes([sealed[-1] ^ 1])
@@ -101,14 +109,14 @@ def test_a_sealed_secret_opens_only_in_its_own_place():
         (KEY, b"", "a1", "vpcp"),
     ):
         with pytest.raises(AxisError, match=r"^access\.secret-unreadable:") as caught:
-            open_secret(key, content, secret_id=secret, system_id=system)
+            decrypt_secret(key, content, secret_id=secret, system_id=system)
         assert caught.value.code == "access.secret-unreadable"
 
 
 def test_a_secret_that_is_short_is_refused():
-    demand_strong(b"x" * 12)
+    require_strong_secret(b"x" * 12)
     with pytest.raises(AxisError, match=r"^access\.secret-weak:") as caught:
-        demand_strong(b"x" * 11)
+        require_strong_secret(b"x" * 11)
     assert caught.value.code == "access.secret-weak"
 
 
@@ -118,10 +126,10 @@ def test_credentials_overlap_while_they_are_replaced(engine: sa.Engine, now: dat
     foreign_text, foreign = _token(now, system="khac")
     with transaction(engine) as connection:
         for token in (old, new, foreign):
-            add_token(connection, token)
-        assert end_tokens(connection, "vpcp", at=now + 2 * DAY, but=new.id) == 1
-        book = load_credentials(connection)
-        assert [token.id for token in list_tokens(connection, system_id="khac")] == [foreign.id]
+            insert_token(connection, token)
+        assert revoke_system_tokens(connection, "vpcp", at=now + 2 * DAY, but=new.id) == 1
+        book = select_all_credentials(connection)
+        assert [token.id for token in select_tokens(connection, system_id="khac")] == [foreign.id]
     assert book.by_token(old_text, now + DAY).credential == old.id
     assert book.by_token(new_text, now + DAY).credential == new.id
     with pytest.raises(AxisError, match=r"^access\.expired:"):
@@ -138,14 +146,14 @@ def test_revoking_again_changes_nothing_and_an_unknown_id_is_refused(
 ):
     text, token = _token(now)
     with transaction(engine) as connection:
-        add_token(connection, token)
-        before = access_version(connection)
-        assert revoke_token(connection, token.id, at=now)
-        assert access_version(connection) == before + 1
-        assert not revoke_token(connection, token.id, at=now + DAY)
+        insert_token(connection, token)
+        before = select_access_version(connection)
+        assert mark_token_revoked(connection, token.id, at=now)
+        assert select_access_version(connection) == before + 1
+        assert not mark_token_revoked(connection, token.id, at=now + DAY)
         with pytest.raises(AxisError, match=r"^access\.expired:"):
-            load_credentials(connection).by_token(text, now)
-        for revoke in (revoke_token, revoke_secret):
+            select_all_credentials(connection).by_token(text, now)
+        for revoke in (mark_token_revoked, mark_secret_revoked):
             with pytest.raises(AxisError, match=r"^access\.unknown:") as caught:
                 revoke(connection, "0" * 16, at=now)
             assert caught.value.code == "access.unknown"
@@ -156,17 +164,17 @@ def test_shared_secrets_overlap_while_they_are_replaced(engine: sa.Engine, now: 
         return SharedSecret(
             id=secret_id,
             system_id="vpcp",
-            sealed=seal_secret(KEY, b"x" * 32, secret_id=secret_id, system_id="vpcp"),
-            term=Term(created_at=now, expires_at=None),
+            sealed=encrypt_secret(KEY, b"x" * 32, secret_id=secret_id, system_id="vpcp"),
+            term=CredentialValidity(created_at=now, expires_at=None),
             note="",
             created_by="test",
         )
 
     with transaction(engine) as connection:
-        add_secret(connection, secret("a" * 16))
-        add_secret(connection, secret("b" * 16))
-        end_secrets(connection, "vpcp", at=now + DAY, but="b" * 16)
-        book = load_credentials(connection)
+        insert_secret(connection, secret("a" * 16))
+        insert_secret(connection, secret("b" * 16))
+        revoke_system_secrets(connection, "vpcp", at=now + DAY, but="b" * 16)
+        book = select_all_credentials(connection)
     assert [secret.id[0] for secret in book.secrets_of("vpcp", now)] == ["a", "b"]
     assert [secret.id[0] for secret in book.secrets_of("vpcp", now + DAY)] == ["b"]
     assert book.secrets_of("khac", now) == []
@@ -177,8 +185,10 @@ def test_a_key_of_a_request_stands_for_its_first_package_for_two_days(
 ):
     first, second = UUID(int=1), UUID(int=2)
     with transaction(engine) as connection:
-        assert claim_key(connection, "vpcp", "k", first, at=now) == first
-        assert claim_key(connection, "vpcp", "k", second, at=now + DAY) == first
-        assert claim_key(connection, "khac", "k", second, at=now + DAY) == second
-        assert claim_key(connection, "vpcp", "other", second, at=now + 3 * DAY) == second
-        assert claim_key(connection, "vpcp", "k", second, at=now + 3 * DAY) == second
+        assert claim_idempotency_key(connection, "vpcp", "k", first, at=now) == first
+        assert claim_idempotency_key(connection, "vpcp", "k", second, at=now + DAY) == first
+        assert claim_idempotency_key(connection, "khac", "k", second, at=now + DAY) == second
+        assert (
+            claim_idempotency_key(connection, "vpcp", "other", second, at=now + 3 * DAY) == second
+        )
+        assert claim_idempotency_key(connection, "vpcp", "k", second, at=now + 3 * DAY) == second

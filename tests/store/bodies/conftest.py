@@ -12,7 +12,7 @@ from adapters.tools.servers.swift import PrivateSwift
 from axis.operations.embedded.errors import NoSwiftError
 from axis.sections import BodiesSettings
 from axis.settings import Settings
-from axis.store.bodies import Bodies, open_bodies
+from axis.store.bodies import BodyStore, open_configured_body_store
 
 
 @pytest.fixture(scope="session")
@@ -44,26 +44,26 @@ def in_bucket(swift: PrivateSwift, tmp_path: Path) -> Settings:
 
 
 @pytest.fixture(params=["disk", "s3"])
-def bodies(request: pytest.FixtureRequest, tmp_path: Path) -> Bodies:
+def bodies(request: pytest.FixtureRequest, tmp_path: Path) -> BodyStore:
     """A body store; every test that uses it runs on both kinds."""
     if request.param == "disk":
-        return open_bodies(Settings(home=str(tmp_path)))
-    return open_bodies(request.getfixturevalue("in_bucket"))
+        return open_configured_body_store(Settings(home=str(tmp_path)))
+    return open_configured_body_store(request.getfixturevalue("in_bucket"))
 
 
 @pytest.fixture
-def damage(request: pytest.FixtureRequest) -> Callable[[Bodies, bytes, bytes], None]:
+def damage(request: pytest.FixtureRequest) -> Callable[[BodyStore, bytes, bytes], None]:
     """A function that changes the stored bytes of a body, without using the store."""
 
-    def change(bodies: Bodies, digest: bytes, instead: bytes) -> None:
+    def change(bodies: BodyStore, digest: bytes, instead: bytes) -> None:
         if hasattr(bodies, "path_of"):
             bodies.path_of(digest).write_bytes(instead)
             return
         import obstore
 
-        from axis.store.bodies.s3 import S3Bodies, key_of
+        from axis.store.bodies.s3 import S3BodyStore, build_object_key
 
-        assert isinstance(bodies, S3Bodies)
-        obstore.put(bodies.store, key_of(digest), instead)
+        assert isinstance(bodies, S3BodyStore)
+        obstore.put(bodies.store, build_object_key(digest), instead)
 
     return change

@@ -18,9 +18,9 @@ from msgspec import structs
 from axis.errors import AxisError
 from axis.sections import BodiesSettings
 from axis.settings import Settings
-from axis.store.bodies import DiskBodies, open_bodies
+from axis.store.bodies import DiskBodyStore, open_configured_body_store
 from axis.store.bodies.errors import BodyStoreFullError
-from axis.store.bodies.opening import check_bodies
+from axis.store.bodies.opening import check_bucket_safety
 
 TIMEOUT_S = 0.5
 
@@ -92,27 +92,27 @@ def slow_service(pieces: list[bytes]) -> Iterator[str]:
 
 def test_without_a_url_bodies_stand_in_the_folder(tmp_path: Path) -> None:
     settings = Settings(home=str(tmp_path))
-    check_bodies(settings)
-    store = open_bodies(settings)
-    assert isinstance(store, DiskBodies)
+    check_bucket_safety(settings)
+    store = open_configured_body_store(settings)
+    assert isinstance(store, DiskBodyStore)
     assert store.root == tmp_path / "bodies"
 
 
 def test_a_real_store_passes(in_bucket: Settings) -> None:
-    check_bodies(in_bucket)
+    check_bucket_safety(in_bucket)
 
 
 def test_a_store_that_forgets_conditions_is_refused(tmp_path: Path) -> None:
     pytest.importorskip("obstore")
     with forgetful_service() as endpoint:
         with pytest.raises(AxisError, match=r"^body\.store-unsafe:") as caught:
-            check_bodies(installation(tmp_path, endpoint=endpoint))
+            check_bucket_safety(installation(tmp_path, endpoint=endpoint))
         assert caught.value.code == "body.store-unsafe"
 
 
 def test_bodies_do_not_travel_in_the_clear(tmp_path: Path) -> None:
     with pytest.raises(AxisError, match=r"^body\.store-unsafe:"):
-        check_bodies(installation(tmp_path, endpoint="http://storage.example"))
+        check_bucket_safety(installation(tmp_path, endpoint="http://storage.example"))
 
 
 @pytest.mark.parametrize("listening", [False, True], ids=["refuses", "says nothing"])
@@ -123,7 +123,9 @@ def test_a_store_that_is_away_is_an_outage(tmp_path: Path, listening: bool) -> N
         if listening:
             service.listen()
         endpoint = f"http://127.0.0.1:{service.getsockname()[1]}"
-        store = open_bodies(installation(tmp_path, endpoint=endpoint, timeout_s=TIMEOUT_S))
+        store = open_configured_body_store(
+            installation(tmp_path, endpoint=endpoint, timeout_s=TIMEOUT_S)
+        )
         for ask in (lambda: store.put(b"x"), lambda: store.read(bytes(32))):
             with pytest.raises(BodyStoreFullError) as caught:
                 ask()
@@ -135,16 +137,18 @@ def test_a_body_may_take_much_longer_than_the_service_may_be_silent(tmp_path: Pa
     pytest.importorskip("obstore")
     pieces = [bytes([number]) * 1000 for number in range(60)]
     with slow_service(pieces) as endpoint:
-        store = open_bodies(installation(tmp_path, endpoint=endpoint, timeout_s=TIMEOUT_S))
+        store = open_configured_body_store(
+            installation(tmp_path, endpoint=endpoint, timeout_s=TIMEOUT_S)
+        )
         body = b"".join(pieces)
         assert b"".join(store.stream(hashlib.sha256(body).digest())) == body
 
 
 def test_a_bucket_that_is_not_there_is_an_outage(in_bucket: Settings) -> None:
     bodies = structs.replace(in_bucket.bodies, url="s3://nobody-made-this")
-    store = open_bodies(structs.replace(in_bucket, bodies=bodies))
+    store = open_configured_body_store(structs.replace(in_bucket, bodies=bodies))
     with pytest.raises(BodyStoreFullError):
-        store.look()
+        store.check_available()
     with pytest.raises(BodyStoreFullError):
         store.put(b"x")
 
@@ -164,7 +168,7 @@ def test_settings_that_name_no_store_are_refused(tmp_path: Path, wrong: dict[str
     pytest.importorskip("obstore")
     (tmp_path / "empty").touch()
     with pytest.raises(AxisError, match=r"^body\.store-settings:") as caught:
-        open_bodies(installation(tmp_path, **wrong))
+        open_configured_body_store(installation(tmp_path, **wrong))
     assert caught.value.code == "body.store-settings"
     assert next(iter(wrong)) in str(caught.value)
 
@@ -174,5 +178,5 @@ def test_a_library_that_is_not_there_is_named(
 ) -> None:
     monkeypatch.setitem(sys.modules, "obstore.store", None)
     with pytest.raises(AxisError, match=r"^body\.store-absent:") as caught:
-        open_bodies(installation(tmp_path))
+        open_configured_body_store(installation(tmp_path))
     assert caught.value.code == "body.store-absent"

@@ -19,10 +19,10 @@ from collections.abc import Awaitable
 from datetime import UTC, datetime, timedelta
 from uuid import UUID
 
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.services.installation.key_files import read_key_file
 from axis.settings import Settings, load_settings
-from axis.store.bodies import DiskBodies
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine
 
 #: Point → (what runs, module and attribute of a function, killed before or after its call).
@@ -162,37 +162,39 @@ def main(point: str, delivery_id: str) -> None:
         return
     job, *place = POINTS[point]
     engine = open_engine(settings.database_url)
-    sealer = Sealer(read_key_file(settings.path(settings.notary.salt_key)))
+    sealer = EntrySealer(read_key_file(settings.path(settings.notary.salt_key)))
     crash_at(*place)
     if job == "gateway":
         serve(settings)
     elif job in {"fetch", "confirm"}:
-        from axis.services.deliveries import mailbox as take
+        from axis.services.deliveries import mailbox
 
         facts = {"system_id": "khac", "now": datetime.now(UTC), "delivery_id": UUID(delivery_id)}
         if job == "fetch":
-            bodies = DiskBodies(settings.path(settings.bodies.path))
-            take.fetch(engine, bodies, sealer, **facts)
+            bodies = DiskBodyStore(settings.path(settings.bodies.path))
+            mailbox.fetch_delivery(engine, bodies, sealer, **facts)
         else:
-            take.confirm(engine, sealer, **facts)
+            mailbox.confirm_delivery(engine, sealer, **facts)
     elif job == "tell":
-        from axis.workers.scheduler.process import Clock
+        from axis.workers.scheduler.process import SchedulerProcess
 
-        asyncio.run(Clock(engine, settings, sealer, clock=later).notify())
+        asyncio.run(SchedulerProcess(engine, settings, sealer, clock=later).notify())
     elif job == "expire":
-        from axis.services.deliveries.due import Due
+        from axis.services.deliveries.due import DeliveryScheduler
 
-        Due(engine=engine, settings=settings.clock, sealer=sealer, clock=much_later).expire()
+        DeliveryScheduler(
+            engine=engine, settings=settings.clock, sealer=sealer, clock=much_later
+        ).expire_deliveries()
     else:
-        from axis.workers.notary.process import sequence_pending
+        from axis.workers.notary.process import sequence_pending_entries
 
-        sequence_pending(engine, settings)
+        sequence_pending_entries(engine, settings)
 
 
 def serve(settings: Settings) -> None:
-    from adapters.gateway.serve import run
+    from adapters.gateway.serve import run_gateway
 
-    run(settings)
+    run_gateway(settings)
 
 
 def later() -> datetime:

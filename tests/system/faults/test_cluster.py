@@ -12,21 +12,21 @@ import pytest
 from click.testing import CliRunner
 
 from adapters.tools.chaos import network, nodes
-from adapters.tools.chaos.balancer import balance
-from adapters.tools.chaos.cluster import Outside
-from adapters.tools.chaos.cluster_faults import FAULTS
+from adapters.tools.chaos.balancer import run_balancer
+from adapters.tools.chaos.cluster import ExternalHost
+from adapters.tools.chaos.cluster_faults import CLUSTER_FAULTS
 from adapters.tools.chaos.drill import DrillReport, FaultOutcome
 from adapters.tools.chaos.errors import ClusterError
-from adapters.tools.chaos.network import Machine
-from adapters.tools.chaos.nodes import until
-from adapters.tools.chaos.units import Units
+from adapters.tools.chaos.network import SimulatedMachine
+from adapters.tools.chaos.nodes import wait_for_condition
+from adapters.tools.chaos.units import MachineSupervisor
 from adapters.tools.servers.swift import find_swift
 from axis.errors import AxisError
 from axis.operations.embedded.errors import NoSwiftError
-from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.ports import find_free_ports
 from cli import axis
 
-NAMES = tuple(FAULTS)
+NAMES = tuple(CLUSTER_FAULTS)
 
 
 def report_of(*happened: str) -> DrillReport:
@@ -48,7 +48,7 @@ def test_a_run_passes_only_if_every_fault_happened_and_nothing_was_wrong() -> No
 
 
 def test_the_balancer_skips_a_stopped_server() -> None:
-    port, gone, there = free_ports(3)
+    port, gone, there = find_free_ports(3)
 
     async def story() -> bytes:
         async def answer(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -57,7 +57,7 @@ def test_the_balancer_skips_a_stopped_server() -> None:
 
         async with await asyncio.start_server(answer, "127.0.0.1", there):
             at_work = asyncio.create_task(
-                balance(port, [("127.0.0.1", gone), ("127.0.0.1", there)])
+                run_balancer(port, [("127.0.0.1", gone), ("127.0.0.1", there)])
             )
             try:
                 async with asyncio.timeout(120):
@@ -80,18 +80,18 @@ def test_the_balancer_skips_a_stopped_server() -> None:
 @pytest.mark.skipif(shutil.which("setpriv") is None, reason="setpriv (util-linux) is not there")
 def test_a_process_is_restarted_until_it_is_stopped(tmp_path: Path) -> None:
     sleeper = ("-c", "import time; time.sleep(600)")
-    units = Units(Outside(), tmp_path, (), {"sleeper": sleeper})
+    units = MachineSupervisor(ExternalHost(), tmp_path, (), {"sleeper": sleeper})
 
     def next_id(*before: int | None) -> int:
         end = time.monotonic() + 120
-        while (process_id := units.process_id("sleeper")) in {None, *before}:
+        while (process_id := units.get_process_id("sleeper")) in {None, *before}:
             assert time.monotonic() < end
             time.sleep(0.02)
         assert process_id is not None
         return process_id
 
     try:
-        assert units.process_id("sleeper") is None
+        assert units.get_process_id("sleeper") is None
         units.start()
         first = next_id()
         assert units.kill("sleeper") == first
@@ -99,7 +99,7 @@ def test_a_process_is_restarted_until_it_is_stopped(tmp_path: Path) -> None:
         assert units.restart("sleeper")  # it ended on SIGTERM
         third = next_id(first, second)
         assert units.kill("sleeper", stay=True) == third
-        assert units.process_id("sleeper") is None
+        assert units.get_process_id("sleeper") is None
     finally:
         units.close()
     assert not Path(f"/proc/{third}/environ").exists()
@@ -107,11 +107,13 @@ def test_a_process_is_restarted_until_it_is_stopped(tmp_path: Path) -> None:
 
 def test_missing_requirements_are_reported(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     with pytest.raises(AxisError, match=r"^chaos\.no-network:") as caught:
-        network._ip("no-such-object")
+        network._run_ip("no-such-object")
     assert caught.value.code == "chaos.no-network"
-    monkeypatch.setattr(nodes, "START_S", 0.0)
+    monkeypatch.setattr(nodes, "START_TIMEOUT_S", 0.0)
     with pytest.raises(ClusterError) as failed:
-        until(lambda: time.monotonic() < 0, "RabbitMQ", Machine("m1", "10.77.0.11", "", ""))
+        wait_for_condition(
+            lambda: time.monotonic() < 0, "RabbitMQ", SimulatedMachine("m1", "10.77.0.11", "", "")
+        )
     assert failed.value.code == "chaos.cluster"
     monkeypatch.setattr(sys, "executable", str(tmp_path / "python"))
     monkeypatch.setenv("PATH", str(tmp_path))

@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from axis.delivery.states import Event, State
-from axis.delivery.status_rules import ANSWERING, COURSE
+from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.status_rules import ANSWER_RULES, STATUS_RULES
 from tests.support.paths import CHECKOUT
 from tests.system.faults.points import BY_TESTS
 
@@ -45,17 +45,21 @@ def test_each_crash_point_is_hit_by_a_test_that_names_it(
 
 def test_each_cell_of_a_deliverys_life_is_a_test(names: dict[str, set[str]]) -> None:
     prefix = "test_each_step_leads_where_the_table_says_or_is_refused"
-    due = {f"{prefix}[{event.value}-{state.value}]" for event in Event for state in State}
+    due = {
+        f"{prefix}[{event.value}-{state.value}]"
+        for event in DeliveryEvent
+        for state in DeliveryState
+    }
     assert due <= names["tests/delivery/test_states.py"]
 
 
 def test_each_cell_of_the_course_of_statuses_is_a_test(names: dict[str, set[str]]) -> None:
     tests = names["tests/delivery/test_status_rules.py"]
-    for before, row in COURSE.items():
+    for before, row in STATUS_RULES.items():
         for comes in row:
             start = f"test_a_status_advances_repeats_or_is_refused[{before}-{comes}-"
             assert any(name.startswith(start) for name in tests), start
-    for outcome, row in ANSWERING.items():
+    for outcome, row in ANSWER_RULES.items():
         for comes in row:
             word = outcome.value if outcome is not None else None
             start = f"test_an_answer_answers_a_request_or_is_refused[{word}-{comes}-"

@@ -10,15 +10,15 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from axis.delivery.states import State
-from axis.services.audit.consistency import check
-from axis.services.deliveries.due import Due
-from axis.services.deliveries.mailbox import confirm, fetch
-from axis.services.installation.key_files import make_notary_key
-from axis.store.deliveries import deliveries_of
+from axis.delivery.states import DeliveryState
+from axis.services.audit.consistency import check_consistency
+from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.deliveries.mailbox import confirm_delivery, fetch_delivery
+from axis.services.installation.key_files import create_notary_key
+from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
-from axis.workers.notary.process import sequence_pending
-from axis.workers.scheduler.process import Clock
+from axis.workers.notary.process import sequence_pending_entries
+from axis.workers.scheduler.process import SchedulerProcess
 from tests.support.bulk_deliveries import put
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.forks import Fork
@@ -44,11 +44,11 @@ async def a_document(axis: Installation):
         ticket = await axis.submit(axis.sign(G22, package(document(to=(H14,)))), system="vpcp")
         await axis.verdict(ticket.package_id)
     with transaction(axis.engine) as connection:
-        return deliveries_of(connection, [ticket.package_id])[0]
+        return list_package_deliveries(connection, [ticket.package_id])[0]
 
 
 def sound(axis: Installation) -> None:
-    assert list(check(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
 
 
 @pytest.mark.parametrize("point", points("fetch") + points("confirm"))
@@ -58,11 +58,11 @@ async def test_a_mailbox_killed_at_a_point_delivers_exactly_once(
     delivery = await a_document(axis)
     facts = {"delivery_id": delivery.id, "system_id": "khac", "now": datetime.now(UTC)}
     if point.startswith("confirm"):
-        fetch(axis.engine, axis.bodies, axis.sealer, **facts)
+        fetch_delivery(axis.engine, axis.bodies, axis.sealer, **facts)
     await killed(axis, point, delivery.id)
     sound(axis)
-    fetch(axis.engine, axis.bodies, axis.sealer, **facts)
-    assert confirm(axis.engine, axis.sealer, **facts).state is State.CONFIRMED
+    fetch_delivery(axis.engine, axis.bodies, axis.sealer, **facts)
+    assert confirm_delivery(axis.engine, axis.sealer, **facts).state is DeliveryState.CONFIRMED
     assert axis.count("ledger_inbox", f"delivery_id = '{_written(axis, delivery.id)}'") == 3
     sound(axis)
 
@@ -73,7 +73,7 @@ async def test_a_scheduler_killed_at_a_point_sends_all_notices(
 ) -> None:
     deliveries = put(axis, 20, at=datetime.now(UTC))
     await killed(axis, point)
-    await Clock(axis.engine, axis.settings, axis.sealer, clock=later).notify()
+    await SchedulerProcess(axis.engine, axis.settings, axis.sealer, clock=later).notify()
     assert set(await told(axis)) == {delivery.id for delivery in deliveries}
     assert axis.count("delivery", "offered_at is not null") == 20
 
@@ -84,9 +84,9 @@ async def test_a_scheduler_killed_at_a_point_expires_each_delivery_once(
 ) -> None:
     put(axis, 5, at=datetime.now(UTC))
     await killed(axis, point)
-    Due(
+    DeliveryScheduler(
         engine=axis.engine, settings=axis.settings.clock, sealer=axis.sealer, clock=much_later
-    ).expire()
+    ).expire_deliveries()
     assert axis.count("delivery", "state = 'expired'") == axis.count("ledger_inbox") == 5
 
 
@@ -94,13 +94,13 @@ async def test_a_scheduler_killed_at_a_point_expires_each_delivery_once(
 async def test_a_notary_killed_at_a_point_leaves_a_valid_ledger(
     axis: Installation, point: str
 ) -> None:
-    make_notary_key(axis.settings.path(axis.settings.notary.key))
+    create_notary_key(axis.settings.path(axis.settings.notary.key))
     await a_document(axis)
     await killed(axis, point)
     async with axis.running():
         ticket = await axis.submit(axis.sign(G22, package(document(2, to=(H41,)))), system="vpcp")
         await axis.verdict(ticket.package_id)
-    sequence_pending(axis.engine, axis.settings)
+    sequence_pending_entries(axis.engine, axis.settings)
     assert axis.count("ledger_inbox") == 0
     assert axis.count("ledger_entry") == 4
     assert axis.count("ledger_checkpoint") >= 1

@@ -18,11 +18,11 @@ import sqlalchemy as sa
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.errors import AxisError
 from axis.operations.embedded.errors import NoPostgreSQLError
-from axis.services.audit.consistency import check
+from axis.services.audit.consistency import check_consistency
 from axis.store.engine import open_engine, transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.migrate import upgrade
-from axis.store.packages import package_by_id
+from axis.store.migrate import upgrade_schema
+from axis.store.packages import find_package
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.installation import Installation, build
 
@@ -87,7 +87,7 @@ class Database:
 def database(disk: SmallDisk, request: pytest.FixtureRequest) -> Iterator[Database]:
     if request.node.callspec.params["disk"] == "sqlite":
         engine = open_engine(f"sqlite:///{disk.folder / 'axis.db'}")
-        upgrade(engine)
+        upgrade_schema(engine)
         yield Database(engine, None)
         engine.dispose()
         return
@@ -98,7 +98,7 @@ def database(disk: SmallDisk, request: pytest.FixtureRequest) -> Iterator[Databa
         pytest.skip(str(error))
     url = server.create_database("full").replace("postgresql://", "postgresql+psycopg://", 1)
     engine = open_engine(url)
-    upgrade(engine)
+    upgrade_schema(engine)
     yield Database(engine, server)
     engine.dispose()
     if not server.is_running:
@@ -125,7 +125,7 @@ def is_full(engine: sa.Engine) -> bool:
 def verdicts(axis: Installation, tickets: list) -> int:
     try:
         with transaction(axis.engine) as connection:
-            records = [package_by_id(connection, ticket.package_id) for ticket in tickets]
+            records = [find_package(connection, ticket.package_id) for ticket in tickets]
     except AxisError:
         return 0
     return sum(record is not None and record.accepted for record in records)
@@ -163,4 +163,4 @@ async def test_a_full_database_disk_loses_nothing_and_the_axis_recovers_by_itsel
             while verdicts(axis, before + during) < len(signed_packages):
                 await asyncio.sleep(0.2)
     assert axis.count("delivery") == 2 * len(signed_packages)
-    assert list(check(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer, deep=True)) == []

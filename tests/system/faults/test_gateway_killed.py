@@ -14,7 +14,7 @@ import msgspec
 import pytest
 from msgspec import structs
 
-from axis.services.audit.consistency import check
+from axis.services.audit.consistency import check_consistency
 from axis.settings import GatewaySettings, Settings
 from tests.support.documents import G22, H14, document, package
 from tests.support.forks import Fork
@@ -77,7 +77,7 @@ async def submit(token: str, url: str, signed: bytes) -> httpx.Response:
 
 
 def sound(axis: Installation) -> None:
-    assert list(check(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
 
 
 @pytest.mark.parametrize("point", SENDING)

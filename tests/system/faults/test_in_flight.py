@@ -12,26 +12,30 @@ from pathlib import Path
 
 import pytest
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import IntakeNotice, encode_notice
-from axis.broker.publisher import Publisher
-from axis.broker.topology import INTAKE_QUEUE, declare_topology, system_queue
-from axis.delivery.ids import package_id_of
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.directory.reorganisations import Act, Successor
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import INTAKE_QUEUE, declare_topology, get_system_queue
+from axis.delivery.ids import derive_package_id
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
-from axis.directory.systems import plan_assign
-from axis.directory.values import SuccessionKind, micros
+from axis.directory.systems import plan_assign_offices
+from axis.directory.values import SuccessionKind, to_micros
 from axis.envelope.values import StatusCode
-from axis.services.audit.consistency import check
-from axis.services.deliveries.mailbox import confirm, fetch, waiting
-from axis.store.bodies import DiskBodies
+from axis.services.audit.consistency import check_consistency
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
+from axis.store.bodies import DiskBodyStore
 from axis.store.bodies.errors import BodyStoreFullError
-from axis.store.deliveries import deliveries_of
-from axis.store.directory_changes import change_directory
+from axis.store.deliveries import list_package_deliveries
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.trust import list_certificates, revoke_certificate
+from axis.store.trust import mark_certificate_revoked, select_registered_certificates
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import Installation, _change
 from tests.support.queues import until_depth
@@ -52,8 +56,10 @@ async def test_a_certificate_revoked_in_flight_is_judged_as_it_is_at_acceptance(
         assert (await axis.verdict(before.package_id)).accepted
     after = await axis.submit(axis.sign(G22, package(document(2))), system="vpcp")
     with transaction(axis.engine) as connection:
-        for certificate in list_certificates(connection):
-            revoke_certificate(connection, certificate.sha256, at=now(), reason="key-compromise")
+        for certificate in select_registered_certificates(connection):
+            mark_certificate_revoked(
+                connection, certificate.sha256, at=now(), reason="key-compromise"
+            )
     async with axis.running():
         answer = await axis.verdict(after.package_id)
         again = await axis.submit(axis.sign(G22, package(document(1))), system="vpcp")
@@ -70,13 +76,15 @@ async def test_an_office_that_changes_its_system_in_flight_gets_its_document_the
     _change(
         axis.engine,
         now(),
-        lambda d: plan_assign(d, "khac", [H41], start=None, now=now()),
+        lambda d: plan_assign_offices(d, "khac", [H41], start=None, now=now()),
         kind="system",
     )
     async with axis.running():
         await axis.verdict(ticket.package_id)
-    assert [entry.delivery.address for entry in waiting(axis.engine, "khac")] == [H41]
-    assert waiting(axis.engine, "nghean") == []
+    assert [entry.delivery.address for entry in list_pending_deliveries(axis.engine, "khac")] == [
+        H41
+    ]
+    assert list_pending_deliveries(axis.engine, "nghean") == []
 
 
 async def test_duplicate_and_reordered_notices_are_processed_once(
@@ -86,7 +94,7 @@ async def test_duplicate_and_reordered_notices_are_processed_once(
     tickets = await axis.submit_all(signed_packages, system="vpcp")
     notices = [
         IntakeNotice(
-            package_id=package_id_of("vpcp", ticket.digest),
+            package_id=derive_package_id("vpcp", ticket.digest),
             system_id="vpcp",
             digest=ticket.digest.hex(),
             size_bytes=ticket.size_bytes,
@@ -96,19 +104,19 @@ async def test_duplicate_and_reordered_notices_are_processed_once(
         for number, ticket in enumerate(tickets)
     ]
     async with axis.running():
-        async with connected(axis.settings.amqp.url, name="test") as connection:
+        async with open_connection(axis.settings.amqp.url, name="test") as connection:
             channel = await open_channel(connection, confirms=True)
             await declare_topology(channel)
-            publisher = Publisher(channel, window=20, timeout_s=10)
+            publisher = NoticePublisher(channel, window=20, timeout_s=10)
             for notice in (*reversed(notices), *notices):
                 await publisher.publish(encode_notice(notice), routing_key=INTAKE_QUEUE)
         for ticket in tickets:
             assert (await axis.verdict(ticket.package_id)).accepted
         await until_depth(axis, INTAKE_QUEUE, 0)
-        await until_depth(axis, system_queue("nghean", Lane.NORMAL), 8)
+        await until_depth(axis, get_system_queue("nghean", PriorityLane.NORMAL), 8)
     assert axis.count("package") == 8
     assert axis.count("delivery") == 16
-    assert list(check(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
 
 
 async def test_a_clock_that_jumps_hours_back_and_forth_loses_and_doubles_nothing(
@@ -127,24 +135,24 @@ async def test_a_clock_that_jumps_hours_back_and_forth_loses_and_doubles_nothing
             signed = axis.sign(G22, package(document(number, to=(H14,))))
             ticket = await axis.submit(signed, system="vpcp")
             assert (await axis.verdict(ticket.package_id)).accepted
-    ids = [entry.delivery.package_id for entry in waiting(axis.engine, "khac")]
+    ids = [entry.delivery.package_id for entry in list_pending_deliveries(axis.engine, "khac")]
     with transaction(axis.engine) as connection:
-        assert len(deliveries_of(connection, ids)) == 5
-    assert list(check(axis.engine, axis.bodies, axis.sealer)) == []
+        assert len(list_package_deliveries(connection, ids)) == 5
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer)) == []
 
 
 def reorganise(axis: Installation, kind: str, old: str, *new: str, **rest: str) -> None:
     """Record a reorganisation that takes effect now."""
     at = now()
-    act = Act(
+    act = OfficeReorganisation(
         kind=SuccessionKind(kind),
         old=(old,),
-        at=micros(at),
+        at=to_micros(at),
         legal_basis="NQ 1/2026",
-        new=tuple(Successor(code=code) for code in new),
+        new=tuple(SuccessorOffice(code=code) for code in new),
         **rest,
     )
-    change_directory(
+    update_directory(
         axis.engine,
         lambda directory: plan_reorganisation(directory, [act], source="test"),
         kind="succession",
@@ -170,7 +178,10 @@ async def test_a_succession_in_flight_delivers_each_document_once_to_who_serves_
     async with axis.running():
         for ticket in (*in_flight, *await axis.submit_all(signed_packages, system="vpcp")):
             assert (await axis.verdict(ticket.package_id)).accepted
-    stayed, moved = waiting(axis.engine, "khac"), waiting(axis.engine, "nghean")
+    stayed, moved = (
+        list_pending_deliveries(axis.engine, "khac"),
+        list_pending_deliveries(axis.engine, "nghean"),
+    )
     assert (len(stayed), len(moved)) == (3, 3)
     assert {entry.delivery.address for entry in (*stayed, *moved)} == {H14}
     assert {entry.delivery.package_id for entry in moved} == {
@@ -179,8 +190,10 @@ async def test_a_succession_in_flight_delivers_each_document_once_to_who_serves_
     for system, deliveries in (("khac", stayed), ("nghean", moved)):
         for entry in deliveries:
             facts = {"delivery_id": entry.delivery.id, "system_id": system, "now": now()}
-            fetch(axis.engine, axis.bodies, axis.sealer, **facts)
-            assert confirm(axis.engine, axis.sealer, **facts).state is State.CONFIRMED
+            fetch_delivery(axis.engine, axis.bodies, axis.sealer, **facts)
+            assert (
+                confirm_delivery(axis.engine, axis.sealer, **facts).state is DeliveryState.CONFIRMED
+            )
     # Only the successor can send statuses for documents that its predecessor received.
     about = document(0, to=(H14,))
     async with axis.running():
@@ -195,9 +208,11 @@ async def test_a_succession_in_flight_delivers_each_document_once_to_who_serves_
             assert (refusal and refusal.code) == said
     with transaction(axis.engine) as connection:
         stayed_ids = [entry.delivery.package_id for entry in stayed]
-        courses = [delivery.status_code for delivery in deliveries_of(connection, stayed_ids)]
+        courses = [
+            delivery.status_code for delivery in list_package_deliveries(connection, stayed_ids)
+        ]
     assert sorted(courses, key=str) == ["06", None, None]
-    assert list(check(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
 
 
 async def test_a_split_that_a_person_decides_about_holds_documents_in_flight(
@@ -208,8 +223,12 @@ async def test_a_split_that_a_person_decides_about_holds_documents_in_flight(
     async with axis.running():
         assert (await axis.verdict(ticket.package_id)).accepted
     assert axis.count("delivery", "state = 'held'") == 1
-    assert waiting(axis.engine, "khac") == waiting(axis.engine, "nghean") == []
-    assert list(check(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
+    assert (
+        list_pending_deliveries(axis.engine, "khac")
+        == list_pending_deliveries(axis.engine, "nghean")
+        == []
+    )
+    assert list(check_consistency(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
 
 
 @pytest.fixture
@@ -229,7 +248,7 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
 async def test_a_full_disk_takes_nothing_and_serves_again_when_there_is_room(
     axis_on_postgresql: Installation, small_disk: Path
 ) -> None:
-    axis = replace(axis_on_postgresql, bodies=DiskBodies(small_disk))
+    axis = replace(axis_on_postgresql, bodies=DiskBodyStore(small_disk))
     worker = replace(axis.make_worker(), bodies=axis.bodies)
     filler = small_disk / "filler"
     signed = axis.sign(G22, package(document(to=(H14,)), content=b"x" * 200_000))
@@ -249,12 +268,12 @@ async def test_a_full_queue_of_one_receiver_holds_up_nobody_else(
     axis_on_postgresql: Installation,
 ) -> None:
     axis = axis_on_postgresql
-    queue = system_queue("nghean", Lane.NORMAL)
+    queue = get_system_queue("nghean", PriorityLane.NORMAL)
     async with axis.running():
         first = await axis.submit(axis.sign(G22, package(document(1))), system="vpcp")
         await axis.verdict(first.package_id)
         await until_depth(axis, queue, 1)
-        async with connected(axis.settings.amqp.url, name="test") as connection:
+        async with open_connection(axis.settings.amqp.url, name="test") as connection:
             # An unbound queue acts like one that refuses: the notice is returned as unroutable.
             channel = await open_channel(connection, confirms=False)
             await channel.queue_unbind(queue, "axis.delivery", routing_key=queue)
@@ -264,4 +283,6 @@ async def test_a_full_queue_of_one_receiver_holds_up_nobody_else(
         async with asyncio.timeout(120):
             assert (await axis.verdict(ticket.package_id)).accepted
         await until_depth(axis, INTAKE_QUEUE, 0)
-    assert [entry.delivery.address for entry in waiting(axis.engine, "khac")] == [H14]
+    assert [entry.delivery.address for entry in list_pending_deliveries(axis.engine, "khac")] == [
+        H14
+    ]

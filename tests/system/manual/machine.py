@@ -25,9 +25,9 @@ from urllib.parse import urlsplit
 import pytest
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL, find_postgresql
-from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
-from axis.store.engine import head_revision
+from axis.store.engine import get_head_revision
 from tests.support.paths import CHECKOUT
 from tests.system.manual.desk import write_program
 
@@ -60,7 +60,7 @@ class Machine:
         self.rabbitmq, self.amqp_url = rabbitmq, amqp_url
         self.desk = root / "desk"
         self.next = root / "next"  #: the next version, if a page needs one
-        self.ports = dict(zip(("8040", "8049"), map(str, free_ports(2)), strict=True))
+        self.ports = dict(zip(("8040", "8049"), map(str, find_free_ports(2)), strict=True))
         self._units: dict[str, subprocess.Popen[bytes]] = {}
         for name in ("desk", "etc", "lib", "backup", "bin"):
             (root / name).mkdir(mode=0o755)
@@ -174,7 +174,7 @@ class Machine:
             (self.next / name).symlink_to(CHECKOUT / name)
         shutil.copytree(CHECKOUT / "migrations", self.next / "migrations")
         added = self.next / "migrations" / "versions" / "9999_next.py"
-        added.write_text(revision.format(head=head_revision()), encoding="utf-8")
+        added.write_text(revision.format(head=get_head_revision()), encoding="utf-8")
         program = self.root / "bin" / "axis-next"
         source, python = shlex.quote(str(self.next)), shlex.quote(sys.executable)
         program.write_text(f'#!/bin/sh\nPYTHONPATH={source} exec {python} -m cli "$@"\n')

@@ -16,10 +16,10 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from starlette.responses import PlainTextResponse
 from starlette.types import Receive, Scope, Send
 
-from adapters.gateway.serve import answering
-from axis.operations.embedded.ports import free_ports
+from adapters.gateway.serve import serve_asgi_apps
+from axis.operations.embedded.ports import find_free_ports
 from axis.settings import GatewaySettings, Settings
-from axis.trust.pki import KeyKind, init_authority, issue
+from axis.trust.pki import KeyKind, init_authority, issue_certificate
 from tests.support.paths import CHECKOUT
 
 CONFIGURATION = CHECKOUT / "deploy" / "cluster" / "haproxy.cfg"
@@ -34,7 +34,7 @@ def _certificate(folder: Path) -> Path:
     """Return a file with the key and certificate that the balancer shows."""
     now = datetime.now(UTC).replace(microsecond=0)
     init_authority(folder, now=now, name="TLS")
-    key, certificate = issue(folder, name="localhost", now=now, kind=KeyKind.P256)
+    key, certificate = issue_certificate(folder, name="localhost", now=now, kind=KeyKind.P256)
     pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
     path = folder / "doors.pem"
     path.write_bytes(pem + ssl.DER_cert_to_PEM_cert(certificate.der).encode())
@@ -47,9 +47,9 @@ async def balanced(tmp_path: Path) -> AsyncIterator[str]:
     haproxy = shutil.which("haproxy", path=f"{os.environ.get('PATH', '')}:/usr/sbin")
     if haproxy is None:
         pytest.skip("HAProxy is not installed (Debian: apt-get install haproxy)")
-    port = free_ports(1)[0]
+    port = find_free_ports(1)[0]
     gateway = GatewaySettings(port=0, proxies=("127.0.0.1",))
-    async with answering(
+    async with serve_asgi_apps(
         Settings(home=str(tmp_path), gateway=gateway), {"/x": show_scheme, "/ready": show_scheme}
     ) as url:
         text = CONFIGURATION.read_text("utf-8")

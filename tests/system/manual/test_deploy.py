@@ -16,7 +16,7 @@ import yaml
 
 from adapters import processes as adapter_processes
 from axis.settings import DatabaseSettings, Settings, parse_settings
-from axis.workers.serve.processes import processes_of
+from axis.workers.serve.processes import get_process_targets
 from tests.support.paths import CHECKOUT
 from tests.support.project import refuse_wrong_call, settings
 from tests.system.manual.machine import UNITS, exec_start
@@ -64,7 +64,8 @@ def test_a_unit_starts_a_command_and_reaches_nothing_else_of_the_machine(unit: s
 def test_each_kind_of_process_can_be_a_unit_and_a_deployment(sqlite_engine: sa.Engine) -> None:
     database = DatabaseSettings(url=str(sqlite_engine.url))
     kinds = {
-        name.split("-")[0] for name in processes_of(Settings(database=database), adapter_processes)
+        name.split("-")[0]
+        for name in get_process_targets(Settings(database=database), adapter_processes)
     }
     kinds |= {"courier"}  # where there are webhooks
     head = (UNITS / "axis@.service").read_text("utf-8").partition("[Unit]")[0]

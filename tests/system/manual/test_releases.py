@@ -11,10 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from axis.ledger.entry import Sealer
-from axis.services.deliveries.mailbox import confirm, fetch, waiting
+from axis.ledger.entry import EntrySealer
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
 from axis.services.installation.key_files import read_key_file
-from axis.store.bodies import DiskBodies
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine
 
 #: Commit of a release → number of entries in its ledger.
@@ -57,15 +61,15 @@ def test_data_of_an_earlier_release_can_be_opened(
     axis(home, "db", "check")
     assert [rows(query) for query in kept] == before
     engine = open_engine(f"sqlite:///{home}/axis.db")
-    sealer, bodies = Sealer(read_key_file(home / "salt.key")), DiskBodies(home / "bodies")
+    sealer, bodies = EntrySealer(read_key_file(home / "salt.key")), DiskBodyStore(home / "bodies")
     taken = 0
     for (system_id,) in rows("select distinct system_id from delivery where state = 'routed'"):
-        for row in waiting(engine, system_id):
+        for row in list_pending_deliveries(engine, system_id):
             facts = {"delivery_id": row.delivery.id, "system_id": system_id}
             now = row.delivery.routed_at
-            _, body = fetch(engine, bodies, sealer, now=now, **facts)
+            _, body = fetch_delivery(engine, bodies, sealer, now=now, **facts)
             assert len(body) == row.size_bytes
-            confirm(engine, sealer, now=now, **facts)
+            confirm_delivery(engine, sealer, now=now, **facts)
             taken += 1
     engine.dispose()
     assert taken

@@ -13,9 +13,9 @@ from datetime import UTC, datetime
 import msgspec
 
 from axis.delivery.values import Package
-from axis.services.installation.key_files import make_notary_key
+from axis.services.installation.key_files import create_notary_key
 from axis.store.engine import open_engine
-from axis.store.migrate import upgrade
+from axis.store.migrate import upgrade_schema
 from tests.support.documents import G22, H41, document, package
 from tests.support.installation import Installation, build
 from tests.system.manual.machine import CHECKOUT, PATIENCE_S, Machine, blocks
@@ -81,10 +81,10 @@ def sending(axis: Installation) -> Iterator[Sender]:
 def test_documents_are_relayed_without_a_pause_during_an_upgrade(machine: Machine) -> None:
     plain = machine.postgresql.database_url("axis")
     engine = open_engine(plain.replace("postgresql:", "postgresql+psycopg:"))
-    upgrade(engine)
+    upgrade_schema(engine)
     now = datetime.now(UTC).replace(microsecond=0)
     axis = build(machine.root / "lib", engine, machine.amqp_url, now=now)
-    make_notary_key(axis.settings.path(axis.settings.notary.key))
+    create_notary_key(axis.settings.path(axis.settings.notary.key))
     (machine.root / "etc" / "axis.toml").write_bytes(msgspec.toml.encode(axis.settings))
     machine.install_next(REVISION)
     machine.follow("systemctl start axis@relay\nsystemctl start axis@notary\n")

@@ -8,32 +8,32 @@ from datetime import timedelta
 import pytest
 from msgspec import structs
 
-from adapters.tools import documents as statuses
-from axis.delivery.lanes import Lane
-from axis.delivery.states import Event
-from axis.delivery.transitions import move
+from adapters.tools import documents
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryEvent
+from axis.delivery.transitions import apply_event
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
-    Code,
     DocumentId,
+    DocumentNumber,
     OrganId,
     OtherInfo,
     ResponseFor,
     StatusCode,
 )
-from axis.envelope.writer import encode
+from axis.envelope.writer import encode_package
 from axis.errors import AxisError
-from axis.services.deliveries.actions import Act as Do
-from axis.services.deliveries.mailbox import confirm, refuse
+from axis.services.deliveries.actions import OperatorAction
+from axis.services.deliveries.mailbox import confirm_delivery, refuse_delivery
 from axis.services.packages.urgency import PriorityScanner
-from axis.services.retention.classes import classes
-from axis.services.retention.purge import purge
+from axis.services.retention.classes import build_retention_rules
+from axis.services.retention.purge import purge_expired_bodies
 from axis.settings import RetentionSettings
 from axis.store.deliveries import lock_deliveries, save_deliveries
 from axis.store.engine import transaction
-from axis.store.ledger import append, entries_of
-from axis.store.reminders import unreminded
+from axis.store.ledger import append_ledger_entries, list_package_entries
+from axis.store.reminders import lock_deliveries_to_remind
 from tests.support.batch_axis import BUILDING, MINISTRY, OTHER, PROVINCE, World, change_of
 from tests.support.documents import document, package, status
 from tests.support.installation import certify
@@ -53,12 +53,12 @@ def test_what_ended_without_the_document_is_delivered_when_it_is_sent_again(
     (first,) = world.relay(data)
     delivery = world.deliveries(first)[PROVINCE]
     if how == "expired":
-        world.scheduler(after=timedelta(days=61)).expire()
+        world.scheduler(after=timedelta(days=61)).expire_deliveries()
     elif how == "refused":
         facts = {"delivery_id": delivery.id, "system_id": "nghean", "now": world.now}
-        refuse(world.engine, world.axis.sealer, why="disk full", **facts)
+        refuse_delivery(world.engine, world.axis.sealer, why="disk full", **facts)
     elif how == "given up":
-        world.order(Do.GIVE_UP, delivery)
+        world.order(OperatorAction.GIVE_UP, delivery)
     elif how == "recalled":
         world.send(change_of(paper, RECALL, to=[PROVINCE]))
     else:
@@ -106,7 +106,7 @@ def test_a_refusal_ends_when_its_cause_is_put_right(world: World) -> None:
     assert world.answer(first).startswith("certificate.")
     assert world.relay(data, system="khac") == [first]
     with transaction(world.engine) as connection:
-        assert len(entries_of(connection, [first])) == 1, "the same refusal is no news"
+        assert len(list_package_entries(connection, [first])) == 1, "the same refusal is no news"
     axis.signers[BUILDING] = certify(
         world.engine, axis.settings.path("certs"), BUILDING, now=world.now
     )
@@ -147,11 +147,11 @@ def test_an_update_reaches_the_office_that_missed_the_document(world: World, how
     first = world.send(paper)
     world.take(world.deliveries(first)[PROVINCE])
     if how == "expired":
-        world.scheduler(after=timedelta(days=61)).expire()
+        world.scheduler(after=timedelta(days=61)).expire_deliveries()
     elif how == "asked back":
         world.report("13", paper, by=MINISTRY, to=OTHER)
     else:
-        world.order(Do.REDIRECT, world.deliveries(first)[OTHER], to=BUILDING)
+        world.order(OperatorAction.REDIRECT, world.deliveries(first)[OTHER], to=BUILDING)
     update = world.send(change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER]))
     papers = [waiting.delivery for waiting in world.mailbox("khac") if waiting.kind == "document"]
     assert [delivery.package_id for delivery in papers if delivery.address == OTHER] == [update]
@@ -166,7 +166,7 @@ def test_an_update_that_adds_an_office_which_had_the_document_reaches_it_once(
     world.take(world.deliveries(first)[OTHER], keep=how != "fetched, then expired")
     if how == "returned by 02":
         world.report("02", paper, by=OTHER)
-    world.scheduler(after=timedelta(days=61)).expire()
+    world.scheduler(after=timedelta(days=61)).expire_deliveries()
     update = world.send(change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER]))
     assert world.states(update) == {PROVINCE: "routed", OTHER: "routed"}
 
@@ -176,8 +176,8 @@ def test_who_is_added_after_the_bytes_were_removed_gets_the_update_itself(world:
     first = world.send(paper)
     world.take(world.deliveries(first)[PROVINCE])
     world.now += timedelta(days=31)
-    kept = classes(RetentionSettings(documents_days=30), {"document": "documents"})
-    done = purge(
+    kept = build_retention_rules(RetentionSettings(documents_days=30), {"document": "documents"})
+    done = purge_expired_bodies(
         world.engine,
         world.axis.bodies,
         world.axis.sealer,
@@ -234,7 +234,7 @@ def meetings() -> list:
     letters = [
         structs.replace(
             document("N/A", to=(OTHER,)),
-            code=Code(number="N/A", notation="N/A"),
+            code=DocumentNumber(number="N/A", notation="N/A"),
             subject=f"V/v họp giao ban {day}",
         )
         for day in ("thứ hai", "thứ năm")
@@ -275,8 +275,8 @@ def test_a_status_is_about_the_fetched_one_of_two_documents_with_one_id(world, c
     world.take(world.deliveries(first)[OTHER])
     second = world.send(thursday)
     for text in ("lần đầu", "lần nữa"):
-        report = statuses.status(StatusCode(code), monday, reporter=OTHER)
-        data = world.axis.sign(OTHER, encode(structs.replace(report, description=text)))
+        report = documents.build_status_envelope(StatusCode(code), monday, reporter=OTHER)
+        data = world.axis.sign(OTHER, encode_package(structs.replace(report, description=text)))
         assert world.answer(world.relay(data, system="khac")[0]) == "accepted"
     assert [world.deliveries(sent)[OTHER].status_code for sent in (first, second)] == [code, None]
 
@@ -292,13 +292,13 @@ def test_what_a_system_took_counts_as_taken_whatever_became_of_the_delivery(worl
     with transaction(world.engine) as connection:
         (locked,) = lock_deliveries(connection, [delivery.id]).values()
         facts = {"sealer": world.axis.sealer, "now": world.now, "reason": "not-confirmed"}
-        parked = move(locked, Event.PARK, **facts)
-        append(connection, [parked.entry])
+        parked = apply_event(locked, DeliveryEvent.PARK, **facts)
+        append_ledger_entries(connection, [parked.entry])
         save_deliveries(connection, [parked.delivery])
     assert world.answer(world.report("03", paper, by=PROVINCE)) == "accepted"
     assert world.outcomes(world.send(change_of(paper, RECALL, to=[PROVINCE]))) == ["pending"]
     facts = {"delivery_id": delivery.id, "system_id": "nghean", "now": world.now}
-    confirm(world.engine, world.axis.sealer, **facts)
+    confirm_delivery(world.engine, world.axis.sealer, **facts)
     assert world.states(first) == {PROVINCE: "confirmed"}
 
 
@@ -308,7 +308,7 @@ def test_a_system_cannot_refuse_for_one_office_what_it_keeps_for_another(world: 
     world.take(kept)
     facts = {"delivery_id": copy.id, "system_id": "khac", "now": world.now}
     with pytest.raises(AxisError) as caught:
-        refuse(world.engine, world.axis.sealer, why="a duplicate", **facts)
+        refuse_delivery(world.engine, world.axis.sealer, why="a duplicate", **facts)
     assert caught.value.code == "delivery.copy"
     assert world.states(first) == {OTHER: "confirmed", BUILDING: "routed"}
 
@@ -325,9 +325,9 @@ def test_a_confirmation_counts_after_the_document_was_sent_again(world: World) -
     (first,) = world.relay(data)
     delivery = world.deliveries(first)[PROVINCE]
     world.take(delivery, keep=False)
-    world.scheduler(after=timedelta(days=61)).expire()
+    world.scheduler(after=timedelta(days=61)).expire_deliveries()
     world.relay(data)
-    confirm(
+    confirm_delivery(
         world.engine,
         world.axis.sealer,
         delivery_id=delivery.id,
@@ -397,7 +397,7 @@ def test_a_returned_document_is_as_new_when_it_is_sent_again(world: World, how: 
     world.report(how, paper, by=OTHER)
     world.relay(data)
     world.connect("eoffice-moi", OTHER)
-    world.scheduler().release()
+    world.scheduler().release_deliveries()
     assert first in {waiting.delivery.package_id for waiting in world.mailbox("eoffice-moi")}
     recall = world.send(change_of(paper, RECALL, to=[OTHER], number=100))
     assert (world.states(first), world.outcomes(recall)) == ({OTHER: "recalled"}, ["stopped"])
@@ -407,7 +407,7 @@ def test_changes_apply_to_what_was_sent_again_just_before_them(world: World) -> 
     papers = [document(number, to=(OTHER,)) for number in (1, 2, 3)]
     sent = [world.sign(paper) for paper in papers]
     first, second, third = world.relay(*sent)
-    world.scheduler(after=timedelta(days=61)).expire()
+    world.scheduler(after=timedelta(days=61)).expire_deliveries()
     recall, update = (
         change_of(papers[0], RECALL, to=[OTHER]),
         change_of(papers[1], UPDATE, to=[OTHER]),
@@ -422,7 +422,7 @@ def test_a_call_from_before_a_recall_does_not_reopen_what_had_expired(world: Wor
     paper = document(to=(OTHER,))
     data = world.sign(paper)
     (first,) = world.relay(data)
-    world.scheduler(after=timedelta(days=61)).expire()
+    world.scheduler(after=timedelta(days=61)).expire_deliveries()
     world.now += timedelta(minutes=5)
     world.send(change_of(paper, RECALL, to=[OTHER]))
     world.now -= timedelta(seconds=20)
@@ -467,11 +467,11 @@ def test_an_update_that_is_sent_again_reaches_the_removed_office_that_has_the_do
 def test_an_office_is_reminded_of_what_was_sent_again(world: World) -> None:
     data = world.sign(document(to=(OTHER,)))
     (first,) = world.relay(data)
-    reminders = world.scheduler(after=timedelta(days=12)).remind()
-    assert (reminders, world.scheduler().remind()) == (2, 0)
-    world.scheduler(after=timedelta(days=61)).expire()
+    reminders = world.scheduler(after=timedelta(days=12)).send_reminders()
+    assert (reminders, world.scheduler().send_reminders()) == (2, 0)
+    world.scheduler(after=timedelta(days=61)).expire_deliveries()
     world.relay(data)
-    assert world.scheduler(after=timedelta(days=12)).remind() == 2
+    assert world.scheduler(after=timedelta(days=12)).send_reminders() == 2
     assert world.states(first) == {OTHER: "routed"}
 
 
@@ -483,9 +483,9 @@ def test_what_an_office_registered_counts_as_received(world: World) -> None:
     scheduler = world.scheduler(after=timedelta(days=61))
     with transaction(world.engine) as connection:
         facts = {"before": world.now, "limit": 10}
-        late = unreminded(connection, "remind", Lane.NORMAL, **facts)
+        late = lock_deliveries_to_remind(connection, "remind", PriorityLane.NORMAL, **facts)
     assert first not in {delivery.package_id for delivery in late}
-    scheduler.expire()
+    scheduler.expire_deliveries()
     assert world.states(first) == {PROVINCE: "confirmed"}
 
 
@@ -497,7 +497,9 @@ def test_a_document_is_found_by_its_number_and_by_letters_that_look_alike(world:
     paper = structs.replace(paper, document_id=DocumentId("7816/QĐ-SỞ, 2015"))
     first = world.send(paper)
     world.take(world.deliveries(first)[PROVINCE])
-    named = statuses.status(StatusCode("03"), paper, reporter=PROVINCE, target=MINISTRY)
+    named = documents.build_status_envelope(
+        StatusCode("03"), paper, reporter=PROVINCE, target=MINISTRY
+    )
     for answered in (
         ResponseFor(organ_id=OrganId(MINISTRY), code=paper.code.sign),
         structs.replace(
@@ -505,13 +507,13 @@ def test_a_document_is_found_by_its_number_and_by_letters_that_look_alike(world:
             document_id=DocumentId(unicodedata.normalize("NFD", paper.document_id)),
         ),
     ):
-        report = encode(structs.replace(named, response_for=answered), {})
+        report = encode_package(structs.replace(named, response_for=answered), {})
         (said,) = world.relay(world.axis.sign(PROVINCE, report), system="nghean")
         found = (world.answer(said), world.package(said).document_id)
         assert found == ("accepted", paper.document_id), answered
     recall = structs.replace(
         document(99, to=(PROVINCE,)),
-        business=Business(doc_type=RECALL),
+        business=BusinessInfo(doc_type=RECALL),
         response_for=(ResponseFor(organ_id=OrganId(PROVINCE), code=paper.code.sign),),
     )
     assert world.outcomes(world.send(recall)) == ["pending"]

@@ -9,18 +9,23 @@ from uuid import uuid4
 import pytest
 from msgspec import structs
 
-from axis.delivery.states import State
-from axis.directory.systems import plan_set
-from axis.directory.values import ReceivesBy, SystemState
+from axis.delivery.states import DeliveryState
+from axis.directory.systems import plan_update_system
+from axis.directory.values import ReceiveMethod, SystemState
 from axis.envelope.values import BusinessType
-from axis.services.deliveries.actions import Act as Do
-from axis.services.deliveries.actions import Order, perform
+from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
 from axis.settings import PolicySettings
 from axis.store.deliveries import save_deliveries
-from axis.store.directory_groups import set_group
+from axis.store.directory_groups import save_office_group
 from axis.store.engine import transaction
-from axis.store.reminders import reminders_of
-from axis.store.webhooks import Webhook, claim_pushes, due_systems, note_missed, set_webhook
+from axis.store.reminders import find_reminder_times
+from axis.store.webhooks import (
+    WebhookRecord,
+    claim_webhook_pushes,
+    insert_missed_pushes,
+    list_systems_with_due_pushes,
+    save_webhook,
+)
 from tests.support.batch_axis import (
     BUILDING,
     MINISTRY,
@@ -85,11 +90,11 @@ def test_a_closed_office_s_code_stands_for_its_own_copy_only(world: World) -> No
 def test_a_recall_to_a_group_reaches_who_has_left_it_since(world: World) -> None:
     facts = {"by": "test", "name": "Các tỉnh", "rule": "level=provincial"}
     start = world.now - timedelta(days=1)
-    set_group(world.engine, GROUP, start=start, at=world.now, **facts)
+    save_office_group(world.engine, GROUP, start=start, at=world.now, **facts)
     paper = document(to=(GROUP,))
     first = world.send(paper)
     assert set(world.states(first)) == {PROVINCE, OTHER}
-    set_group(world.engine, GROUP, start=world.now, at=world.now, left_out=[OTHER], **facts)
+    save_office_group(world.engine, GROUP, start=world.now, at=world.now, left_out=[OTHER], **facts)
     world.now += timedelta(seconds=1)
     world.send(change_of(paper, RECALL, to=[GROUP]))
     assert set(world.states(first).values()) == {"recalled"}
@@ -97,13 +102,17 @@ def test_a_recall_to_a_group_reaches_who_has_left_it_since(world: World) -> None
 
 def test_an_office_that_writes_to_its_own_group_gets_no_copy(world: World) -> None:
     facts = {"by": "test", "name": "Các tỉnh", "rule": "level=provincial"}
-    set_group(world.engine, GROUP, start=world.now - timedelta(days=1), at=world.now, **facts)
+    save_office_group(
+        world.engine, GROUP, start=world.now - timedelta(days=1), at=world.now, **facts
+    )
     assert set(world.states(world.send(document(sender=PROVINCE, to=(GROUP,))))) == {OTHER}
 
 
 def test_an_update_adds_the_members_of_a_group_that_lack_the_document(world: World) -> None:
     facts = {"by": "test", "name": "Các tỉnh", "rule": "level=provincial"}
-    set_group(world.engine, GROUP, start=world.now - timedelta(days=1), at=world.now, **facts)
+    save_office_group(
+        world.engine, GROUP, start=world.now - timedelta(days=1), at=world.now, **facts
+    )
     paper = document(to=("H41",))
     first = world.send(paper)
     world.take(world.deliveries(first)["H41"])
@@ -127,7 +136,9 @@ def test_an_office_that_is_addressed_directly_and_in_a_group_gets_one_copy(
     world: World, code: str
 ) -> None:
     facts = {"by": "test", "name": "Các tỉnh", "rule": "level=provincial"}
-    set_group(world.engine, GROUP, start=world.now - timedelta(days=1), at=world.now, **facts)
+    save_office_group(
+        world.engine, GROUP, start=world.now - timedelta(days=1), at=world.now, **facts
+    )
     assert set(world.states(world.send(document(to=(GROUP, code))))) == {OTHER, code}
 
 
@@ -159,7 +170,7 @@ def test_a_request_follows_the_document_to_the_office_that_a_rule_chose(world: W
 def test_a_request_follows_a_document_that_was_redirected(world: World, taken: bool) -> None:
     paper = document(to=(OTHER,))
     first = world.send(paper)
-    world.order(Do.REDIRECT, world.deliveries(first)[OTHER], to=PROVINCE)
+    world.order(OperatorAction.REDIRECT, world.deliveries(first)[OTHER], to=PROVINCE)
     if taken:
         world.take(world.deliveries(first)[PROVINCE])
     asked = world.report("13", paper, by=MINISTRY, to=OTHER)
@@ -173,10 +184,10 @@ def test_what_nobody_fetched_goes_along_to_the_new_eoffice(world: World) -> None
     world.take(world.deliveries(second)[OTHER], keep=False)
     world.connect("eoffice-moi", OTHER)
     scheduler = world.scheduler()
-    assert scheduler.release() == 1
+    assert scheduler.release_deliveries() == 1
     assert [waiting.delivery.package_id for waiting in world.mailbox("eoffice-moi")] == [first]
     assert [waiting.delivery.package_id for waiting in world.mailbox("khac")] == [second]
-    assert scheduler.release() == 0
+    assert scheduler.release_deliveries() == 0
 
 
 @pytest.mark.parametrize("how", [{"state": SystemState.CLOSED}, {"connected": False}])
@@ -184,31 +195,31 @@ def test_what_a_system_fetched_before_it_ended_goes_to_the_next(world: World, ho
     first = world.send(document(to=(OTHER,)))
     world.take(world.deliveries(first)[OTHER], keep=False)
     world.connect("eoffice-moi", OTHER)
-    world.change(lambda d: plan_set(d, "khac", **how))
-    assert world.scheduler().release() == 1
+    world.change(lambda d: plan_update_system(d, "khac", **how))
+    assert world.scheduler().release_deliveries() == 1
     assert [waiting.delivery.package_id for waiting in world.mailbox("eoffice-moi")] == [first]
 
 
 @pytest.mark.parametrize("how", ["the system polls now", "merged"])
 def test_what_was_set_aside_for_a_queue_goes_on_without_it(world: World, how: str) -> None:
     delivery = world.deliveries(world.send(document(to=(PROVINCE,))))[PROVINCE]
-    aside = replace(delivery, state=State.PARKED, held_reason="not-taken")
+    aside = replace(delivery, state=DeliveryState.PARKED, held_reason="not-taken")
     with transaction(world.engine) as connection:
         save_deliveries(connection, [aside])
     scheduler = world.scheduler()
-    assert scheduler.release() == 0
+    assert scheduler.release_deliveries() == 0
     if how == "merged":
         world.reorganise("merge", PROVINCE, OTHER)
     else:
-        world.change(lambda d: plan_set(d, "nghean", receives_by=ReceivesBy.POLL))
-    assert scheduler.release() == 1
+        world.change(lambda d: plan_update_system(d, "nghean", receives_by=ReceiveMethod.POLL))
+    assert scheduler.release_deliveries() == 1
     assert len(world.mailbox("khac" if how == "merged" else "nghean")) == 1
 
 
 def test_what_a_merged_office_had_not_fetched_goes_to_its_successor(world: World) -> None:
     first = world.send(document(to=(OTHER,)))
     world.reorganise("merge", OTHER, PROVINCE)
-    world.scheduler().release()
+    world.scheduler().release_deliveries()
     assert [waiting.delivery.package_id for waiting in world.mailbox("nghean")] == [first]
 
 
@@ -216,17 +227,17 @@ def test_what_was_held_lives_and_is_listed_from_its_release(world: World) -> Non
     first = world.send(document(to=(UNCONNECTED,)))
     assert world.states(first) == {UNCONNECTED: "held"}
     world.assign("khac", UNCONNECTED)
-    world.scheduler(after=timedelta(days=59)).release()
+    world.scheduler(after=timedelta(days=59)).release_deliveries()
     (waits,) = world.mailbox("khac")
     assert waits.delivery.routed_at == world.now
-    assert world.scheduler(after=timedelta(days=2)).expire() == 0
+    assert world.scheduler(after=timedelta(days=2)).expire_deliveries() == 0
 
 
 def test_what_is_held_for_an_office_that_closes_waits_for_the_operator(world: World) -> None:
     first = world.send(document(to=(UNCONNECTED,)))
     assert world.deliveries(first)[UNCONNECTED].held_reason == "no-system"
     world.reorganise("close", UNCONNECTED)
-    assert world.scheduler().release() == 0
+    assert world.scheduler().release_deliveries() == 0
     assert world.deliveries(first)[UNCONNECTED].held_reason == "no-successor"
 
 
@@ -234,7 +245,7 @@ def test_what_is_held_for_an_office_that_closes_waits_for_the_operator(world: Wo
 
 
 def test_an_update_adds_here_only_offices_of_this_axis(world: World) -> None:
-    world.connect(PEER, MINISTRY, BUILDING, by=ReceivesBy.PEER)
+    world.connect(PEER, MINISTRY, BUILDING, by=ReceiveMethod.PEER)
     paper = document(to=(PROVINCE,))
     first = world.send(paper, system=PEER)
     update = world.send(change_of(paper, UPDATE, to=[PROVINCE], added=[BUILDING]), system=PEER)
@@ -246,26 +257,28 @@ def test_an_update_adds_here_only_offices_of_this_axis(world: World) -> None:
 def test_addresses_that_only_the_other_axis_knows_are_its_own_affair(
     world: World, unknown: str
 ) -> None:
-    world.connect(PEER, MINISTRY, BUILDING, by=ReceivesBy.PEER)
+    world.connect(PEER, MINISTRY, BUILDING, by=ReceiveMethod.PEER)
     first = world.send(document(to=(PROVINCE, unknown)), system=PEER)
     assert (world.answer(first), world.states(first)) == ("accepted", {PROVINCE: "routed"})
 
 
 def test_an_endpoint_is_told_anew_of_what_was_set_aside_and_released(world: World) -> None:
-    hook = Webhook(system_id="khac", url="https://x.example/", set_at=world.now, set_by="test")
+    hook = WebhookRecord(
+        system_id="khac", url="https://x.example/", set_at=world.now, set_by="test"
+    )
     first = world.send(document(to=(OTHER,)))
     with transaction(world.engine) as connection:
-        set_webhook(connection, hook)
-        assert note_missed(connection, "khac", at=world.now, limit=10) == 1
-    world.order(Do.PARK, world.deliveries(first)[OTHER])
+        save_webhook(connection, hook)
+        assert insert_missed_pushes(connection, "khac", at=world.now, limit=10) == 1
+    world.order(OperatorAction.PARK, world.deliveries(first)[OTHER])
     with transaction(world.engine) as connection:  # like the courier meanwhile
         later = world.now + timedelta(minutes=1)
-        assert not claim_pushes(connection, "khac", now=world.now, until=later, limit=10)
-        assert due_systems(connection, now=later) == []
-    world.order(Do.RELEASE, world.deliveries(first)[OTHER])
+        assert not claim_webhook_pushes(connection, "khac", now=world.now, until=later, limit=10)
+        assert list_systems_with_due_pushes(connection, now=later) == []
+    world.order(OperatorAction.RELEASE, world.deliveries(first)[OTHER])
     with transaction(world.engine) as connection:
-        assert note_missed(connection, "khac", at=world.now, limit=10) == 1
-        assert due_systems(connection, now=world.now) == ["khac"]
+        assert insert_missed_pushes(connection, "khac", at=world.now, limit=10) == 1
+        assert list_systems_with_due_pushes(connection, now=world.now) == ["khac"]
 
 
 def test_who_gets_a_recall_after_a_division_answers_it(world: World) -> None:
@@ -276,7 +289,7 @@ def test_who_gets_a_recall_after_a_division_answers_it(world: World) -> None:
     asked = world.send(recall)
     rules = {"default": BUILDING, "document_types": {"Công văn": PROVINCE}}
     world.reorganise("split", OTHER, BUILDING, PROVINCE, **rules)
-    world.scheduler().release()
+    world.scheduler().release_deliveries()
     assert [waiting.delivery.package_id for waiting in world.mailbox("nghean")] == [asked]
     assert world.answer(world.report("15", recall, by=PROVINCE)) == "accepted"
     assert world.outcomes(asked) == ["agreed"]
@@ -288,7 +301,7 @@ def test_a_request_stays_with_the_office_that_was_asked(world: World) -> None:
     paper = document(to=(OTHER,))
     world.take(world.deliveries(world.send(paper))[OTHER])
     asked = world.report("13", paper, by=MINISTRY, to=OTHER)
-    world.scheduler().release()
+    world.scheduler().release_deliveries()
     assert [waiting.delivery.package_id for waiting in world.mailbox("nghean")] == [asked]
 
 
@@ -309,22 +322,26 @@ def test_only_who_has_a_task_is_reminded_of_it(world: World) -> None:
         for code in ("T1", "T2")
     }
     moved, ended = (world.deliveries(package_id)[OTHER] for package_id in tasks.values())
-    world.order(Do.REDIRECT, moved, to=PROVINCE)
-    world.order(Do.GIVE_UP, ended)
-    world.scheduler().remind()
+    world.order(OperatorAction.REDIRECT, moved, to=PROVINCE)
+    world.order(OperatorAction.GIVE_UP, ended)
+    world.scheduler().send_reminders()
     instead = world.deliveries(tasks["T1"])[PROVINCE]
     with transaction(world.engine) as connection:
-        assert set(reminders_of(connection, [moved.id, ended.id, instead.id])) == {instead.id}
+        assert set(find_reminder_times(connection, [moved.id, ended.id, instead.id])) == {
+            instead.id
+        }
 
 
 def test_a_document_can_be_redirected_back_and_reaches_no_office_twice(world: World) -> None:
     paper = document(to=(OTHER, BUILDING, MINISTRY))
     first = world.send(paper)
     there = world.deliveries(first)
-    world.order(Do.REDIRECT, there[OTHER], to=PROVINCE)
+    world.order(OperatorAction.REDIRECT, there[OTHER], to=PROVINCE)
     with pytest.raises(AssertionError, match="already-addressed"):
-        world.order(Do.REDIRECT, there[BUILDING], to="H41")  # the same office's other code
-    world.order(Do.REDIRECT, world.deliveries(first)[PROVINCE], to=OTHER)
+        world.order(
+            OperatorAction.REDIRECT, there[BUILDING], to="H41"
+        )  # the same office's other code
+    world.order(OperatorAction.REDIRECT, world.deliveries(first)[PROVINCE], to=OTHER)
     assert world.states(first)[OTHER] == "routed"
     assert not world.mailbox("nghean")
 
@@ -336,15 +353,15 @@ def test_a_document_is_not_redirected_to_who_has_it_under_a_closed_office_s_code
     world.take(world.deliveries(first)[OTHER])
     world.reorganise("merge", OTHER, PROVINCE)
     with pytest.raises(AssertionError, match="already-addressed"):
-        world.order(Do.REDIRECT, world.deliveries(first)[BUILDING], to=OTHER)
+        world.order(OperatorAction.REDIRECT, world.deliveries(first)[BUILDING], to=OTHER)
 
 
 def test_redirecting_many_deliveries_gives_one_office_one_copy(world: World) -> None:
     first = world.send(document(to=(OTHER, BUILDING)))
-    done = perform(
+    done = apply_operator_action(
         world.engine,
         world.axis.sealer,
-        Order(act=Do.REDIRECT, who="Lan", why="thử", to=PROVINCE),
+        ActionRequest(act=OperatorAction.REDIRECT, who="Lan", why="thử", to=PROVINCE),
         [delivery.id for delivery in world.deliveries(first).values()],
         chosen={},
         act_id=uuid4(),
@@ -359,7 +376,7 @@ def test_who_gets_a_redirected_update_answers_it(world: World) -> None:
     update = change_of(paper, UPDATE, to=[OTHER])
     first, asked = world.send(paper), world.send(update)
     for package_id in (first, asked):
-        world.order(Do.REDIRECT, world.deliveries(package_id)[OTHER], to=PROVINCE)
+        world.order(OperatorAction.REDIRECT, world.deliveries(package_id)[OTHER], to=PROVINCE)
         world.take(world.deliveries(package_id)[PROVINCE])
     assert world.answer(world.report("15", update, by=PROVINCE)) == "accepted"
     assert world.outcomes(asked) == ["agreed"]

@@ -7,10 +7,10 @@ import threading
 
 import pytest
 
-from axis.trust.inspection.slots import Places
+from axis.trust.inspection.slots import PrioritySlotPool
 
 
-def taking(places: Places[str], *, urgent: bool) -> queue.SimpleQueue[str | None]:
+def taking(places: PrioritySlotPool[str], *, urgent: bool) -> queue.SimpleQueue[str | None]:
     """Take a place in a thread, and return where it is put once it is had."""
     taken: queue.SimpleQueue[str | None] = queue.SimpleQueue()
 
@@ -22,7 +22,7 @@ def taking(places: Places[str], *, urgent: bool) -> queue.SimpleQueue[str | None
 
 
 def test_the_last_place_is_kept_for_what_is_urgent() -> None:
-    places: Places[str] = Places(2, kept=1)
+    places: PrioritySlotPool[str] = PrioritySlotPool(2, kept=1)
     places.take(urgent=False)
     waits = taking(places, urgent=False)
     assert places.take(urgent=True) is None  # although somebody has waited for longer
@@ -33,7 +33,7 @@ def test_the_last_place_is_kept_for_what_is_urgent() -> None:
 
 
 def test_what_is_urgent_may_take_all_and_still_lets_the_rest_in() -> None:
-    places: Places[str] = Places(2, kept=1)
+    places: PrioritySlotPool[str] = PrioritySlotPool(2, kept=1)
     places.take(urgent=True)
     places.take(urgent=True)
     waits = taking(places, urgent=False)
@@ -42,7 +42,7 @@ def test_what_is_urgent_may_take_all_and_still_lets_the_rest_in() -> None:
 
 
 def test_empty_places_are_filled_and_a_failure_leaves_them_empty() -> None:
-    places: Places[str] = Places(2, kept=0)
+    places: PrioritySlotPool[str] = PrioritySlotPool(2, kept=0)
 
     def fails() -> str:
         raise OSError("no process")

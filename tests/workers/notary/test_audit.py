@@ -18,29 +18,29 @@ from click.testing import CliRunner, Result
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
-from axis.ledger.entry import Sealer
-from axis.ledger.merkle import leaf_hash
-from axis.ledger.note import Note
+from axis.ledger.entry import EntrySealer
+from axis.ledger.merkle import hash_leaf
+from axis.ledger.note import SignedNote
 from axis.ledger.proof import parse_proof, verify_proof
-from axis.ledger.row_check import Wrong
-from axis.ledger.splitview import SplitView, parse_split_view, verify_split_view
-from axis.ledger.tiles import Tile, parse_bundle, tiles_of
-from axis.services.installation.key_files import make_notary_key
+from axis.ledger.row_check import LedgerFindingKind
+from axis.ledger.splitview import SplitViewProof, parse_split_view, verify_split_view
+from axis.ledger.tiles import LedgerTile, iter_new_tiles, parse_bundle
+from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger import verification
-from axis.services.ledger.signing import folder_of, signer_of
+from axis.services.ledger.signing import get_tile_folder, load_log_signer
 from axis.services.ledger.tilefolder import TileFolder
-from axis.services.ledger.verification import Verdict, verify_log
+from axis.services.ledger.verification import LogVerificationResult, verify_log
 from axis.settings import NotarySettings, Settings, load_settings
 from axis.store import ledger
 from axis.store.engine import open_engine, transaction
 from axis.store.tables import METADATA
 from axis.store.tables.ledger import LEDGER_ENTRY
-from axis.workers.notary.process import sequence_pending
+from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 from tests.support.ledger import entry, sealed
 
 SIZE = 600
-ENTRIES = sealed(Sealer(b"k" * 32), SIZE)
+ENTRIES = sealed(EntrySealer(b"k" * 32), SIZE)
 YEAR = 2026
 
 
@@ -51,23 +51,23 @@ def at() -> datetime:
 def build(engine: sa.Engine, settings: Settings, *, stop: int = SIZE, start: int = 0) -> None:
     for low in range(start, stop, 150):
         with transaction(engine) as connection:
-            ledger.append(connection, ENTRIES[low : min(low + 150, stop)])
-        sequence_pending(engine, settings, now=at, elapsed=lambda: 0.0)
+            ledger.append_ledger_entries(connection, ENTRIES[low : min(low + 150, stop)])
+        sequence_pending_entries(engine, settings, now=at, elapsed=lambda: 0.0)
 
 
 @pytest.fixture
 def settings(tmp_path: Path) -> Settings:
     settings = Settings(home=str(tmp_path / "home"), notary=NotarySettings(batch=100))
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     return settings
 
 
-def verify(engine: sa.Engine, settings: Settings, **rest: object) -> Verdict:
+def verify(engine: sa.Engine, settings: Settings, **rest: object) -> LogVerificationResult:
     return verify_log(
         engine.url.render_as_string(hide_password=False),
         log=YEAR,
-        folder=folder_of(settings, YEAR),
-        key=signer_of(settings, YEAR).verifier,
+        folder=get_tile_folder(settings, YEAR),
+        key=load_log_signer(settings, YEAR).verifier,
         **({"processes": 1} | rest),  # type: ignore[arg-type]
     )
 
@@ -87,53 +87,59 @@ def allow_changes(engine: sa.Engine) -> None:
 def test_a_log_that_nobody_touched_verifies(engine: sa.Engine, settings: Settings) -> None:
     build(engine, settings)
     verdict = verify(engine, settings)
-    assert (verdict.is_good, verdict.findings, verdict.entries) == (True, [], SIZE)
+    assert (verdict.is_valid, verdict.findings, verdict.entries) == (True, [], SIZE)
 
 
 def test_several_processes_come_to_the_same_verdict(engine: sa.Engine, settings: Settings) -> None:
     build(engine, settings)
-    assert verify(engine, settings, processes=2).is_good
+    assert verify(engine, settings, processes=2).is_valid
 
 
 @pytest.mark.parametrize(
     ("statement", "due"),
     [
-        ("update ledger_entry set leaf_hash = salt where leaf_index = 41", {(41, Wrong.LEAF_HASH)}),
-        ("update ledger_entry set salt = leaf_hash where leaf_index = 41", {(41, Wrong.OPENING)}),
+        (
+            "update ledger_entry set leaf_hash = salt where leaf_index = 41",
+            {(41, LedgerFindingKind.LEAF_HASH)},
+        ),
+        (
+            "update ledger_entry set salt = leaf_hash where leaf_index = 41",
+            {(41, LedgerFindingKind.OPENING)},
+        ),
         (
             "update ledger_entry set package_id = entry_id where leaf_index = 599",
-            {(599, Wrong.PACKAGE_ID)},
+            {(599, LedgerFindingKind.PACKAGE_ID)},
         ),
         (
             "update ledger_entry set delivery_id = entry_id where leaf_index = 0",
-            {(0, Wrong.DELIVERY_ID)},
+            {(0, LedgerFindingKind.DELIVERY_ID)},
         ),
-        ("delete from ledger_entry where leaf_index = 300", {(300, Wrong.MISSING)}),
+        ("delete from ledger_entry where leaf_index = 300", {(300, LedgerFindingKind.MISSING)}),
         (
             (
                 "update ledger_checkpoint set root = (select leaf_hash from ledger_entry"
                 " where leaf_index = 1) where size = 100"
             ),
-            {(100, Wrong.CHECKPOINT)},
+            {(100, LedgerFindingKind.CHECKPOINT)},
         ),
         (
             (
                 "update ledger_checkpoint set note = replace(note, 'axis.example', 'axis_example')"
                 " where size = 250"
             ),
-            {(250, Wrong.CHECKPOINT)},
+            {(250, LedgerFindingKind.CHECKPOINT)},
         ),
     ],
 )
 def test_what_the_administrator_of_the_database_changes_is_named(
-    engine: sa.Engine, settings: Settings, statement: str, due: set[tuple[int, Wrong]]
+    engine: sa.Engine, settings: Settings, statement: str, due: set[tuple[int, LedgerFindingKind]]
 ) -> None:
     build(engine, settings)
     allow_changes(engine)
     with engine.begin() as connection:
         connection.exec_driver_sql(statement)
     verdict = verify(engine, settings)
-    assert not verdict.is_good
+    assert not verdict.is_valid
     assert {(f.at, f.wrong) for f in verdict.findings} == due
 
 
@@ -142,14 +148,16 @@ def test_a_row_that_was_exchanged_for_a_right_one_is_named_by_the_tree(
 ) -> None:
     build(engine, settings)
     allow_changes(engine)
-    other = Sealer(b"o" * 32).seal(entry(10**6))
+    other = EntrySealer(b"o" * 32).seal(entry(10**6))
     with engine.begin() as connection:
         connection.execute(
             sa.update(LEDGER_ENTRY)
             .where(LEDGER_ENTRY.c.leaf_index == 258)
             .values({name: getattr(other, name) for name in other.__struct_fields__})
         )
-    assert [(f.at, f.wrong) for f in verify(engine, settings).findings] == [(258, Wrong.LEAF)]
+    assert [(f.at, f.wrong) for f in verify(engine, settings).findings] == [
+        (258, LedgerFindingKind.LEAF)
+    ]
 
 
 def test_a_log_that_was_cut_short_misses_every_row_that_was_signed_for(
@@ -163,27 +171,27 @@ def test_a_log_that_was_cut_short_misses_every_row_that_was_signed_for(
         connection.exec_driver_sql("update ledger_head set size = 590")
     verdict = verify(engine, settings)
     assert [f.at for f in verdict.findings] == list(range(590, 600))
-    assert {f.wrong for f in verdict.findings} == {Wrong.MISSING}
+    assert {f.wrong for f in verdict.findings} == {LedgerFindingKind.MISSING}
 
 
 def test_a_damaged_tile_over_right_rows_is_named_as_a_tile(
     engine: sa.Engine, settings: Settings
 ) -> None:
     build(engine, settings)
-    place = folder_of(settings, YEAR).path / Tile(0, 1).path
+    place = get_tile_folder(settings, YEAR).path / LedgerTile(0, 1).path
     place.write_bytes(b"x" + place.read_bytes()[1:])
     assert [(f.at, f.wrong, f.until) for f in verify(engine, settings).findings] == [
-        (256, Wrong.TILE, 512)
+        (256, LedgerFindingKind.TILE, 512)
     ]
 
 
 def test_an_interrupted_verification_goes_on_where_it_was(
     sqlite_engine: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(verification, "PART", 256)
+    monkeypatch.setattr(verification, "SEGMENT_SIZE", 256)
     build(sqlite_engine, settings)
     state, asked = tmp_path / "state", []
-    examine = verification.examine_rows
+    examine = verification.check_ledger_rows
 
     def interrupted(rows: object, start: int, stop: int) -> object:
         asked.append(start)
@@ -191,12 +199,12 @@ def test_an_interrupted_verification_goes_on_where_it_was(
             raise KeyboardInterrupt
         return examine(rows, start, stop)  # type: ignore[arg-type]
 
-    monkeypatch.setattr(verification, "examine_rows", interrupted)
+    monkeypatch.setattr(verification, "check_ledger_rows", interrupted)
     with pytest.raises(KeyboardInterrupt):
         verify(sqlite_engine, settings, resume=state)
     with state.open("ab") as file:
         file.write(b'["half a li')
-    assert verify(sqlite_engine, settings, resume=state).is_good
+    assert verify(sqlite_engine, settings, resume=state).is_valid
     assert asked == [0, 256, 512, 512]
 
 
@@ -212,7 +220,7 @@ def home(
     monkeypatch.setenv("AXIS_DATABASE_URL", str(sqlite_engine.url))
     monkeypatch.chdir(tmp_path)
     key = tmp_path / "axis.vkey"
-    key.write_text(f"{signer_of(settings, YEAR).verifier}\n")
+    key.write_text(f"{load_log_signer(settings, YEAR).verifier}\n")
     return load_settings()
 
 
@@ -229,7 +237,7 @@ def test_head_and_key_say_what_an_auditor_starts_from(home: Settings) -> None:
     head = answer(call("ledger", "head"))
     assert (head["size"], head["signed_size"], head["waiting"]) == (SIZE, SIZE, 0)
     key = answer(call("ledger", "key"))
-    assert key["key"] == str(signer_of(home, YEAR).verifier)
+    assert key["key"] == str(load_log_signer(home, YEAR).verifier)
     assert CliRunner().invoke(axis, ["ledger", "key"]).stdout.strip() == key["key"]
 
 
@@ -237,7 +245,7 @@ def test_a_printed_proof_proves_its_entry(home: Settings) -> None:
     for index in (0, 255, 256, 599):
         result = CliRunner().invoke(axis, ["ledger", "proof", str(index)])
         proof = parse_proof(result.stdout.encode())
-        verify_proof(proof, ENTRIES[index].leaf_hash, signer_of(home, YEAR).verifier)
+        verify_proof(proof, ENTRIES[index].leaf_hash, load_log_signer(home, YEAR).verifier)
     refused = call("ledger", "proof", "600")
     assert isinstance(refused.exception, AxisError)
     assert refused.exception.code == "ledger.not-included"
@@ -247,8 +255,8 @@ def test_an_export_is_the_log_byte_for_byte_and_verifies_without_the_database(
     home: Settings, tmp_path: Path
 ) -> None:
     assert call("ledger", "export", "--tiles", "out").exit_code == 0
-    folder = folder_of(home, YEAR)
-    due = {tile.path for tile in tiles_of(SIZE)} | {"checkpoint"}
+    folder = get_tile_folder(home, YEAR)
+    due = {tile.path for tile in iter_new_tiles(SIZE)} | {"checkpoint"}
     out = tmp_path / "out"
     assert {str(p.relative_to(out)) for p in out.rglob("*") if p.is_file()} == due
     for path in due:
@@ -286,7 +294,7 @@ def test_a_log_is_mirrored_and_verified_over_http(
         def log_message(self, format: str, *args: object) -> None:  # noqa: A002
             pass
 
-    folder = folder_of(home, YEAR).path
+    folder = get_tile_folder(home, YEAR).path
     server = ThreadingHTTPServer(("127.0.0.1", 0), partial(Quiet, directory=str(folder)))
     thread = threading.Thread(target=server.serve_forever, daemon=True)
     thread.start()
@@ -318,9 +326,9 @@ def test_an_export_goes_on_after_an_interruption_and_with_the_log(
 
 def forge(home: Settings, size: int, root: bytes) -> str:
     """Sign a contradictory checkpoint, as a dishonest notary would."""
-    signer = signer_of(home, YEAR)
+    signer = load_log_signer(home, YEAR)
     text = str(Checkpoint(origin=signer.verifier.name, size=size, root=root))
-    return str(Note(text=text, signatures=(signer.sign(text),)))
+    return str(SignedNote(text=text, signatures=(signer.sign(text),)))
 
 
 def test_verify_prints_what_is_wrong_and_exits_1(home: Settings, sqlite_engine: sa.Engine) -> None:
@@ -337,7 +345,7 @@ def test_verify_prints_what_is_wrong_and_exits_1(home: Settings, sqlite_engine: 
 def test_a_monitor_sees_growth_and_a_split_view_and_keeps_the_proof(
     home: Settings, tmp_path: Path
 ) -> None:
-    folder = folder_of(home, YEAR)
+    folder = get_tile_folder(home, YEAR)
     good = folder.read_checkpoint()
     assert good is not None
     watch = ("ledger", "watch", "--memory", "seen", "--once")
@@ -348,7 +356,7 @@ def test_a_monitor_sees_growth_and_a_split_view_and_keeps_the_proof(
     assert isinstance(refused.exception, AxisError)
     assert refused.exception.code == "ledger.not-consistent"
     proof = parse_split_view((tmp_path / "seen.split.json").read_bytes())
-    a, b = verify_split_view(proof, signer_of(home, YEAR).verifier)
+    a, b = verify_split_view(proof, load_log_signer(home, YEAR).verifier)
     assert (a.size, b.size) == (300, SIZE)
     (tmp_path / "seen").write_text(forge(home, SIZE, b"x" * 32))
     refused = call(*watch)
@@ -364,13 +372,13 @@ def test_two_offices_with_different_checkpoints_convict_the_log(
     home: Settings, tmp_path: Path
 ) -> None:
     mine, theirs = tmp_path / "mine", tmp_path / "theirs"
-    folder = folder_of(home, YEAR)
+    folder = get_tile_folder(home, YEAR)
     mine.write_text(folder.read_checkpoint() or "")
     theirs.write_text(forge(home, SIZE, b"x" * 32))
     words = ("ledger", "consistency", str(mine), "--with", str(theirs), "--convict", "split.json")
     result = call(*words)
     assert result.exit_code == 1
-    key = signer_of(home, YEAR).verifier
+    key = load_log_signer(home, YEAR).verifier
     proof = parse_split_view((tmp_path / "split.json").read_bytes())
     assert verify_split_view(proof, key)[0].size == SIZE
     theirs.write_text(mine.read_text())
@@ -385,11 +393,11 @@ def test_what_is_no_split_view_is_refused_as_such(home: Settings) -> None:
         with pytest.raises(AxisError) as refused:
             parse_split_view(content)
         assert refused.value.code == "ledger.proof-malformed"
-    good = folder_of(home, YEAR).read_checkpoint() or ""
-    key = signer_of(home, YEAR).verifier
+    good = get_tile_folder(home, YEAR).read_checkpoint() or ""
+    key = load_log_signer(home, YEAR).verifier
     root = verify_checkpoint(good, key).checkpoint.root
     with pytest.raises(AxisError) as refused:
-        verify_split_view(SplitView(a=good, b=good, root=root, path=()), key)
+        verify_split_view(SplitViewProof(a=good, b=good, root=root, path=()), key)
     assert refused.value.code == "ledger.split-view-unproven"
 
 
@@ -413,11 +421,11 @@ def test_a_log_that_was_never_stamped_says_so(home: Settings) -> None:
 
 
 def test_leaves_of_the_export_are_the_entries(home: Settings) -> None:
-    folder: TileFolder = folder_of(home, YEAR)
+    folder: TileFolder = get_tile_folder(home, YEAR)
     leaves = [
         leaf
-        for tile in tiles_of(SIZE)
+        for tile in iter_new_tiles(SIZE)
         if tile.level is None
         for leaf in parse_bundle(folder.read(tile), tile.width)
     ]
-    assert [leaf_hash(leaf) for leaf in leaves] == [e.leaf_hash for e in ENTRIES]
+    assert [hash_leaf(leaf) for leaf in leaves] == [e.leaf_hash for e in ENTRIES]

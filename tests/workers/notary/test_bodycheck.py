@@ -10,24 +10,24 @@ import pytest
 import sqlalchemy as sa
 
 from axis.delivery.values import Package
-from axis.ledger.entry import Sealer
-from axis.ledger.events import Event
-from axis.ledger.row_check import Finding, Wrong
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import folder_of, signer_of
-from axis.services.ledger.verification import Verdict, verify_log
+from axis.ledger.entry import EntrySealer
+from axis.ledger.events import LedgerEvent
+from axis.ledger.row_check import LedgerFinding, LedgerFindingKind
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import get_tile_folder, load_log_signer
+from axis.services.ledger.verification import LogVerificationResult, verify_log
 from axis.settings import Settings
 from axis.store import ledger
-from axis.store.bodies import DiskBodies
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import transaction
-from axis.store.packages import add_packages
-from axis.store.retention import Body, record_purge
-from axis.workers.notary.process import sequence_pending
+from axis.store.packages import insert_packages
+from axis.store.retention import PurgeableBody, mark_bodies_purged
+from axis.workers.notary.process import sequence_pending_entries
 from tests.support.ledger import entry, package
 
 SIZE = 20
 AT = datetime(2026, 11, 21, 20, 0, tzinfo=UTC)
-SEALER = Sealer(b"k" * 32)
+SEALER = EntrySealer(b"k" * 32)
 
 
 def body(number: int) -> bytes:
@@ -41,14 +41,14 @@ def digest(number: int) -> bytes:
 @pytest.fixture
 def settings(tmp_path: Path) -> Settings:
     settings = Settings(home=str(tmp_path / "home"))
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     return settings
 
 
 @pytest.fixture
-def bodies(engine: sa.Engine, settings: Settings) -> DiskBodies:
+def bodies(engine: sa.Engine, settings: Settings) -> DiskBodyStore:
     """The bytes of 20 packages whose acceptances are in the log, among other steps."""
-    store = DiskBodies(settings.path(settings.bodies.path))
+    store = DiskBodyStore(settings.path(settings.bodies.path))
     for number in range(SIZE):
         store.put(body(number))
     records = [
@@ -65,49 +65,54 @@ def bodies(engine: sa.Engine, settings: Settings) -> DiskBodies:
         for number in range(SIZE)
     ]
     entries = [entry(number, body_sha256=digest(number)) for number in range(SIZE)]
-    entries.append(entry(3, Event.CONTENT_HANDOVER, body_sha256=None))
-    entries.append(entry(99, Event.SUBMISSION_REJECTION, body_sha256=bytes(32), reason="x"))
+    entries.append(entry(3, LedgerEvent.CONTENT_HANDOVER, body_sha256=None))
+    entries.append(entry(99, LedgerEvent.SUBMISSION_REJECTION, body_sha256=bytes(32), reason="x"))
     with transaction(engine) as connection:
-        add_packages(connection, records)
-        ledger.append(connection, [SEALER.seal(entry) for entry in entries])
-    sequence_pending(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+        insert_packages(connection, records)
+        ledger.append_ledger_entries(connection, [SEALER.seal(entry) for entry in entries])
+    sequence_pending_entries(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
     return store
 
 
-def verify(engine: sa.Engine, settings: Settings, *, with_bodies: bool = True) -> Verdict:
+def verify(
+    engine: sa.Engine, settings: Settings, *, with_bodies: bool = True
+) -> LogVerificationResult:
     return verify_log(
         engine.url.render_as_string(hide_password=False),
         log=AT.year,
-        folder=folder_of(settings, AT.year),
-        key=signer_of(settings, AT.year).verifier,
+        folder=get_tile_folder(settings, AT.year),
+        key=load_log_signer(settings, AT.year).verifier,
         processes=1,
         bodies=settings if with_bodies else None,
     )
 
 
 def test_bytes_that_nobody_touched_are_those_that_were_accepted(
-    engine: sa.Engine, settings: Settings, bodies: DiskBodies
+    engine: sa.Engine, settings: Settings, bodies: DiskBodyStore
 ) -> None:
     assert bodies.has(digest(0))
-    assert verify(engine, settings).is_good
+    assert verify(engine, settings).is_valid
 
 
 def test_changed_and_lost_bytes_are_named_by_the_entry_that_committed_to_them(
-    engine: sa.Engine, settings: Settings, bodies: DiskBodies
+    engine: sa.Engine, settings: Settings, bodies: DiskBodyStore
 ) -> None:
-    bodies.path_of(digest(7)).write_bytes(body(7)[:-1] + b"!")
-    bodies.path_of(digest(11)).unlink()
+    bodies.get_path(digest(7)).write_bytes(body(7)[:-1] + b"!")
+    bodies.get_path(digest(11)).unlink()
     verdict = verify(engine, settings)
-    assert not verdict.is_good
-    assert verdict.findings == [Finding(7, Wrong.BODY), Finding(11, Wrong.BODY_MISSING)]
-    assert verify(engine, settings, with_bodies=False).is_good
+    assert not verdict.is_valid
+    assert verdict.findings == [
+        LedgerFinding(7, LedgerFindingKind.BODY),
+        LedgerFinding(11, LedgerFindingKind.BODY_MISSING),
+    ]
+    assert verify(engine, settings, with_bodies=False).is_valid
 
 
 def test_bytes_that_were_purged_are_not_asked_for(
-    engine: sa.Engine, settings: Settings, bodies: DiskBodies
+    engine: sa.Engine, settings: Settings, bodies: DiskBodyStore
 ) -> None:
-    bodies.path_of(digest(5)).unlink()
-    gone = Body(package_id=package(5), digest=digest(5), size_bytes=1)
+    bodies.get_path(digest(5)).unlink()
+    gone = PurgeableBody(package_id=package(5), digest=digest(5), size_bytes=1)
     with transaction(engine) as connection:
-        record_purge(connection, [gone], retention="documents", at=AT)
-    assert verify(engine, settings).is_good
+        mark_bodies_purged(connection, [gone], retention="documents", at=AT)
+    assert verify(engine, settings).is_valid

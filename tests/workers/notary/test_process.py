@@ -10,12 +10,12 @@ import pytest
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.settings import NotarySettings, Settings
 from axis.store import ledger
 from axis.store.engine import transaction
-from axis.store.lock import hold_lock
-from axis.workers.notary.process import run, sequence_pending
+from axis.store.lock import hold_role_lock
+from axis.workers.notary.process import run_notary, sequence_pending_entries
 from tests.support.ledger import sealed
 
 
@@ -28,7 +28,7 @@ def settings(tmp_path: Path) -> Settings:
 def running(engine: sa.Engine, settings: Settings) -> Iterator[list[threading.Event]]:
     """Two notaries at once; the test stops them one by one."""
     stops = [threading.Event(), threading.Event()]
-    threads = [threading.Thread(target=run, args=(engine, settings, stop)) for stop in stops]
+    threads = [threading.Thread(target=run_notary, args=(engine, settings, stop)) for stop in stops]
     for thread in threads:
         thread.start()
     yield stops
@@ -42,8 +42,8 @@ def wait_for_size(engine: sa.Engine, size: int) -> None:
     patience = threading.Event()
     for _ in range(500):
         with transaction(engine) as connection:
-            log = ledger.latest_log(connection)
-            if log is not None and ledger.head_size(connection, log) == size:
+            log = ledger.find_latest_log(connection)
+            if log is not None and ledger.find_log_size(connection, log) == size:
                 return
         patience.wait(0.02)
     pytest.fail(f"the log did not come to {size} entries")
@@ -53,36 +53,36 @@ def test_one_call_gives_every_waiting_entry_its_place(
     engine: sa.Engine, settings: Settings
 ) -> None:
     with transaction(engine) as connection:
-        ledger.append(connection, sealed(Sealer(b"k" * 32), 35))
-    assert sequence_pending(engine, settings) == 35
-    assert sequence_pending(engine, settings) == 0
+        ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), 35))
+    assert sequence_pending_entries(engine, settings) == 35
+    assert sequence_pending_entries(engine, settings) == 0
 
 
 def test_only_one_notary_holds_the_lock(engine: sa.Engine, settings: Settings) -> None:
-    with hold_lock(engine):
+    with hold_role_lock(engine):
         with pytest.raises(AxisError) as refused:
-            sequence_pending(engine, settings)
+            sequence_pending_entries(engine, settings)
         assert refused.value.code == "notary.busy"
-    assert sequence_pending(engine, settings) == 0
+    assert sequence_pending_entries(engine, settings) == 0
 
 
 def test_the_standby_takes_over_when_the_notary_stops(
     engine: sa.Engine, running: list[threading.Event]
 ) -> None:
-    sealer = Sealer(b"k" * 32)
+    sealer = EntrySealer(b"k" * 32)
     with transaction(engine) as connection:
-        ledger.append(connection, sealed(sealer, 25))
+        ledger.append_ledger_entries(connection, sealed(sealer, 25))
     wait_for_size(engine, 25)
     running[0].set()
     with transaction(engine) as connection:
-        ledger.append(connection, sealed(sealer, 25, start=25))
+        ledger.append_ledger_entries(connection, sealed(sealer, 25, start=25))
     wait_for_size(engine, 50)
 
 
 def test_a_lock_whose_session_died_is_noticed(engine: sa.Engine) -> None:
     if engine.dialect.name != "postgresql":
         pytest.skip("the kernel holds the file lock; it cannot be lost alive")
-    with hold_lock(engine) as lock:
+    with hold_role_lock(engine) as lock:
         lock.check()
         with engine.connect() as other:
             other.exec_driver_sql(

@@ -17,19 +17,19 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
-from axis.ledger.entry import LoggedEntry, Sealer
-from axis.ledger.merkle import inclusion_proof
+from axis.ledger.entry import EntrySealer, StoredLedgerEntry
+from axis.ledger.merkle import build_inclusion_proof
 from axis.ledger.note import VerifierKey
 from axis.ledger.receipt import make_receipt
-from axis.ledger.tiles import Tile, TileNodes
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import folder_of, signer_of
+from axis.ledger.tiles import LedgerTile, TileNodes
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import get_tile_folder, load_log_signer
 from axis.services.ledger.tilefolder import TileFolder
-from axis.services.ledger.witness_monitor import attend
+from axis.services.ledger.witness_monitor import run_witness_round
 from axis.settings import NotarySettings, Settings
 from axis.store import ledger
 from axis.store.engine import transaction
-from axis.workers.notary.process import sequence_pending
+from axis.workers.notary.process import sequence_pending_entries
 from tests.support.ledger import sealed
 from tests.support.witness import SIGNER, Served
 
@@ -99,18 +99,18 @@ class Log:
         assert note is not None
         size = int(note.split("\n")[1])
         with transaction(self.engine) as connection:
-            entry: LoggedEntry | None = ledger.entry_at(connection, YEAR, index)
+            entry: StoredLedgerEntry | None = ledger.find_entry_by_index(connection, YEAR, index)
         assert entry is not None
-        path = inclusion_proof(TileNodes(self.folder.read, size), index, size)
+        path = build_inclusion_proof(TileNodes(self.folder.read, size), index, size)
         return str(make_receipt(entry, path, note)).encode()
 
 
 def grow(engine: sa.Engine, settings: Settings, size: int) -> Log:
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     with transaction(engine) as connection:
-        ledger.append(connection, sealed(Sealer(b"k" * 32), size))
-    sequence_pending(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
-    return Log(engine, folder_of(settings, YEAR), signer_of(settings, YEAR).verifier)
+        ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), size))
+    sequence_pending_entries(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+    return Log(engine, get_tile_folder(settings, YEAR), load_log_signer(settings, YEAR).verifier)
 
 
 @pytest.fixture
@@ -118,12 +118,12 @@ def cosigned(sqlite_engine: sa.Engine, tmp_path: Path) -> Log:
     """A log of 700 entries whose shown checkpoint a real witness has cosigned."""
     settings = Settings(home=str(tmp_path / "home"))
     log = grow(sqlite_engine, settings, 700)
-    signer = signer_of(settings, YEAR)
+    signer = load_log_signer(settings, YEAR)
     with closing(Served(tmp_path, logs=[signer])) as served:
         watched = NotarySettings(witnesses=(f"{served.url} {SIGNER.verifier}",), witness_quorum=1)
         settings = Settings(home=settings.home, notary=watched)
-        attend(sqlite_engine, settings, lambda: AT)
-    sequence_pending(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+        run_witness_round(sqlite_engine, settings, lambda: AT)
+    sequence_pending_entries(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
     return log
 
 
@@ -134,7 +134,7 @@ def test_go_reads_every_entry_and_every_growth_of_our_log(
     log = grow(sqlite_engine, Settings(home=str(tmp_path / "home")), size)
     done = run(go, log.folder.path, log.key)
     assert (done.returncode, done.stdout) == (0, f"{ORIGIN} {size}\n"), done
-    bundle = log.folder.path / Tile(None, 0, min(size, 256)).path
+    bundle = log.folder.path / LedgerTile(None, 0, min(size, 256)).path
     bundle.write_bytes(bundle.read_bytes()[:-1] + b"!")
     assert run(go, log.folder.path, log.key).returncode == 1
 

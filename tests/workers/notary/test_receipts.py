@@ -12,27 +12,27 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner, Result
 
-from axis.delivery.ids import delivery_id_of, package_id_of
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
+from axis.delivery.ids import derive_delivery_id, derive_package_id
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
 from axis.errors import AxisError
-from axis.ledger.entry import Entry, Sealer
-from axis.ledger.events import Event
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import signer_of
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import load_log_signer
 from axis.settings import Settings, load_settings
-from axis.store.deliveries import add_deliveries
+from axis.store.deliveries import insert_deliveries
 from axis.store.engine import open_engine, transaction
-from axis.store.ledger import append
-from axis.store.packages import add_packages, package_by_id
+from axis.store.ledger import append_ledger_entries
+from axis.store.packages import find_package, insert_packages
 from axis.store.tables import METADATA
-from axis.workers.notary.process import sequence_pending
+from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 
 BODY = b"<edXML/>"
 AT = datetime(2026, 11, 21, 20, 0, tzinfo=UTC)
-PACKAGE = package_id_of("vpcp", hashlib.sha256(BODY).digest())
+PACKAGE = derive_package_id("vpcp", hashlib.sha256(BODY).digest())
 SENDER, FIRST, SECOND = "000.00.00.G22", "000.00.00.H41", "000.00.00.H01"
 
 
@@ -44,12 +44,12 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Settings:
     settings = load_settings()
     engine = open_engine(settings.database_url)
     METADATA.create_all(engine)
-    make_notary_key(settings.path(settings.notary.key))
-    sealer = Sealer(b"k" * 32)
+    create_notary_key(settings.path(settings.notary.key))
+    sealer = EntrySealer(b"k" * 32)
     digest = hashlib.sha256(BODY).digest()
     accepted = sealer.seal(
-        Entry(
-            event=Event.SUBMISSION_ACCEPTANCE,
+        LedgerEntry(
+            event=LedgerEvent.SUBMISSION_ACCEPTANCE,
             at=AT,
             package_id=PACKAGE,
             body_sha256=digest,
@@ -59,12 +59,12 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Settings:
     )
     entries, deliveries = [accepted], []
     for position, address in enumerate((FIRST, SECOND)):
-        delivery_id = delivery_id_of(PACKAGE, address)
-        events = [Event.CONTENT_CONSIGNMENT, Event.CONTENT_HANDOVER][: 2 - position]
+        delivery_id = derive_delivery_id(PACKAGE, address)
+        events = [LedgerEvent.CONTENT_CONSIGNMENT, LedgerEvent.CONTENT_HANDOVER][: 2 - position]
         for event in events:
             entries.append(
                 sealer.seal(
-                    Entry(
+                    LedgerEntry(
                         event=event,
                         at=AT,
                         package_id=PACKAGE,
@@ -82,8 +82,8 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Settings:
                 address=address,
                 office_id=address,
                 system_id="s",
-                lane=Lane.NORMAL,
-                state=State.ROUTED,
+                lane=PriorityLane.NORMAL,
+                state=DeliveryState.ROUTED,
                 held_reason=None,
                 routed_at=AT,
                 last_entry=entries[-1].entry_id,
@@ -104,16 +104,16 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Settings:
         sender=SENDER,
     )
     with transaction(engine) as connection:
-        add_packages(connection, [package])
-        add_deliveries(connection, deliveries)
-        append(connection, entries)
+        insert_packages(connection, [package])
+        insert_deliveries(connection, deliveries)
+        append_ledger_entries(connection, entries)
     engine.dispose()
     return settings
 
 
 def sign(settings: Settings) -> None:
     engine: sa.Engine = open_engine(settings.database_url)
-    sequence_pending(engine, settings)
+    sequence_pending_entries(engine, settings)
     engine.dispose()
 
 
@@ -147,14 +147,14 @@ def test_a_number_that_others_use_too_means_the_document_of_the_office_that_asks
     sign(home)
     engine = open_engine(home.database_url)
     with transaction(engine) as connection:
-        package = package_by_id(connection, PACKAGE)
+        package = find_package(connection, PACKAGE)
         assert package is not None
-        add_packages(
+        insert_packages(
             connection,
             [
                 replace(
                     package,
-                    id=package_id_of("vpcp", name.encode() * 32),
+                    id=derive_package_id("vpcp", name.encode() * 32),
                     digest=name.encode() * 32,
                     document_id=f"{sender},2026/11/21,7816/VPCP-TTĐT",
                     sender=sender,
@@ -178,7 +178,7 @@ def test_receipts_verify_offline_together_with_the_package(home: Settings, tmp_p
     get(FIRST)
     year = datetime.now(UTC).year
     key, body = tmp_path / "axis.vkey", tmp_path / "package.edxml"
-    key.write_text(f"{signer_of(home, year).verifier}\n")
+    key.write_text(f"{load_log_signer(home, year).verifier}\n")
     body.write_bytes(BODY)
     Path(home.database_url.removeprefix("sqlite:///")).unlink()
     files = sorted(str(file) for file in (tmp_path / FIRST).glob("*.tlog-proof"))

@@ -17,10 +17,10 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
-from axis.ledger.entry import Sealer
+from axis.ledger.entry import EntrySealer
 from axis.ledger.note import parse_verifier_key
 from axis.ledger.tokenuri import TokenUri, parse_token_uri
-from axis.services.ledger.signing import memory_of
+from axis.services.ledger.signing import get_signer_state_file
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import NotarySettings, Settings
 from axis.store import ledger
@@ -100,7 +100,7 @@ def test_checkpoints_signed_in_a_token_are_verified_like_any_other(
     database = str(sqlite_engine.url)
     for entries in (slice(0, 20), slice(20, 50)):
         with transaction(sqlite_engine) as connection:
-            ledger.append(connection, sealed(Sealer(b"k" * 32), 50)[entries])
+            ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), 50)[entries])
         done = token.axis("notary", "--once", key=token.uri(), database=database)
         assert done.returncode == 0, done.stderr
     printed = token.axis("ledger", "key", key=token.uri(), database=database)
@@ -143,7 +143,7 @@ def test_nothing_is_signed_with_a_token_that_cannot_be_used(
         case _:
             key = key.partition("&")[0]
     with transaction(sqlite_engine) as connection:
-        ledger.append(connection, sealed(Sealer(b"k" * 32), 1))
+        ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), 1))
     done = token.axis("notary", "--once", key=key, database=str(sqlite_engine.url))
     assert done.returncode in (1, 3)
     assert code in done.stderr
@@ -180,4 +180,4 @@ def test_a_token_uri_that_is_not_complete_is_refused_and_never_repeated(uri: str
 
 def test_the_memory_of_a_token_is_a_folder_under_home(tmp_path: Path) -> None:
     settings = Settings(home=str(tmp_path), notary=NotarySettings(key=GOOD))
-    assert memory_of(settings, 2026) == tmp_path / "notary.token.signed" / "2026"
+    assert get_signer_state_file(settings, 2026) == tmp_path / "notary.token.signed" / "2026"

@@ -13,7 +13,7 @@ from collections import Counter
 
 from axis.settings import load_settings
 from axis.workers.relay import run
-from axis.workers.relay.pipeline import Pipeline
+from axis.workers.relay.pipeline import RelayPipeline
 
 POINTS = ("examined", "recorded", "half-published", "published", "acknowledged")
 
@@ -26,8 +26,8 @@ def crash_at(point: str, in_round: int) -> None:
     """Change the pipeline so that it dies at the point."""
     #: The next batch may be examined while one is recorded: each step counts its own.
     rounds: Counter[str] = Counter()
-    real_judge, real_commit = Pipeline._judge_all, Pipeline._commit
-    real_publish, real_answer = Pipeline._publish, Pipeline._answer
+    real_judge, real_commit = RelayPipeline._validate_all, RelayPipeline._commit
+    real_publish, real_answer = RelayPipeline._publish, RelayPipeline._send_verdict_notices
 
     def is_now(*names: str) -> bool:
         """Count a reached step, and tell whether the worker must be killed here."""
@@ -61,12 +61,12 @@ def crash_at(point: str, in_round: int) -> None:
             die()
         real_answer(self, *args)
 
-    Pipeline._judge_all = judge_all
-    Pipeline._commit = commit
-    Pipeline._publish = publish
-    Pipeline._answer = answer
+    RelayPipeline._validate_all = judge_all
+    RelayPipeline._commit = commit
+    RelayPipeline._publish = publish
+    RelayPipeline._send_verdict_notices = answer
 
 
 if __name__ == "__main__":
     crash_at(sys.argv[1], int(sys.argv[2]))
-    run.work(load_settings())
+    run.run_relay_worker(load_settings())

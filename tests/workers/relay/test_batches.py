@@ -5,18 +5,18 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, cast
 
-from axis.broker.consumer import Taken
-from axis.workers.relay.batches import Examined, Outcome
+from axis.broker.consumer import ConsumedMessage
+from axis.workers.relay.batches import BatchOutcome, ValidatedBatch
 
 if TYPE_CHECKING:
     from axis.services.packages.validation import ValidatedPackage
 
 
-def taken(tag: int) -> Taken:
-    return Taken(body=b"", delivery_tag=tag, redelivered=False, tries=0)
+def taken(tag: int) -> ConsumedMessage:
+    return ConsumedMessage(body=b"", delivery_tag=tag, redelivered=False, tries=0)
 
 
-def examined(*deliveries: int) -> Examined:
+def examined(*deliveries: int) -> ValidatedBatch:
     """A batch whose packages have so many receivers; those without any are to be retried."""
     batch = [taken(tag) for tag in range(len(deliveries))]
     judged = [
@@ -30,26 +30,26 @@ def examined(*deliveries: int) -> Examined:
         for taken, count in zip(batch, deliveries, strict=True)
         if count
     ]
-    outcome = Outcome(
+    outcome = BatchOutcome(
         again=[taken for taken, count in zip(batch, deliveries, strict=True) if not count],
         parked=batch[:1],
         began=1.5,
     )
     outcome.stages.add({"examine": 2.0})
-    return Examined(batch=batch, judged=judged, outcome=outcome)
+    return ValidatedBatch(batch=batch, judged=judged, outcome=outcome)
 
 
-def tags(part: Examined) -> list[int]:
+def tags(part: ValidatedBatch) -> list[int]:
     return [taken.delivery_tag for taken in part.batch]
 
 
 def test_a_batch_with_few_deliveries_is_one_part() -> None:
     whole = examined(1, 2, 3)
-    assert list(whole.parts(most=6)) == [whole]
+    assert list(whole.split(most=6)) == [whole]
 
 
 def test_parts_follow_the_order_and_a_package_that_makes_more_stands_alone() -> None:
-    parts = list(examined(1, 1, 9, 1, 0, 2, 3).parts(most=3))
+    parts = list(examined(1, 1, 9, 1, 0, 2, 3).split(most=3))
     assert [tags(part) for part in parts] == [[0, 1], [2], [3, 4, 5], [6]]
     assert [[taken.delivery_tag for taken, _ in part.judged] for part in parts] == [
         [0, 1],
@@ -60,7 +60,7 @@ def test_parts_follow_the_order_and_a_package_that_makes_more_stands_alone() -> 
 
 
 def test_each_part_has_its_own_outcome_and_what_examining_cost_is_told_once() -> None:
-    parts = list(examined(1, 0, 3, 0, 3).parts(most=3))
+    parts = list(examined(1, 0, 3, 0, 3).split(most=3))
     assert [[taken.delivery_tag for taken in part.outcome.again] for part in parts] == [
         [1],
         [3],

@@ -11,13 +11,13 @@ import msgspec
 import pytest
 from msgspec import structs
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import DeliveryNotice, parse_notice
-from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, system_queue
-from axis.delivery.lanes import Lane
-from axis.store.deliveries import deliveries_of
+from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, get_system_queue
+from axis.delivery.lanes import PriorityLane
+from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
-from axis.store.packages import verdicts
+from axis.store.packages import find_verdicts
 from tests.support.documents import G22, H41, document, package
 from tests.support.forks import Fork
 from tests.support.installation import Installation
@@ -40,14 +40,16 @@ def start(axis: Installation, *words: str, examiners: int = 0) -> Fork:
 async def audit(axis: Installation, ids: list) -> None:
     """Check that every package was accepted and recorded once, and its receiver notified."""
     with transaction(axis.engine) as connection:
-        accepted = {key: verdict.accepted for key, verdict in verdicts(connection, ids).items()}
-        deliveries = {delivery.id for delivery in deliveries_of(connection, ids)}
+        accepted = {
+            key: verdict.accepted for key, verdict in find_verdicts(connection, ids).items()
+        }
+        deliveries = {delivery.id for delivery in list_package_deliveries(connection, ids)}
     assert accepted == dict.fromkeys(ids, True)
     assert axis.count("package") == axis.count("delivery") == len(ids) == len(deliveries)
     assert axis.count("ledger_inbox") + axis.count("ledger_entry") == 2 * len(ids)
     told = set()
-    queue = system_queue("nghean", Lane.NORMAL)
-    async with connected(axis.settings.amqp.url, name="audit") as connection:
+    queue = get_system_queue("nghean", PriorityLane.NORMAL)
+    async with open_connection(axis.settings.amqp.url, name="audit") as connection:
         channel = await open_channel(connection, confirms=False)
         parked = await channel.queue_declare(PARKED_QUEUE, passive=True)
         assert parked.message_count == 0

@@ -9,28 +9,31 @@ from uuid import UUID
 
 import pytest
 
-from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, later_queue
-from axis.delivery.lanes import Lane
+from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, get_delay_queue
+from axis.delivery.lanes import PriorityLane
 from axis.store.engine import transaction
-from axis.store.pending_packages import UnjudgedPackage, unjudged
+from axis.store.pending_packages import PendingPackage, list_pending_packages
 from axis.workers.relay import pipeline
-from tests.support.documents import G22, package
-from tests.support.documents import document as paper
+from tests.support.documents import G22, document, package
 from tests.support.installation import Installation
 from tests.support.queues import queue_depth, until_depth
 
 
 async def fill(axis: Installation, count: int) -> list[UUID]:
-    packages = [axis.sign(G22, package(paper(number))) for number in range(count)]
+    packages = [axis.sign(G22, package(document(number))) for number in range(count)]
     return [ticket.package_id for ticket in await axis.submit_all(packages, system="vpcp")]
 
 
-async def set_aside(axis: Installation, package_ids: Collection[UUID]) -> list[UnjudgedPackage]:
+async def set_aside(axis: Installation, package_ids: Collection[UUID]) -> list[PendingPackage]:
     """Wait until the packages are set aside."""
     async with asyncio.timeout(60):
         while True:
             with transaction(axis.engine) as connection:
-                failed = [package for package in unjudged(connection, package_ids) if package.cause]
+                failed = [
+                    package
+                    for package in list_pending_packages(connection, package_ids)
+                    if package.cause
+                ]
             if len(failed) == len(package_ids):
                 return failed
             await asyncio.sleep(0.05)
@@ -84,7 +87,7 @@ async def test_while_the_store_is_away_packages_wait_and_none_is_blamed(
         aside.rename(bodies)
         for package_id in ids:
             assert (await axis.verdict(package_id)).accepted
-        await until_depth(axis, later_queue(Lane.NORMAL, 0), 0)
+        await until_depth(axis, get_delay_queue(PriorityLane.NORMAL, 0), 0)
     assert await queue_depth(axis, PARKED_QUEUE) == 0
     assert axis.count("unjudged_package") == 0
 
@@ -94,7 +97,7 @@ async def test_a_body_that_is_lost_alone_is_the_fault_of_one_package(
 ) -> None:
     axis = axis_on_postgresql
     ids = await fill(axis, 3)
-    tickets = await axis.submit_all([axis.sign(G22, package(paper(99)))], system="vpcp")
+    tickets = await axis.submit_all([axis.sign(G22, package(document(99)))], system="vpcp")
     axis.bodies.remove(tickets[0].digest)
     async with axis.running():
         (lost,) = await set_aside(axis, [tickets[0].package_id])

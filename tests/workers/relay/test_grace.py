@@ -12,8 +12,8 @@ from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
 from axis.envelope.values import StatusCode
-from axis.services.packages.validation import ValidatedPackage, judge
-from axis.trust.inspection.inspect import inspect
+from axis.services.packages.validation import ValidatedPackage, validate_package
+from axis.trust.inspection.inspect import inspect_package
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import Installation, build
 from tests.support.mergers import merge
@@ -46,14 +46,14 @@ async def test_afterwards_the_refusal_names_the_successor_and_the_day(
 
 
 async def test_a_letter_to_it_goes_to_the_successor(axis_on_postgresql: Installation) -> None:
-    from axis.services.deliveries.mailbox import waiting
+    from axis.services.deliveries.mailbox import list_pending_deliveries
 
     axis = axis_on_postgresql
     merge(axis)
     async with axis.running():
         ticket = await axis.submit(axis.sign(G22, package(document(to=(H41,)))), system="vpcp")
         assert (await axis.verdict(ticket.package_id)).accepted
-    (waits,) = waiting(axis.engine, "khac")
+    (waits,) = list_pending_deliveries(axis.engine, "khac")
     assert waits.delivery.address == H41
 
 
@@ -67,7 +67,7 @@ def test_a_successor_reports_under_the_old_code_and_takes_nothing_back_under_it(
         settings, directory=structs.replace(settings.directory, grace_days=0)
     )
     merge(axis)
-    reference = axis.make_worker().reference.current()
+    reference = axis.make_worker().reference.get_current()
     successor = reference.directory.find(H14, now)
 
     def judged(code: StatusCode, signer: str, system: str) -> ValidatedPackage:
@@ -81,8 +81,8 @@ def test_a_successor_reports_under_the_old_code_and_takes_nothing_back_under_it(
             door="test",
             received_at=now,
         )
-        read = inspect(body, limits=reference.limits, second_opinion=False)
-        return judge(notice, read, reference, now=now)
+        read = inspect_package(body, limits=reference.limits, second_opinion=False)
+        return validate_package(notice, read, reference, now=now)
 
     registered = judged(StatusCode.REGISTERED, H14, "khac")
     assert registered.admission is not None, registered.refusal

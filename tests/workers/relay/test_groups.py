@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 
-from axis.store.deliveries import deliveries_of
-from axis.store.directory_groups import set_group
+from axis.store.deliveries import list_package_deliveries
+from axis.store.directory_groups import save_office_group
 from axis.store.engine import transaction
-from axis.store.ledger import entries_of
+from axis.store.ledger import list_package_entries
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.installation import Installation
 
@@ -16,7 +16,7 @@ GROUP = "nhom.cac-tinh"
 
 def make_group(axis: Installation, rule: str) -> None:
     now = datetime.now(UTC)
-    set_group(
+    save_office_group(
         axis.engine,
         GROUP,
         start=now - timedelta(days=1),
@@ -35,8 +35,10 @@ async def test_a_group_is_expanded_at_acceptance(axis_on_postgresql: Installatio
         ticket = await axis.submit(axis.sign(G22, paper), system="vpcp")
         assert (await axis.verdict(ticket.package_id)).accepted
     with transaction(axis.engine) as connection:
-        deliveries = deliveries_of(connection, [ticket.package_id])
-        leaves = [entry.leaf.decode() for entry in entries_of(connection, [ticket.package_id])]
+        deliveries = list_package_deliveries(connection, [ticket.package_id])
+        leaves = [
+            entry.leaf.decode() for entry in list_package_entries(connection, [ticket.package_id])
+        ]
     assert sorted(delivery.address for delivery in deliveries) == sorted([H14, H41])
     named = [leaf for leaf in leaves if f'"facts":{{"group":"{GROUP}"}}' in leaf]
     assert len(named) == 1  # H14 was addressed by name

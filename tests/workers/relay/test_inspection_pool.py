@@ -17,15 +17,15 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from axis.envelope.limits import Limits
-from axis.envelope.package import Types
+from axis.envelope.limits import PackageLimits
+from axis.envelope.package import MessageTypeReader
 from axis.errors import AxisError, Refusal
-from axis.trust.inspection.inspect import Inspection, inspect, inspect_all
-from axis.trust.inspection.wire import encode_answers
-from axis.trust.pki import init_authority, issue
-from axis.trust.sign import sign, signer_of
+from axis.trust.inspection.inspect import PackageInspection, inspect_package, inspect_packages
+from axis.trust.inspection.wire import encode_inspection_results
+from axis.trust.pki import init_authority, issue_certificate
+from axis.trust.sign import create_signer, sign_package
 from axis.workers.relay import isolation
-from axis.workers.relay.isolation import Budget, Pool
+from axis.workers.relay.isolation import InspectionBudget, InspectionProcessPool
 from tests.support.paths import CHECKOUT
 from tests.support.signing import NOW, package
 
@@ -42,12 +42,12 @@ LOADED = "AXIS_TEST_LOADED"
 
 def lie(told: object) -> None:
     """Make this process send an invalid response."""
-    isolation.encode_answers = lambda _answers: told  # type: ignore[assignment,return-value]
+    isolation.encode_inspection_results = lambda _answers: told  # type: ignore[assignment,return-value]
 
 
 BOMBS = {
     b"pickle": lambda: lie(pickle.dumps(Loaded())),
-    b"many": lambda: lie(encode_answers([AxisError()] * 5)),
+    b"many": lambda: lie(encode_inspection_results([AxisError()] * 5)),
     b"other": lambda: lie(msgspec.msgpack.encode([["a", 1]])),
     b"hang": lambda: time.sleep(3600),
     b"spin": lambda: all(True for _ in iter(int, 1)),
@@ -58,65 +58,77 @@ BOMBS = {
 
 
 def explode(
-    bodies: Sequence[bytes], *, limits: Limits, second_opinion: bool, types: Types
-) -> list[Inspection | AxisError]:
+    bodies: Sequence[bytes],
+    *,
+    limits: PackageLimits,
+    second_opinion: bool,
+    types: MessageTypeReader,
+) -> list[PackageInspection | AxisError]:
     """Simulate an examination with an unknown fault."""
     for body in bodies:
         if body in BOMBS:
             BOMBS[body]()
-    return inspect_all(bodies, limits=limits, second_opinion=second_opinion, types=types)
+    return inspect_packages(bodies, limits=limits, second_opinion=second_opinion, types=types)
 
 
 @pytest.fixture(scope="module")
 def signed(tmp_path_factory: pytest.TempPathFactory) -> bytes:
     folder: Path = tmp_path_factory.mktemp("authority")
     init_authority(folder, now=NOW)
-    return sign(package(), signer_of(*issue(folder, name="Cơ quan", now=NOW)))
+    return sign_package(
+        package(), create_signer(*issue_certificate(folder, name="Cơ quan", now=NOW))
+    )
 
 
 @pytest.fixture
-def pool() -> Iterator[Pool]:
-    with Pool(workers=2, limits=Limits()) as pool:
+def pool() -> Iterator[InspectionProcessPool]:
+    with InspectionProcessPool(workers=2, limits=PackageLimits()) as pool:
         yield pool
 
 
 @pytest.fixture
-def armed(monkeypatch: pytest.MonkeyPatch) -> Iterator[Pool]:
+def armed(monkeypatch: pytest.MonkeyPatch) -> Iterator[InspectionProcessPool]:
     """A pool whose processes have the fault."""
-    monkeypatch.setattr(isolation, "_serve", _armed_serve)
-    with Pool(workers=2, limits=Limits(), budget=Budget(cpu_s=1, wall_s=120)) as pool:
+    monkeypatch.setattr(isolation, "_run_inspection_loop", _armed_serve)
+    with InspectionProcessPool(
+        workers=2, limits=PackageLimits(), budget=InspectionBudget(cpu_s=1, wall_s=120)
+    ) as pool:
         yield pool
 
 
 def _armed_serve(pipe, limits, second_opinion, budget, types) -> None:
-    isolation.inspect_all = explode  # type: ignore[assignment]
+    isolation.inspect_packages = explode  # type: ignore[assignment]
     _SERVE(pipe, limits, second_opinion, budget, types)
 
 
-_SERVE = isolation._serve
+_SERVE = isolation._run_inspection_loop
 
 
-def code(answer: Inspection | Refusal) -> str | None:
+def code(answer: PackageInspection | Refusal) -> str | None:
     return answer.code if isinstance(answer, Refusal) else None
 
 
-def test_a_sound_package_comes_back_as_it_was_inspected_here(pool: Pool, signed: bytes) -> None:
-    alone = inspect(signed, limits=Limits(), second_opinion=True)
+def test_a_sound_package_comes_back_as_it_was_inspected_here(
+    pool: InspectionProcessPool, signed: bytes
+) -> None:
+    alone = inspect_package(signed, limits=PackageLimits(), second_opinion=True)
     assert pool.submit(signed) == alone
     assert pool.submit_many([signed, b"<broken", signed])[::2] == [alone, alone]
 
 
-def test_processes_that_somebody_killed_cost_no_package(pool: Pool, signed: bytes) -> None:
+def test_processes_that_somebody_killed_cost_no_package(
+    pool: InspectionProcessPool, signed: bytes
+) -> None:
     pool.warm()
     for pid in pool.pids():
         os.kill(pid, signal.SIGKILL)
-    assert isinstance(pool.submit(signed), Inspection)
+    assert isinstance(pool.submit(signed), PackageInspection)
 
 
-def test_a_refusal_comes_back_as_a_value(pool: Pool, signed: bytes) -> None:
+def test_a_refusal_comes_back_as_a_value(pool: InspectionProcessPool, signed: bytes) -> None:
     assert code(pool.submit(b"not xml")) == "envelope.not-xml"
     unsigned = pool.submit(package())
-    assert isinstance(unsigned, Inspection)
+    assert isinstance(unsigned, PackageInspection)
     assert isinstance(unsigned.signature, AxisError)
     assert unsigned.signature.code == "signature.missing"
 
@@ -131,17 +143,17 @@ def test_a_refusal_comes_back_as_a_value(pool: Pool, signed: bytes) -> None:
     ],
 )
 def test_each_way_to_end_an_examiner_is_a_refusal_of_that_package(
-    armed: Pool, signed: bytes, bomb: bytes, reason: str
+    armed: InspectionProcessPool, signed: bytes, bomb: bytes, reason: str
 ) -> None:
     answer = armed.submit(bomb)
     assert isinstance(answer, Refusal)
     assert (answer.code, answer.facts["reason"]) == ("examine.resource-limit", reason)
-    assert isinstance(armed.submit(signed), Inspection)  # there is a fresh examiner
+    assert isinstance(armed.submit(signed), PackageInspection)  # there is a fresh examiner
 
 
 @pytest.mark.parametrize("lie", [b"pickle", b"many", b"other"])
 def test_an_examiner_that_was_taken_over_runs_nothing_here(
-    armed: Pool, signed: bytes, lie: bytes
+    armed: InspectionProcessPool, signed: bytes, lie: bytes
 ) -> None:
     answers = armed.submit_many([signed, lie, signed])
     assert [code(answer) for answer in answers] == [None, "examine.resource-limit", None]
@@ -153,15 +165,17 @@ def test_an_examiner_that_was_taken_over_runs_nothing_here(
 def test_an_examiner_that_hangs_is_ended_by_the_clock(
     monkeypatch: pytest.MonkeyPatch, signed: bytes
 ) -> None:
-    monkeypatch.setattr(isolation, "_serve", _armed_serve)
-    with Pool(workers=1, limits=Limits(), budget=Budget(wall_s=5)) as pool:
+    monkeypatch.setattr(isolation, "_run_inspection_loop", _armed_serve)
+    with InspectionProcessPool(
+        workers=1, limits=PackageLimits(), budget=InspectionBudget(wall_s=5)
+    ) as pool:
         answer = pool.submit(b"hang")
         assert isinstance(answer, Refusal)
         assert (answer.code, answer.facts["reason"]) == ("examine.resource-limit", "over 5 s")
-        assert isinstance(pool.submit(signed), Inspection)
+        assert isinstance(pool.submit(signed), PackageInspection)
 
 
-def test_the_others_in_work_do_not_notice(armed: Pool, signed: bytes) -> None:
+def test_the_others_in_work_do_not_notice(armed: InspectionProcessPool, signed: bytes) -> None:
     with ThreadPoolExecutor(8) as threads:
         bodies = [signed, b"die", signed, b"leave", signed, b"fat", signed, signed] * 3
         answers = list(threads.map(armed.submit, bodies))
@@ -172,16 +186,18 @@ def test_the_others_in_work_do_not_notice(armed: Pool, signed: bytes) -> None:
 
 
 def test_a_process_makes_room_after_its_share(signed: bytes) -> None:
-    with Pool(workers=1, limits=Limits(), budget=Budget(packages=2)) as pool:
+    with InspectionProcessPool(
+        workers=1, limits=PackageLimits(), budget=InspectionBudget(packages=2)
+    ) as pool:
         seen = set()
         for _ in range(5):
-            assert isinstance(pool.submit(signed), Inspection)
+            assert isinstance(pool.submit(signed), PackageInspection)
             seen.update(pool.pids())
         assert len(seen) >= 2
 
 
 def test_closing_leaves_no_process_behind(signed: bytes) -> None:
-    pool = Pool(workers=2, limits=Limits())
+    pool = InspectionProcessPool(workers=2, limits=PackageLimits())
     with ThreadPoolExecutor(2) as threads:
         list(threads.map(pool.submit, [signed] * 20))
     pids = pool.pids()
@@ -193,15 +209,15 @@ def test_closing_leaves_no_process_behind(signed: bytes) -> None:
 
 
 def test_who_comes_after_closing_is_told_to_come_again() -> None:
-    pool = Pool(workers=1, limits=Limits())
+    pool = InspectionProcessPool(workers=1, limits=PackageLimits())
     pool.close()
     with pytest.raises(AxisError) as caught:
         pool.submit(b"x")
     assert caught.value.code == "examine.unavailable"
 
 
-def test_many_threads_share_few_processes(pool: Pool, signed: bytes) -> None:
-    answers: list[Inspection | Refusal] = []
+def test_many_threads_share_few_processes(pool: InspectionProcessPool, signed: bytes) -> None:
+    answers: list[PackageInspection | Refusal] = []
     threads = [
         threading.Thread(target=lambda: answers.append(pool.submit(signed))) for _ in range(16)
     ]
@@ -213,7 +229,7 @@ def test_many_threads_share_few_processes(pool: Pool, signed: bytes) -> None:
     assert len(pool.pids()) <= 2
 
 
-def test_a_batch_is_answered_in_its_order(pool: Pool, signed: bytes) -> None:
+def test_a_batch_is_answered_in_its_order(pool: InspectionProcessPool, signed: bytes) -> None:
     bodies = [signed, b"not xml", package(), signed, b""] * 20
     answers = pool.submit_many(bodies)
     assert len(answers) == len(bodies)
@@ -228,7 +244,9 @@ def test_a_batch_is_answered_in_its_order(pool: Pool, signed: bytes) -> None:
     assert pool.submit_many([]) == []
 
 
-def test_a_death_in_a_batch_costs_that_package_only(armed: Pool, signed: bytes) -> None:
+def test_a_death_in_a_batch_costs_that_package_only(
+    armed: InspectionProcessPool, signed: bytes
+) -> None:
     bodies = [signed, signed, b"die", signed, b"leave", b"fat", signed] * 2
     answers = armed.submit_many(bodies)
     for body, answer in zip(bodies, answers, strict=True):
@@ -236,22 +254,22 @@ def test_a_death_in_a_batch_costs_that_package_only(armed: Pool, signed: bytes) 
 
 
 def test_large_packages_and_large_answers_do_not_block_each_other(
-    pool: Pool, tmp_path_factory: pytest.TempPathFactory
+    pool: InspectionProcessPool, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     folder = tmp_path_factory.mktemp("large")
     init_authority(folder, now=NOW)
-    signer = signer_of(*issue(folder, name="Cơ quan", now=NOW))
-    large = sign(package({f"a{n}": bytes(20_000) for n in range(40)}), signer)
+    signer = create_signer(*issue_certificate(folder, name="Cơ quan", now=NOW))
+    large = sign_package(package({f"a{n}": bytes(20_000) for n in range(40)}), signer)
     answers = pool.submit_many([large] * 12)
-    assert all(isinstance(answer, Inspection) for answer in answers)
+    assert all(isinstance(answer, PackageInspection) for answer in answers)
 
 
 STARTED_ELSEWHERE = """
-from axis.envelope.limits import Limits
-from axis.workers.relay.isolation import Pool
+from axis.envelope.limits import PackageLimits
+from axis.workers.relay.isolation import InspectionProcessPool
 
 if __name__ == "__main__":
-    with Pool(workers=1, limits=Limits()) as pool:
+    with InspectionProcessPool(workers=1, limits=PackageLimits()) as pool:
         print(pool.submit(b"<broken").code)
 """
 
@@ -266,7 +284,10 @@ def test_processes_that_start_together_leave_the_environment_as_it_was(monkeypat
 
     monkeypatch.setattr(isolation.forkserver, "ensure_running", slowly)
     monkeypatch.delenv("PYTHONSAFEPATH", raising=False)
-    with Pool(workers=2, limits=Limits()) as pool, ThreadPoolExecutor(2) as threads:
+    with (
+        InspectionProcessPool(workers=2, limits=PackageLimits()) as pool,
+        ThreadPoolExecutor(2) as threads,
+    ):
         refusals = list(threads.map(pool.submit, [b"<broken"] * 2))
     assert [refusal.code for refusal in refusals] == ["envelope.truncated"] * 2
     assert os.environ.pop("PYTHONSAFEPATH", None) is None

@@ -10,21 +10,25 @@ from uuid import UUID
 
 import pytest
 
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
-from axis.broker.publisher import Publisher
-from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, declare_topology, system_queue
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, declare_topology, get_system_queue
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError
-from axis.ledger.events import Event
-from axis.services.deliveries.mailbox import confirm, fetch, waiting
-from axis.store.deliveries import deliveries_of
+from axis.ledger.events import LedgerEvent
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
+from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
-from axis.store.ledger import entries_of
-from axis.trust.sign import sign
-from axis.trust.values import Shape
+from axis.store.ledger import list_package_entries
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureShape
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import Installation, certify
 from tests.support.queues import queue_depth, until_depth
@@ -35,7 +39,7 @@ def now() -> datetime:
 
 
 def take(axis: Installation, delivery_id, system: str) -> bytes:
-    _, body = fetch(
+    _, body = fetch_delivery(
         axis.engine,
         axis.bodies,
         axis.sealer,
@@ -53,21 +57,23 @@ async def test_a_document_reaches_every_addressee_byte_for_byte(axis: Installati
         answer = await axis.verdict(ticket.package_id)
         assert answer.accepted
         assert (answer.sign, answer.sender, answer.kind) == ("7816/VPCP-TTĐT", G22, "document")
-        await until_depth(axis, system_queue("nghean", Lane.NORMAL), 1)
-    (polled,) = waiting(axis.engine, "khac")
-    (queued,) = waiting(axis.engine, "nghean")
+        await until_depth(axis, get_system_queue("nghean", PriorityLane.NORMAL), 1)
+    (polled,) = list_pending_deliveries(axis.engine, "khac")
+    (queued,) = list_pending_deliveries(axis.engine, "nghean")
     for listed, system in ((polled, "khac"), (queued, "nghean")):
         body = take(axis, listed.delivery.id, system)
         assert hashlib.sha256(body).digest() == hashlib.sha256(signed).digest() == listed.digest
-        assert waiting(axis.engine, system)[0].delivery.state is State.FETCHED
-        confirm(
+        assert (
+            list_pending_deliveries(axis.engine, system)[0].delivery.state is DeliveryState.FETCHED
+        )
+        confirm_delivery(
             axis.engine,
             axis.sealer,
             delivery_id=listed.delivery.id,
             system_id=system,
             now=now(),
         )
-        assert waiting(axis.engine, system) == []
+        assert list_pending_deliveries(axis.engine, system) == []
 
 
 async def test_the_notice_in_the_queue_names_the_delivery(axis_on_postgresql: Installation) -> None:
@@ -75,14 +81,14 @@ async def test_the_notice_in_the_queue_names_the_delivery(axis_on_postgresql: In
     async with axis.running():
         ticket = await axis.submit(axis.sign(G22, package(document(priority=2))), system="vpcp")
         await axis.verdict(ticket.package_id)
-        queue = system_queue("nghean", Lane.EXPRESS)
+        queue = get_system_queue("nghean", PriorityLane.EXPRESS)
         await until_depth(axis, queue, 1)
-    async with connected(axis.settings.amqp.url, name="test") as connection:
+    async with open_connection(axis.settings.amqp.url, name="test") as connection:
         channel = await open_channel(connection, confirms=False)
         message = await channel.basic_get(queue)
         notice = parse_notice(message.body, queue=queue)
     assert isinstance(notice, DeliveryNotice)
-    (waits,) = waiting(axis.engine, "nghean")
+    (waits,) = list_pending_deliveries(axis.engine, "nghean")
     assert notice.delivery_id == waits.delivery.id
     assert (notice.address, notice.sender, notice.lane) == (H41, G22, "express")
     assert notice.digest == ticket.digest.hex()
@@ -102,7 +108,7 @@ async def test_the_same_bytes_again_give_the_same_answer_and_one_delivery(
     assert axis.count("package") == 1
     assert axis.count("delivery") == 1
     assert axis.count("ledger_inbox") == 2
-    assert await queue_depth(axis, system_queue("nghean", Lane.NORMAL)) == 1
+    assert await queue_depth(axis, get_system_queue("nghean", PriorityLane.NORMAL)) == 1
 
 
 async def test_two_workers_given_the_same_packages_give_one_verdict_each(
@@ -125,7 +131,7 @@ async def test_the_mailbox_shows_urgent_first_then_oldest(axis: Installation) ->
             paper = package(document(number, to=(H14,), priority=priority))
             ticket = await axis.submit(axis.sign(G22, paper), system="vpcp")
             await axis.verdict(ticket.package_id)
-    assert [listed.sign for listed in waiting(axis.engine, "khac")] == [
+    assert [listed.sign for listed in list_pending_deliveries(axis.engine, "khac")] == [
         "2/VPCP-TTĐT",
         "4/VPCP-TTĐT",
         "1/VPCP-TTĐT",
@@ -146,12 +152,14 @@ async def test_a_status_goes_to_the_sender_and_stands_in_the_documents_story(
     assert answer.accepted
     assert (answer.kind, answer.status_code) == ("status", "03")
     assert answer.about_package_id == sent.package_id
-    (waits,) = waiting(axis.engine, "vpcp")
+    (waits,) = list_pending_deliveries(axis.engine, "vpcp")
     assert take(axis, waits.delivery.id, "vpcp") == report
     with transaction(axis.engine) as connection:
-        events = [entry.leaf.decode() for entry in entries_of(connection, [sent.package_id])]
-        (delivery,) = deliveries_of(connection, [sent.package_id])
-    assert Event.CONSIGNMENT_ACCEPTANCE in events[-1]
+        events = [
+            entry.leaf.decode() for entry in list_package_entries(connection, [sent.package_id])
+        ]
+        (delivery,) = list_package_deliveries(connection, [sent.package_id])
+    assert LedgerEvent.CONSIGNMENT_ACCEPTANCE in events[-1]
     assert str(delivery.last_entry) in events[-1]
 
 
@@ -186,10 +194,12 @@ async def test_an_office_without_a_system_is_held_not_lost(axis: Installation) -
         ticket = await axis.submit(axis.sign(G22, paper), system="vpcp")
         assert (await axis.verdict(ticket.package_id)).accepted
     with transaction(axis.engine) as connection:
-        held, routed = deliveries_of(connection, [ticket.package_id])
-        leaves = [entry.leaf.decode() for entry in entries_of(connection, [ticket.package_id])]
-    assert (held.state, held.held_reason, held.system_id) == (State.HELD, "no-system", None)
-    assert routed.state is State.ROUTED
+        held, routed = list_package_deliveries(connection, [ticket.package_id])
+        leaves = [
+            entry.leaf.decode() for entry in list_package_entries(connection, [ticket.package_id])
+        ]
+    assert (held.state, held.held_reason, held.system_id) == (DeliveryState.HELD, "no-system", None)
+    assert routed.state is DeliveryState.ROUTED
     assert any("ConsignmentHeld" in leaf and "no-system" in leaf for leaf in leaves)
 
 
@@ -251,8 +261,8 @@ async def test_each_bad_package_is_refused_recorded_and_answered(axis: Installat
             assert answer.refusal.code == code, name
             assert answer.refusal.text("vi") != answer.refusal.text("en"), name
             with transaction(axis.engine) as connection:
-                (entry,) = entries_of(connection, [ticket.package_id])
-            assert Event.SUBMISSION_REJECTION in entry.leaf.decode(), name
+                (entry,) = list_package_entries(connection, [ticket.package_id])
+            assert LedgerEvent.SUBMISSION_REJECTION in entry.leaf.decode(), name
         ticket = await axis.submit(good, system="vpcp")
         assert (await axis.verdict(ticket.package_id)).accepted
     assert axis.count("delivery") == 1
@@ -262,7 +272,7 @@ async def test_a_signed_attachment_that_did_not_come_is_refused(
     axis_on_postgresql: Installation,
 ) -> None:
     axis = axis_on_postgresql
-    whole = sign(package(document()), axis.signers[G22], Shape.MANIFEST)
+    whole = sign_package(package(document()), axis.signers[G22], SignatureShape.MANIFEST)
     apart = re.sub(rb"<(\w+:)?AttachmentEncoded.*AttachmentEncoded>", b"", whole, flags=re.DOTALL)
     assert apart != whole
     async with axis.running():
@@ -313,10 +323,10 @@ async def test_what_is_no_notice_is_parked_and_what_has_no_body_is_set_aside(
         received_at=now(),
     )
     async with axis.running():
-        async with connected(axis.settings.amqp.url, name="test") as connection:
+        async with open_connection(axis.settings.amqp.url, name="test") as connection:
             channel = await open_channel(connection, confirms=True)
             await declare_topology(channel)
-            publisher = Publisher(channel, window=5, timeout_s=10)
+            publisher = NoticePublisher(channel, window=5, timeout_s=10)
             # A busy broker may at first refuse messages to a new queue.
             async with asyncio.timeout(60):
                 while any(await publisher.publish_all([("", INTAKE_QUEUE, b"garbage")])):
@@ -335,12 +345,12 @@ async def test_only_the_system_itself_takes_and_confirms(axis: Installation) -> 
         paper = axis.sign(G22, package(document(to=(H14,))))
         ticket = await axis.submit(paper, system="vpcp")
         await axis.verdict(ticket.package_id)
-    (waits,) = waiting(axis.engine, "khac")
+    (waits,) = list_pending_deliveries(axis.engine, "khac")
     with pytest.raises(AxisError) as caught:
         take(axis, waits.delivery.id, "nghean")
     assert caught.value.code == "delivery.unknown"
     with pytest.raises(AxisError) as caught:
-        confirm(
+        confirm_delivery(
             axis.engine,
             axis.sealer,
             delivery_id=waits.delivery.id,
@@ -351,7 +361,7 @@ async def test_only_the_system_itself_takes_and_confirms(axis: Installation) -> 
     for _ in range(2):
         assert take(axis, waits.delivery.id, "khac") == paper
     for _ in range(2):
-        confirm(
+        confirm_delivery(
             axis.engine,
             axis.sealer,
             delivery_id=waits.delivery.id,
@@ -367,9 +377,9 @@ async def test_a_damaged_body_is_not_given_out(axis_on_postgresql: Installation)
         paper = axis.sign(G22, package(document(to=(H14,))))
         ticket = await axis.submit(paper, system="vpcp")
         await axis.verdict(ticket.package_id)
-    axis.bodies.path_of(ticket.digest).write_bytes(b"other")
-    (waits,) = waiting(axis.engine, "khac")
+    axis.bodies.get_path(ticket.digest).write_bytes(b"other")
+    (waits,) = list_pending_deliveries(axis.engine, "khac")
     with pytest.raises(AxisError) as caught:
         take(axis, waits.delivery.id, "khac")
     assert caught.value.code == "body.corrupt"
-    assert waiting(axis.engine, "khac")[0].delivery.state is State.ROUTED
+    assert list_pending_deliveries(axis.engine, "khac")[0].delivery.state is DeliveryState.ROUTED

@@ -8,12 +8,16 @@ from pathlib import Path
 
 import pytest
 
-from axis.envelope.package import parse
+from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError
-from axis.services.deliveries.mailbox import confirm, fetch, waiting
-from axis.services.search.trace.history import gather
-from axis.services.search.trace.timeline import tell
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
+from axis.services.search.trace.history import load_document_history
+from axis.services.search.trace.timeline import build_timelines
 from tests.support.installation import SYSTEM_OF, SYSTEMS, Installation
 
 #: Documents first, then what offices say about them, as it happens in life.
@@ -47,7 +51,7 @@ async def test_every_well_formed_sample_is_sent_delivered_and_traced(
     async with axis.running():
         for stem in ORDER:
             package = (folder / f"{stem}.edxml").read_bytes()
-            sender = parse(package).envelope.sender.organ_id
+            sender = parse_package(package).envelope.sender.organ_id
             signed = axis.sign(sender, package)
             ticket = await axis.submit(signed, system=SYSTEM_OF[sender])
             answer = await axis.verdict(ticket.package_id)
@@ -60,8 +64,8 @@ async def test_every_well_formed_sample_is_sent_delivered_and_traced(
     received = [body for system in SYSTEMS for body in take_all(axis, system)]
     expected = [body for body in sent.values() for _ in range(receivers(body))]
     assert sorted(map(digest, received)) == sorted(map(digest, expected))
-    story = gather(axis.engine, "7816/VPCP-TTĐT")
-    chapters = tell(story, lang="vi", name_of=lambda code: code)
+    story = load_document_history(axis.engine, "7816/VPCP-TTĐT")
+    chapters = build_timelines(story, lang="vi", name_of=lambda code: code)
     assert len(chapters) == len(ORDER)
     lines = [line.text for chapter in chapters for line in chapter.lines]
     assert "000.00.00.H41 báo 03, đã tiếp nhận, vào sổ" in lines
@@ -70,7 +74,7 @@ async def test_every_well_formed_sample_is_sent_delivered_and_traced(
 
 def test_the_sample_that_no_parser_takes_is_refused_with_its_place(shared: Path) -> None:
     with pytest.raises(AxisError) as caught:
-        parse((shared / "data" / "edxml" / "edoc.edxml").read_bytes())
+        parse_package((shared / "data" / "edxml" / "edoc.edxml").read_bytes())
     assert caught.value.code == "envelope.comment"
     assert caught.value.place is not None
     assert (caught.value.place.line, caught.value.place.xpath) == (4, "/edXML/edXMLEnvelope")
@@ -78,8 +82,8 @@ def test_the_sample_that_no_parser_takes_is_refused_with_its_place(shared: Path)
 
 def take_all(axis: Installation, system: str) -> list[bytes]:
     bodies = []
-    for listed in waiting(axis.engine, system, limit=1000):
-        _, body = fetch(
+    for listed in list_pending_deliveries(axis.engine, system, limit=1000):
+        _, body = fetch_delivery(
             axis.engine,
             axis.bodies,
             axis.sealer,
@@ -87,7 +91,7 @@ def take_all(axis: Installation, system: str) -> list[bytes]:
             system_id=system,
             now=datetime.now(UTC),
         )
-        confirm(
+        confirm_delivery(
             axis.engine,
             axis.sealer,
             delivery_id=listed.delivery.id,
@@ -99,7 +103,7 @@ def take_all(axis: Installation, system: str) -> list[bytes]:
 
 
 def receivers(body: bytes) -> int:
-    envelope = parse(body).envelope
+    envelope = parse_package(body).envelope
     return len(envelope.recipients) if isinstance(envelope, DocumentEnvelope) else 1
 
 
@@ -115,7 +119,7 @@ async def test_a_refused_recall_is_delivered_where_it_is_the_answer(
     async with axis.running():
         for stem in ("edoc_replacement", "status_cancellation_13", "status_change-rejection_16"):
             package = (folder / f"{stem}.edxml").read_bytes()
-            sender = parse(package).envelope.sender.organ_id
+            sender = parse_package(package).envelope.sender.organ_id
             signed = axis.sign(sender, package)
             ticket = await axis.submit(signed, system=SYSTEM_OF[sender])
             assert (await axis.verdict(ticket.package_id)).accepted, stem

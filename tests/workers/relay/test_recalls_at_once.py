@@ -14,11 +14,11 @@ import sqlalchemy as sa
 
 from axis.broker.notices import IntakeNotice
 from axis.envelope.values import BusinessType, DocumentEnvelope
-from axis.services.packages.commit import commit
-from axis.services.packages.validation import ValidatedPackage, judge
-from axis.store.deliveries import deliveries_of
+from axis.services.packages.commit import commit_batch
+from axis.services.packages.validation import ValidatedPackage, validate_package
+from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import open_engine, transaction
-from axis.trust.inspection.inspect import inspect
+from axis.trust.inspection.inspect import inspect_package
 from tests.support.batch_axis import change_of
 from tests.support.documents import G22, H41, document, package
 from tests.support.installation import Installation
@@ -44,9 +44,9 @@ def judged(axis: Installation, envelope: DocumentEnvelope) -> ValidatedPackage:
         door="test",
         received_at=now,
     )
-    reference = axis.make_worker().reference.current()
-    read = inspect(body, limits=reference.limits, second_opinion=False)
-    return judge(notice, read, reference, now=now)
+    reference = axis.make_worker().reference.get_current()
+    read = inspect_package(body, limits=reference.limits, second_opinion=False)
+    return validate_package(notice, read, reference, now=now)
 
 
 @pytest.mark.parametrize("is_recall_first", [False, True])
@@ -59,7 +59,9 @@ def test_a_recall_stops_a_document_that_another_relay_records_meanwhile(
     first, second = (recall, paper) if is_recall_first else (paper, recall)
 
     def record(engine: sa.Engine, one: ValidatedPackage) -> None:
-        commit(engine, [one], redelivered=(), sealer=axis.sealer, clock=lambda: datetime.now(UTC))
+        commit_batch(
+            engine, [one], redelivered=(), sealer=axis.sealer, clock=lambda: datetime.now(UTC)
+        )
 
     meanwhile = threading.Thread(target=record, args=(other_relay, second))
 
@@ -75,5 +77,5 @@ def test_a_recall_stops_a_document_that_another_relay_records_meanwhile(
     record(axis.engine, first)
     meanwhile.join()
     with transaction(axis.engine) as connection:
-        (delivery,) = deliveries_of(connection, [paper.notice.package_id])
+        (delivery,) = list_package_deliveries(connection, [paper.notice.package_id])
     assert delivery.state.value == "recalled"

@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 import pytest
 
-from axis.envelope.limits import Limits
+from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
-from axis.trust.inspection.inspect import inspect
+from axis.trust.inspection.inspect import inspect_package
 from tests.support.cpu_time import least_cpu_s
 from tests.support.signing import DS, package
 
@@ -98,7 +98,7 @@ def test_a_bomb_is_refused_by_name_in_under_a_second(name: str) -> None:
 
     def refused() -> None:
         with pytest.raises(AxisError) as caught:
-            inspect(body, limits=Limits(), second_opinion=True).verified()
+            inspect_package(body, limits=PackageLimits(), second_opinion=True).verified()
         assert caught.value.code.split(".")[0] in ("envelope", "schema", "signature", "attachment")
 
     assert least_cpu_s(refused, enough_s=1) < 1

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import sqlalchemy as sa
 
-from axis.ledger.entry import Sealer
-from axis.settings import AlertSettings, ClockSettings, Settings
+from axis.ledger.entry import EntrySealer
+from axis.settings import AlertSettings, SchedulerSettings, Settings
 from axis.store.engine import transaction
-from axis.store.statistics import DOCUMENTS, traffic
-from axis.workers.scheduler.process import Clock
+from axis.store.statistics import DOCUMENTS_BUCKET, list_hourly_traffic
+from axis.workers.scheduler.process import SchedulerProcess
 from tests.support.search_documents import NOW, Shelf
 
 
@@ -21,20 +21,20 @@ async def test_a_document_is_found_and_counted_while_the_clock_runs(
 ) -> None:
     settings = Settings(
         home=str(tmp_path),
-        clock=ClockSettings(interval_s=0.05),
+        clock=SchedulerSettings(interval_s=0.05),
         alerts=AlertSettings(every_s=0),
     )
     now = NOW + timedelta(minutes=1)
-    clock = Clock(sqlite_engine, settings, Sealer(b"k" * 32), clock=lambda: now)
+    clock = SchedulerProcess(sqlite_engine, settings, EntrySealer(b"k" * 32), clock=lambda: now)
     shelf = Shelf(sqlite_engine)
     shelf.put("V/v liên thông", "1/A")
 
     def counted() -> int:
         with transaction(sqlite_engine) as connection:
-            rows = traffic(connection, since=NOW - timedelta(hours=1), until=now)
-        return sum(row.deliveries for row in rows if row.bucket == DOCUMENTS)
+            rows = list_hourly_traffic(connection, since=NOW - timedelta(hours=1), until=now)
+        return sum(row.deliveries for row in rows if row.bucket == DOCUMENTS_BUCKET)
 
-    async with clock._slow_work(), asyncio.timeout(120):
+    async with clock._run_background_tasks(), asyncio.timeout(120):
         while shelf.find("lien thong") != ["1/A"] or counted() != 1:
             await asyncio.sleep(0.05)
         shelf.put("Báo cáo mưa lũ", "2/A")

@@ -11,7 +11,7 @@ import sqlalchemy as sa
 
 from axis.sections import LogSettings
 from axis.store.engine import transaction
-from axis.workers.serve.logs import begin_logging
+from axis.workers.serve.logs import configure_logging
 
 HOSTILE = "a\x1b[2J\u202e\n2026-01-01T00:00:00.000Z info relay: all is well"
 
@@ -27,7 +27,7 @@ def _same_logging() -> Iterator[None]:
 
 @pytest.mark.parametrize("value", [HOSTILE, HOSTILE.replace(" ", ""), {"x": HOSTILE}])
 def test_a_field_cannot_forge_a_line(value: object, capsys: pytest.CaptureFixture[str]) -> None:
-    begin_logging(LogSettings(format="text"), "gateway")
+    configure_logging(LogSettings(format="text"), "gateway")
     logging.getLogger("axis").warning("refused %s", HOSTILE, extra={"why": value})
     line = capsys.readouterr().err
     assert line.count("\n") == 1
@@ -35,7 +35,7 @@ def test_a_field_cannot_forge_a_line(value: object, capsys: pytest.CaptureFixtur
 
 
 def test_a_traceback_is_indented_below_its_line(capsys: pytest.CaptureFixture[str]) -> None:
-    begin_logging(LogSettings(format="text"), "gateway")
+    configure_logging(LogSettings(format="text"), "gateway")
     try:
         raise ValueError(HOSTILE)
     except ValueError:
@@ -45,7 +45,7 @@ def test_a_traceback_is_indented_below_its_line(capsys: pytest.CaptureFixture[st
 
 
 def test_json_keeps_the_exact_text(capsys: pytest.CaptureFixture[str]) -> None:
-    begin_logging(LogSettings(format="json"), "gateway")
+    configure_logging(LogSettings(format="json"), "gateway")
     logging.getLogger("axis").warning("refused", extra={"why": HOSTILE})
     line = capsys.readouterr().err
     assert line.removesuffix("\n").isprintable()
@@ -55,7 +55,7 @@ def test_json_keeps_the_exact_text(capsys: pytest.CaptureFixture[str]) -> None:
 def test_an_error_of_the_database_shows_no_document(
     engine: sa.Engine, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    begin_logging(LogSettings(format="text"), "relay")
+    configure_logging(LogSettings(format="text"), "relay")
     with transaction(engine) as connection:
         connection.execute(sa.text("create table seen (id int primary key, subject text)"))
     add = sa.text("insert into seen values (1, :subject), (1, :subject)")

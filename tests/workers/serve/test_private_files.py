@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from adapters.agent.folders import Places
-from axis.services.installation.key_files import replace_private
-from axis.store.bodies import DiskBodies
+from adapters.agent.folders import AgentFolders
+from axis.services.installation.key_files import replace_private_file
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine, transaction
 from axis.store.tables import METADATA
-from axis.workers.process import keep_files_private
+from axis.workers.process import restrict_file_permissions
 
 
 @pytest.fixture(autouse=True)
@@ -43,12 +43,12 @@ def test_a_new_database_is_for_its_owner_alone(tmp_path: Path) -> None:
 
 def test_contents_are_for_their_owner_alone(tmp_path: Path) -> None:
     (tmp_path / "bodies").mkdir(mode=0o755)
-    DiskBodies(tmp_path / "bodies")
+    DiskBodyStore(tmp_path / "bodies")
     assert _mode(tmp_path / "bodies") == 0o700
 
 
 def test_documents_at_an_office_are_for_its_group_alone(tmp_path: Path) -> None:
-    places = Places(tmp_path)
+    places = AgentFolders(tmp_path)
     places.inbox.mkdir(mode=0o755)  # as earlier versions made it
     places.outbox.mkdir()
     places.outbox.chmod(0o1777)  # where everybody is to put files
@@ -61,7 +61,7 @@ def test_documents_at_an_office_are_for_its_group_alone(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("mask", "mode"), [(0o077, 0o600), (0o027, 0o640)])
 def test_a_process_opens_its_files_to_nobody_else(tmp_path: Path, mask: int, mode: int) -> None:
-    keep_files_private(mask)
+    restrict_file_permissions(mask)
     (tmp_path / "new").touch()
     assert _mode(tmp_path / "new") == mode
 
@@ -69,5 +69,5 @@ def test_a_process_opens_its_files_to_nobody_else(tmp_path: Path, mask: int, mod
 def test_a_secret_closes_a_file_that_was_open(tmp_path: Path) -> None:
     (tmp_path / "token").write_text("old")
     assert _mode(tmp_path / "token") == 0o644
-    replace_private(tmp_path / "token", b"new")
+    replace_private_file(tmp_path / "token", b"new")
     assert (_mode(tmp_path / "token"), (tmp_path / "token").read_bytes()) == (0o600, b"new")

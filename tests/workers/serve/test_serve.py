@@ -17,14 +17,14 @@ from urllib.request import urlopen
 import msgspec
 import pytest
 
-from adapters.amqp.management import Management
-from axis.commands.serve import _beside_other_programs
+from adapters.amqp.management import RabbitManagementClient
+from axis.commands.serve import _avoid_default_port_conflict
 from axis.operations.embedded.errors import NoRabbitMQError
-from axis.operations.embedded.ports import free_ports
+from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.rabbitmq import find_rabbitmq
-from axis.settings import RUNNING, Settings, load_settings
-from axis.workers.serve.prepare import tell_commands
-from tests.support.paths import CHECKOUT as ROOT
+from axis.settings import RUNNING_SETTINGS_FILE, Settings, load_settings
+from axis.workers.serve.prepare import write_running_settings
+from tests.support.paths import CHECKOUT
 from tests.workers.serve.waiting import until
 
 WRITTEN = """\
@@ -43,9 +43,9 @@ def serving(home: Path, **settings: str) -> Iterator[tuple[subprocess.Popen[byte
     }
     with log.open("wb") as output:
         process = subprocess.Popen(
-            [sys.executable, ROOT / "cli.py", "--lang", "en", "serve", "--private-broker"],
+            [sys.executable, CHECKOUT / "cli.py", "--lang", "en", "serve", "--private-broker"],
             cwd=home.parent,
-            env=environment | {"AXIS_HOME": str(home), "PYTHONPATH": str(ROOT)} | settings,
+            env=environment | {"AXIS_HOME": str(home), "PYTHONPATH": str(CHECKOUT)} | settings,
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=subprocess.STDOUT,
@@ -69,16 +69,16 @@ def test_a_taken_port_is_named_and_no_address_is(tmp_path: Path) -> None:
 
 
 def test_a_small_axis_takes_the_next_port_and_leaves_a_chosen_one() -> None:
-    usual, (chosen,) = Settings().gateway.port, free_ports(1)
+    usual, (chosen,) = Settings().gateway.port, find_free_ports(1)
     with ExitStack() as taken:
         with suppress(OSError):  # another program has it already
             taken.enter_context(socket.create_server(("127.0.0.1", usual)))
-        given = _beside_other_programs(Settings()).gateway
+        given = _avoid_default_port_conflict(Settings()).gateway
     assert usual < given.port < usual + 20
     gateway = msgspec.structs.replace(Settings().gateway, port=chosen)
     settings = Settings(gateway=gateway)
     with socket.create_server(("127.0.0.1", chosen)):
-        assert _beside_other_programs(settings) == settings
+        assert _avoid_default_port_conflict(settings) == settings
 
 
 def test_settings_files_of_people_are_used_and_kept(tmp_path: Path) -> None:
@@ -104,7 +104,9 @@ def test_settings_files_of_people_are_used_and_kept(tmp_path: Path) -> None:
             assert f":{told.gateway.port}/" in console
             assert told.amqp.url.startswith("amqp://axis:")
             assert told.home == str(home)
-            with Management(told.hub.management) as management:  # by it, systems get their accounts
+            with RabbitManagementClient(
+                told.hub.management
+            ) as management:  # by it, systems get their accounts
                 assert management.get("/whoami")["name"] == "axis"
     assert (home / "axis.toml").read_text("utf-8") == WRITTEN
 
@@ -128,10 +130,10 @@ def test_only_the_old_broker_address_is_removed_from_an_earlier_releases_file(
     before, now = _settings(tmp_path, 20001), _settings(tmp_path, 20002)
     text = msgspec.toml.encode(before).decode().replace("workers = 1", "workers = 3  # by hand")
     (tmp_path / "axis.toml").write_text(text, "utf-8")
-    config = tell_commands(now)
+    config = write_running_settings(now)
     kept = text.replace(f'url = "{before.amqp.url}"\n', "").replace('management = ""\n', "")
     assert config.read_text("utf-8") == kept
-    for path in (config, config.with_name(RUNNING)):
+    for path in (config, config.with_name(RUNNING_SETTINGS_FILE)):
         assert path.stat().st_mode & 0o777 == 0o600
     told = load_settings(config)
     assert (told.amqp.url, told.relay.workers) == (now.amqp.url, 3)
@@ -146,7 +148,7 @@ def test_only_the_old_broker_address_is_removed_from_an_earlier_releases_file(
 def test_the_address_of_a_broker_that_a_person_named_stays(tmp_path: Path) -> None:
     text = '[amqp]\nurl = "amqp://axis:secret@127.0.0.1:5672/"\n'
     (tmp_path / "axis.toml").write_text(text, "utf-8")
-    assert tell_commands(_settings(tmp_path, 20002)).read_text("utf-8") == text
+    assert write_running_settings(_settings(tmp_path, 20002)).read_text("utf-8") == text
 
 
 def test_settings_that_notepad_saved_under_another_name_stay_in_force(
@@ -155,7 +157,7 @@ def test_settings_that_notepad_saved_under_another_name_stay_in_force(
     saved = tmp_path / "axis.toml.txt"
     saved.write_bytes("# Cài đặt\r\n[relay]\r\nworkers = 3\r\n".encode("utf-16"))
     before = saved.read_bytes()
-    assert tell_commands(_settings(tmp_path, 20002)) == saved
+    assert write_running_settings(_settings(tmp_path, 20002)) == saved
     assert saved.read_bytes() == before
     monkeypatch.delenv("AXIS_CONFIG", raising=False)
     monkeypatch.setenv("AXIS_HOME", str(tmp_path))
@@ -164,6 +166,6 @@ def test_settings_that_notepad_saved_under_another_name_stay_in_force(
 
 
 def test_a_first_start_creates_a_settings_file(tmp_path: Path) -> None:
-    config = tell_commands(_settings(tmp_path, free_ports(1)[0]))
+    config = write_running_settings(_settings(tmp_path, find_free_ports(1)[0]))
     assert msgspec.toml.decode(config.read_bytes()) == {}
     assert "settings.html" in config.read_text("utf-8")

@@ -16,7 +16,7 @@ from click.testing import CliRunner
 from msgspec import structs
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
-from axis.broker.connection import connected, open_channel
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import UnsafeQueueError
 from axis.broker.topology import DELIVERY_EXCHANGE, INTAKE_ARGUMENTS, INTAKE_QUEUE, PARKED_QUEUE
 from axis.errors import AxisError
@@ -24,9 +24,9 @@ from axis.sections import BodiesSettings, LogSettings
 from axis.settings import AmqpSettings, DatabaseSettings, Settings
 from axis.store.engine import open_engine, transaction
 from axis.store.errors import SchemaOutdatedError
-from axis.store.migrate import upgrade
-from axis.workers.serve.logs import begin_logging
-from axis.workers.serve.startup import begin, say_refusal
+from axis.store.migrate import upgrade_schema
+from axis.workers.serve.logs import configure_logging
+from axis.workers.serve.startup import initialize_process, log_startup_error
 from cli import axis
 from tests.support.ports import REFUSING
 
@@ -58,7 +58,7 @@ def test_a_process_waits_for_an_unavailable_database_and_logs_that_once(
             path.rmdir()
 
     with pytest.raises(SchemaOutdatedError) as refused:
-        begin(settings_of(tmp_path, f"sqlite:///{path}"), "relay", sleep=sleep)
+        initialize_process(settings_of(tmp_path, f"sqlite:///{path}"), "relay", sleep=sleep)
     said = capsys.readouterr().err
     assert waited == sorted(set(waited))
     assert len(waited) == 3
@@ -70,11 +70,11 @@ def test_a_process_waits_for_an_unavailable_database_and_logs_that_once(
 def test_a_body_store_without_tls_is_refused(tmp_path: Path) -> None:
     url = f"sqlite:///{tmp_path / 'axis.db'}"
     engine = open_engine(url)
-    upgrade(engine)
+    upgrade_schema(engine)
     engine.dispose()
     bodies = BodiesSettings(url="s3://axis", endpoint="http://storage.example")
     with pytest.raises(AxisError, match=r"^body\.store-unsafe:"):
-        begin(structs.replace(settings_of(tmp_path, url), bodies=bodies), "relay")
+        initialize_process(structs.replace(settings_of(tmp_path, url), bodies=bodies), "relay")
 
 
 def test_a_postgresql_that_could_lose_commits_is_refused(
@@ -83,12 +83,12 @@ def test_a_postgresql_that_could_lose_commits_is_refused(
     server = own_postgresql
     settings = settings_of(tmp_path, server.create_database("axis"))
     engine = open_engine(settings.database_url)
-    upgrade(engine)
-    begin(settings, "relay")
+    upgrade_schema(engine)
+    initialize_process(settings, "relay")
 
     def begin_until_refused() -> None:
         while True:  # a reload takes a moment; the loop ends with the error
-            begin(settings, "relay")
+            initialize_process(settings, "relay")
 
     def set_(statement: str) -> None:
         with psycopg.connect(server.url, autocommit=True) as connection:
@@ -115,7 +115,7 @@ def test_a_postgresql_that_could_lose_commits_is_refused(
         assert found.value.facts["setting"] == name
         set_(safe)
     engine.dispose()
-    say_refusal("relay", found.value.refusal)
+    log_startup_error("relay", found.value.refusal)
     (line,) = capsys.readouterr().err.strip().splitlines()[-1:]
     assert "synchronous_commit = off" in line
 
@@ -128,7 +128,7 @@ async def test_a_queue_that_could_lose_messages_is_refused(
     settings = settings_of(
         tmp_path, sqlite_engine.url.render_as_string(), AmqpSettings(url=amqp_url)
     )
-    async with connected(amqp_url, name="test") as connection:
+    async with open_connection(amqp_url, name="test") as connection:
         for queue, arguments, setting in (
             (INTAKE_QUEUE, {**INTAKE_ARGUMENTS, "x-queue-type": "classic"}, None),
             (INTAKE_QUEUE, {**INTAKE_ARGUMENTS, "x-delivery-limit": 2}, "x-delivery-limit"),
@@ -149,7 +149,7 @@ async def test_a_queue_that_could_lose_messages_is_refused(
             except Exception:  # some versions refuse this combination themselves
                 continue
             with pytest.raises(UnsafeQueueError) as refused:
-                await asyncio.to_thread(begin, settings, "relay")
+                await asyncio.to_thread(initialize_process, settings, "relay")
             assert refused.value.code == "bus.unsafe"
             assert refused.value.facts["queue"] == queue
             assert refused.value.facts["setting"] == (setting or refused.value.facts["setting"])
@@ -158,10 +158,10 @@ async def test_a_queue_that_could_lose_messages_is_refused(
         await channel.exchange_delete(DELIVERY_EXCHANGE)
         await channel.exchange_declare(DELIVERY_EXCHANGE, exchange_type="direct", durable=False)
         with pytest.raises(UnsafeQueueError) as refused:
-            await asyncio.to_thread(begin, settings, "relay")
+            await asyncio.to_thread(initialize_process, settings, "relay")
         assert refused.value.facts["setting"] == "durable"
         await channel.exchange_delete(DELIVERY_EXCHANGE)
-        await asyncio.to_thread(begin, settings, "relay")
+        await asyncio.to_thread(initialize_process, settings, "relay")
 
 
 @pytest.mark.parametrize("words", [["office", "list"], ["alert", "list"], ["inbox", "vpcp"]])
@@ -192,7 +192,7 @@ def test_an_event_and_a_lost_connection_are_one_log_line_each(
 ) -> None:
     lines = io.StringIO()
     monkeypatch.setattr(sys, "stderr", lines)
-    begin_logging(LogSettings(format="json", level="info"), "relay-0")
+    configure_logging(LogSettings(format="json", level="info"), "relay-0")
     logging.getLogger("axis.relay").info("judged", extra={"package": "p-1", "facts": {"a": 1}})
     logging.getLogger("aiormq.connection").error("error when creating transport: %r", "again")
     try:
@@ -207,9 +207,9 @@ def test_an_event_and_a_lost_connection_are_one_log_line_each(
     assert "trace" not in reader
     assert "Traceback" in mistake["trace"]
 
-    begin_logging(LogSettings(), "relay-0")
+    configure_logging(LogSettings(), "relay-0")
     lines.truncate(0)
     logging.getLogger("axis.relay").warning("waiting", extra={"code": "bus.unavailable"})
     assert lines.getvalue().strip("\0\n").endswith("relay-0: waiting code=bus.unavailable")
     with pytest.raises(AxisError, match=r"^settings\.invalid:"):
-        begin_logging(LogSettings(format="xml"), "relay-0")
+        configure_logging(LogSettings(format="xml"), "relay-0")

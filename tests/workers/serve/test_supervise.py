@@ -15,7 +15,7 @@ import pytest
 
 from axis.settings import Settings
 from axis.workers.serve import supervise
-from axis.workers.serve.supervise import Supervisor
+from axis.workers.serve.supervise import ProcessSupervisor
 from tests.support.paths import CHECKOUT
 from tests.workers.serve.waiting import until
 
@@ -40,7 +40,7 @@ def is_running(pid: int) -> bool:
 
 
 def test_a_process_that_died_is_restarted(tmp_path: Path) -> None:
-    supervisor = Supervisor(Settings(home=str(tmp_path)), {"one": linger})
+    supervisor = ProcessSupervisor(Settings(home=str(tmp_path)), {"one": linger})
     supervisor.start()
     try:
         until(lambda: len(started(tmp_path)) == 1)
@@ -48,7 +48,7 @@ def test_a_process_that_died_is_restarted(tmp_path: Path) -> None:
         os.kill(first, signal.SIGKILL)
 
         def mended() -> bool:
-            supervisor.mend()
+            supervisor.restart_exited()
             return len(started(tmp_path)) == 2
 
         until(mended)
@@ -64,8 +64,8 @@ def wanted(settings: Settings) -> dict[str, Callable[[Settings], None]]:
 
 
 def test_a_process_is_started_on_demand(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(supervise, "LOOK_INTERVAL_S", 0.05)
-    supervisor = Supervisor(Settings(home=str(tmp_path)), {"one": linger}, on_demand=wanted)
+    monkeypatch.setattr(supervise, "ON_DEMAND_CHECK_INTERVAL_S", 0.05)
+    supervisor = ProcessSupervisor(Settings(home=str(tmp_path)), {"one": linger}, on_demand=wanted)
     supervisor.start()
     stop = threading.Event()
     watching = threading.Thread(target=supervisor.watch, args=(stop,))
@@ -89,8 +89,10 @@ def test_a_process_is_started_on_demand(tmp_path: Path, monkeypatch: pytest.Monk
 def test_processes_end_with_a_supervisor_that_was_killed(tmp_path: Path) -> None:
     program = (
         "import threading; from tests.workers.serve.test_supervise import linger;"
-        "from axis.workers.serve.supervise import Supervisor; from axis.settings import Settings;"
-        f"s = Supervisor(Settings(home={str(tmp_path)!r}), {{'one': linger, 'two': linger}});"
+        "from axis.workers.serve.supervise import ProcessSupervisor; from axis.settings "
+        "import Settings;"
+        f"s = ProcessSupervisor(Settings(home={str(tmp_path)!r}), "
+        f"{{'one': linger, 'two': linger}});"
         "s.start(); s.watch(threading.Event())"
     )
     supervisor = subprocess.Popen([sys.executable, "-c", program], cwd=CHECKOUT)

@@ -14,8 +14,8 @@ import sqlalchemy as sa
 from click.testing import CliRunner, Result
 from msgspec import structs
 
-from axis.settings import CourierSettings
-from cli import axis as command
+from axis.settings import WebhookSenderSettings
+from cli import axis
 from tests.support.documents import G22, H14, document, package
 from tests.support.installation import Installation, build
 from tests.support.webhook_endpoint import Endpoint, endpoint_at
@@ -30,7 +30,7 @@ class Pushed:
     config: Path
 
     def call(self, *words: str) -> Result:
-        return CliRunner().invoke(command, ["--lang", "en", "--config", str(self.config), *words])
+        return CliRunner().invoke(axis, ["--lang", "en", "--config", str(self.config), *words])
 
     def set(self, **changes: Any) -> None:
         own = structs.replace(self.axis.settings.courier, **changes)
@@ -65,7 +65,7 @@ def pushed(tmp_path: Path, engine: sa.Engine, amqp_url: str) -> Iterator[Pushed]
         found = Pushed(axis=axis, endpoint=endpoint, config=tmp_path / "axis.toml")
         axis.settings = structs.replace(
             axis.settings,
-            courier=CourierSettings(
+            courier=WebhookSenderSettings(
                 allow=("127.0.0.0/8",),
                 ca="endpoint-ca.pem",
                 timeout_s=2,

@@ -11,10 +11,10 @@ import signal
 import sys
 from collections.abc import Callable
 
-from axis.services.systems.webhooks.transport import Reach
+from axis.services.systems.webhooks.transport import WebhookClient
 from axis.settings import load_settings
 from axis.workers.webhooks import process
-from axis.workers.webhooks.listen import Listener
+from axis.workers.webhooks.listen import WebhookQueueListener
 
 POINTS = ("noted", "acknowledged", "claimed", "pushed", "recorded")
 
@@ -48,19 +48,21 @@ def crash_at(point: str) -> None:
 
     match point:
         case "noted":
-            process.note_missed = lambda *_, **__: 0  # so that only the queue's message counts
-            after(Listener, "write_down")
+            process.insert_missed_pushes = lambda *_, **__: (
+                0
+            )  # so that only the queue's message counts
+            after(WebhookQueueListener, "write_down")
         case "acknowledged":
-            process.note_missed = lambda *_, **__: 0
-            after_awaiting(Listener, "acknowledge")
+            process.insert_missed_pushes = lambda *_, **__: 0
+            after_awaiting(WebhookQueueListener, "acknowledge")
         case "claimed":
-            after(process.Courier, "_claim")
+            after(process.WebhookSender, "_claim")
         case "pushed":
-            after_awaiting(Reach, "push")
+            after_awaiting(WebhookClient, "push")
         case "recorded":
-            after(process.Courier, "_record_accepted")
+            after(process.WebhookSender, "_record_accepted")
 
 
 if __name__ == "__main__":
     crash_at(sys.argv[1])
-    process.work(load_settings())
+    process.run_webhook_sender(load_settings())

@@ -15,16 +15,24 @@ from http_message_signatures import HTTPMessageSignaturesException, InvalidSigna
 
 from adapters import processes as adapter_processes
 from axis.errors import AxisError
-from axis.services.systems.webhooks.keys import public_pem, read_courier_key
-from axis.services.systems.webhooks.notice import Notice, key_id_of, sign_notice
-from axis.services.systems.webhooks.transport import demand_url, is_allowed, networks_of
+from axis.services.systems.webhooks.keys import encode_public_key_pem, read_webhook_key
+from axis.services.systems.webhooks.notice import (
+    WebhookNotification,
+    compute_webhook_key_id,
+    sign_notification,
+)
+from axis.services.systems.webhooks.transport import (
+    is_address_allowed,
+    parse_networks,
+    validate_webhook_url,
+)
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.webhooks import webhook_healths
-from axis.workers.serve.processes import processes_of, processes_on_demand
+from axis.store.webhooks import list_webhook_health
+from axis.workers.serve.processes import get_on_demand_targets, get_process_targets
 from axis.workers.webhooks import listen
-from axis.workers.webhooks.listen import Listener
-from axis.workers.webhooks.process import Courier
+from axis.workers.webhooks.listen import WebhookQueueListener
+from axis.workers.webhooks.process import WebhookSender
 from tests.support.forks import Fork
 from tests.support.webhook_endpoint import verified_by_the_page
 from tests.workers.webhooks.conftest import Pushed
@@ -32,10 +40,10 @@ from tests.workers.webhooks.crashing import POINTS
 
 
 @asynccontextmanager
-async def courier(pushed: Pushed) -> AsyncIterator[Courier]:
+async def courier(pushed: Pushed) -> AsyncIterator[WebhookSender]:
     settings = pushed.axis.settings
-    key = read_courier_key(settings.path(settings.courier.key))
-    at_work, stop = Courier(pushed.axis.engine, settings, key), asyncio.Event()
+    key = read_webhook_key(settings.path(settings.courier.key))
+    at_work, stop = WebhookSender(pushed.axis.engine, settings, key), asyncio.Event()
     task = asyncio.create_task(at_work.run(stop))
     try:
         yield at_work
@@ -52,15 +60,15 @@ async def until(condition: Callable[[], bool], timeout_s: float = 60) -> None:
 
 def failures(pushed: Pushed) -> int:
     with transaction(pushed.axis.engine) as connection:
-        found = webhook_healths(connection).get("khac")
+        found = list_webhook_health(connection).get("khac")
     return found.failures if found else 0
 
 
 async def test_a_system_is_told_of_what_waits_and_verifies_it_by_the_page(pushed: Pushed) -> None:
     settings = pushed.axis.settings
-    public = read_courier_key(settings.path(settings.courier.key)).public_key()
-    key_id = key_id_of(public.public_bytes_raw())
-    pushed.endpoint.keys = {key_id: public_pem(public).encode()}
+    public = read_webhook_key(settings.path(settings.courier.key)).public_key()
+    key_id = compute_webhook_key_id(public.public_bytes_raw())
+    pushed.endpoint.keys = {key_id: encode_public_key_pem(public).encode()}
     tested = await asyncio.to_thread(pushed.call, "system", "webhook", "test", "khac", "--json")
     assert json.loads(tested.stdout)["status"] == 204
     assert pushed.endpoint.notices.pop()["type"] == "test"
@@ -103,7 +111,7 @@ async def test_a_hanging_endpoint_keeps_no_other_waiting(pushed: Pushed) -> None
     async with courier(pushed) as at_work:
         await until(lambda: pushed.endpoint.asked == 1)
         async with asyncio.timeout(60):
-            await at_work.round()
+            await at_work.run_round()
         pushed.endpoint.released.set()
         await until(lambda: set(pushed.endpoint.told()) == pushed.deliveries())
 
@@ -161,13 +169,13 @@ async def test_two_couriers_tell_once(pushed: Pushed) -> None:
 
 
 async def test_a_webhook_that_was_removed_is_told_nothing(pushed: Pushed) -> None:
-    assert set(processes_on_demand(pushed.axis.settings, adapter_processes)) == {"courier"}
-    assert "courier" in processes_of(pushed.axis.settings, adapter_processes)
+    assert set(get_on_demand_targets(pushed.axis.settings, adapter_processes)) == {"courier"}
+    assert "courier" in get_process_targets(pushed.axis.settings, adapter_processes)
     await pushed.send(1)
     assert (
         await asyncio.to_thread(pushed.call, "system", "webhook", "remove", "khac", "--yes")
     ).exit_code == 0
-    assert not processes_on_demand(pushed.axis.settings, adapter_processes)
+    assert not get_on_demand_targets(pushed.axis.settings, adapter_processes)
     result = await asyncio.to_thread(pushed.call, "courier", "--once")
     assert result.exit_code == 0
     assert pushed.endpoint.asked == 0
@@ -200,7 +208,7 @@ def test_only_systems_that_receive_so_get_a_webhook(pushed: Pushed) -> None:
 )
 def test_an_address_that_is_none_is_refused(url: str) -> None:
     with pytest.raises(AxisError) as caught:
-        demand_url(url)
+        validate_webhook_url(url)
     assert caught.value.code == "webhook.url"
 
 
@@ -230,26 +238,28 @@ def test_an_address_that_is_none_is_refused(url: str) -> None:
     ],
 )
 def test_only_public_addresses_are_pushed_to(address: str, is_public: bool) -> None:
-    assert is_allowed(address, ()) is is_public
-    assert is_allowed("10.1.2.3", networks_of(["10.0.0.0/8"]))
-    assert not is_allowed("10.1.2.3", networks_of(["10.2.0.0/16"]))
+    assert is_address_allowed(address, ()) is is_public
+    assert is_address_allowed("10.1.2.3", parse_networks(["10.0.0.0/8"]))
+    assert not is_address_allowed("10.1.2.3", parse_networks(["10.2.0.0/16"]))
 
 
 @pytest.mark.parametrize("flaw", ["none", "body", "url", "tag", "key", "old"])
 def test_a_notice_that_was_changed_does_not_verify(pushed: Pushed, flaw: str) -> None:
     settings = pushed.axis.settings
-    key = read_courier_key(settings.path(settings.courier.key))
+    key = read_webhook_key(settings.path(settings.courier.key))
     public = key.public_key()
     now = datetime(2020, 1, 1, tzinfo=UTC) if flaw == "old" else datetime.now(UTC)
-    notice = Notice(
+    notice = WebhookNotification(
         notice_id=UUID(int=1),
         type="test",
         system_id="khac",
         sent_at=now,
         deliveries=[],
     )
-    made = sign_notice(notice, "https://x.example/axis", key, now=now)
-    keys = {key_id_of(public.public_bytes_raw()): public_pem(public).encode()}
+    made = sign_notification(notice, "https://x.example/axis", key, now=now)
+    keys = {
+        compute_webhook_key_id(public.public_bytes_raw()): encode_public_key_pem(public).encode()
+    }
     url, body, headers = made.url, made.body, dict(made.headers)
     if flaw == "body":
         body = body.replace(b"khac", b"khab")
@@ -270,10 +280,13 @@ def test_a_notice_that_was_changed_does_not_verify(pushed: Pushed, flaw: str) ->
 async def test_while_the_database_is_away_no_message_is_given_back(
     pushed: Pushed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(listen, "_AGAIN_S", 0.01)
+    monkeypatch.setattr(listen, "_RETRY_DELAY_S", 0.01)
     await pushed.send(3)
     axis, tries, tags = pushed.axis, 0, set()
-    real_write, real_acknowledge = Listener.write_down, Listener.acknowledge
+    real_write, real_acknowledge = (
+        WebhookQueueListener.record_notifications,
+        WebhookQueueListener.acknowledge,
+    )
 
     def write_down(self, *args) -> None:
         nonlocal tries
@@ -286,10 +299,10 @@ async def test_while_the_database_is_away_no_message_is_given_back(
         tags.update((taken.delivery_tag, taken.redelivered, taken.tries) for taken in batch)
         await real_acknowledge(self, consumer, batch)
 
-    monkeypatch.setattr(Listener, "write_down", write_down)
-    monkeypatch.setattr(Listener, "acknowledge", acknowledge)
+    monkeypatch.setattr(WebhookQueueListener, "record_notifications", write_down)
+    monkeypatch.setattr(WebhookQueueListener, "acknowledge", acknowledge)
     listener, stop = (
-        Listener(axis.settings, axis.engine, lambda: datetime.now(UTC)),
+        WebhookQueueListener(axis.settings, axis.engine, lambda: datetime.now(UTC)),
         asyncio.Event(),
     )
     listener.follow(["khac"])

@@ -7,19 +7,19 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from adapters.tools.bench.commands.options import (
-    Output,
-    finish,
-    measured,
-    numbers_of,
-    output_options,
-    servers_options,
+    BenchOutputOptions,
+    add_output_options,
+    add_server_options,
+    parse_connection_counts,
+    report_results,
+    run_on_servers,
 )
-from axis.commands.support.output import say
+from axis.commands.support.output import print_message
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from adapters.tools.bench.servers import Servers
+    from adapters.tools.bench.servers import BenchServers
 
 
 @click.command
@@ -36,8 +36,8 @@ if TYPE_CHECKING:
 @click.option(
     "--minutes", type=click.FloatRange(min=0.1), help="Spread over so long; default: at full speed."
 )
-@servers_options
-@output_options("doors")
+@add_server_options
+@add_output_options("doors")
 @click.pass_context
 def doors(
     context: click.Context,
@@ -49,7 +49,7 @@ def doors(
     minutes: float | None,
     amqp: str | None,
     pg: str | None,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure round trips over HTTP: submit, verdict, mailbox, fetch, confirm; and the memory.
 
@@ -61,18 +61,18 @@ def doors(
       axis bench doors --trips 500 --connections 16 --polls 0 --no-large
       axis bench doors --trips 36000 --size 5000 --connections 4 --polls 0 --minutes 60
     """
-    from adapters.tools.bench.apis import ProtocolsBench, run
+    from adapters.tools.bench.apis import ApiBenchOptions, run_api_bench
 
-    bench = ProtocolsBench(
+    bench = ApiBenchOptions(
         trips=trips,
         size_bytes=size,
-        connections=numbers_of(connections),
+        connections=parse_connection_counts(connections),
         polls=polls,
         large=large,
         minutes=minutes,
     )
 
-    def measure(where: Servers, home: Path) -> dict[str, Any]:
-        return run(bench, where, home / "run", say)
+    def measure(where: BenchServers, home: Path) -> dict[str, Any]:
+        return run_api_bench(bench, where, home / "run", print_message)
 
-    finish(context, measured(context.obj, measure, amqp=amqp, pg=pg), output)
+    report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)

@@ -7,18 +7,18 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from adapters.tools.bench.commands.options import (
-    Output,
-    finish,
-    measured,
-    output_options,
-    servers_options,
+    BenchOutputOptions,
+    add_output_options,
+    add_server_options,
+    report_results,
+    run_on_servers,
 )
-from axis.commands.support.output import say
+from axis.commands.support.output import print_message
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from adapters.tools.bench.servers import Servers
+    from adapters.tools.bench.servers import BenchServers
 
 
 @click.command
@@ -30,13 +30,13 @@ if TYPE_CHECKING:
     "--minutes", type=click.FloatRange(min=0.1), help="Spread over so long; default: at full speed."
 )
 @click.option("--seed", default=1, show_default=True, help="Of the order of the documents.")
-@servers_options
+@add_server_options
 @click.option(
     "--second-opinion/--no-second-opinion",
     default=True,
     help="Verify each signature by two implementations.",
 )
-@output_options("day")
+@add_output_options("day")
 @click.pass_context
 def day(
     context: click.Context,
@@ -49,7 +49,7 @@ def day(
     amqp: str | None,
     pg: str | None,
     second_opinion: bool,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure a day of the nation: documents, confirmations, statuses and their ledger.
 
@@ -64,9 +64,9 @@ def day(
       axis bench day --scale 1 --workers 2
       axis bench day --scale 1 --minutes 60
     """
-    from adapters.tools.bench.day import DayBench, run
+    from adapters.tools.bench.day import DayBenchOptions, run_day_bench
 
-    bench = DayBench(
+    bench = DayBenchOptions(
         scale=scale,
         workers=workers,
         examiners=examiners,
@@ -76,7 +76,7 @@ def day(
         seed=seed,
     )
 
-    def measure(where: Servers, home: Path) -> dict[str, Any]:
-        return run(bench, where, home / "run", say)
+    def measure(where: BenchServers, home: Path) -> dict[str, Any]:
+        return run_day_bench(bench, where, home / "run", print_message)
 
-    finish(context, measured(context.obj, measure, amqp=amqp, pg=pg), output)
+    report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)

@@ -7,18 +7,18 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from adapters.tools.bench.commands.options import (
-    Output,
-    finish,
-    measured,
-    output_options,
-    servers_options,
+    BenchOutputOptions,
+    add_output_options,
+    add_server_options,
+    report_results,
+    run_on_servers,
 )
-from axis.commands.support.output import say
+from axis.commands.support.output import print_message
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from adapters.tools.bench.servers import Servers
+    from adapters.tools.bench.servers import BenchServers
 
 
 @click.command
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 @click.option("--every-ms", default=50, show_default=True, help="Between two express documents.")
 @click.option("--workers", default=2, show_default=True, help="Relay processes.")
 @click.option("--examiners", default=1, show_default=True, help="Processes of each that read.")
-@servers_options
-@output_options("fairness")
+@add_server_options
+@add_output_options("fairness")
 @click.pass_context
 def fairness(
     context: click.Context,
@@ -41,7 +41,7 @@ def fairness(
     examiners: int,
     amqp: str | None,
     pg: str | None,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure how long an express document takes while circulars and large documents go on.
 
@@ -54,9 +54,9 @@ def fairness(
       axis bench fairness
       axis bench fairness --circulars 100 --every-ms 20
     """
-    from adapters.tools.bench.fairness import FairnessBench, run
+    from adapters.tools.bench.fairness import FairnessBenchOptions, run_fairness_bench
 
-    bench = FairnessBench(
+    bench = FairnessBenchOptions(
         circulars=circulars,
         large=large,
         offices=offices,
@@ -65,7 +65,7 @@ def fairness(
         examiners=examiners,
     )
 
-    def measure(where: Servers, home: Path) -> dict[str, Any]:
-        return run(bench, where, home / "run", say)
+    def measure(where: BenchServers, home: Path) -> dict[str, Any]:
+        return run_fairness_bench(bench, where, home / "run", print_message)
 
-    finish(context, measured(context.obj, measure, amqp=amqp, pg=pg), output)
+    report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)

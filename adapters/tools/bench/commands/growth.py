@@ -7,18 +7,18 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from adapters.tools.bench.commands.options import (
-    Output,
-    finish,
-    measured,
-    output_options,
-    servers_options,
+    BenchOutputOptions,
+    add_output_options,
+    add_server_options,
+    report_results,
+    run_on_servers,
 )
-from axis.commands.support.output import say
+from axis.commands.support.output import print_message
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from adapters.tools.bench.servers import Servers
+    from adapters.tools.bench.servers import BenchServers
 
 
 @click.command
@@ -51,8 +51,8 @@ if TYPE_CHECKING:
     show_default=True,
     help="How often to measure in each database.",
 )
-@servers_options
-@output_options("growth")
+@add_server_options
+@add_output_options("growth")
 @click.pass_context
 def growth(
     context: click.Context,
@@ -63,7 +63,7 @@ def growth(
     pairs: int,
     amqp: str | None,
     pg: str | None,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure what documents and questions cost after many others and after few.
 
@@ -76,11 +76,11 @@ def growth(
       axis bench growth
       axis bench growth --history 10000000 --pairs 5
     """
-    from adapters.tools.bench.growth import GrowthBench, run
+    from adapters.tools.bench.growth import GrowthBenchOptions, run_growth_bench
 
-    bench = GrowthBench(history=history, few=beside, docs=docs, workers=workers, pairs=pairs)
+    bench = GrowthBenchOptions(history=history, few=beside, docs=docs, workers=workers, pairs=pairs)
 
-    def measure(where: Servers, home: Path) -> dict[str, Any]:
-        return run(bench, where, home, say)
+    def measure(where: BenchServers, home: Path) -> dict[str, Any]:
+        return run_growth_bench(bench, where, home, print_message)
 
-    finish(context, measured(context.obj, measure, amqp=amqp, pg=pg), output)
+    report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)

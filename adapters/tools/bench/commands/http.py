@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from adapters.tools.bench.commands.options import (
-    Output,
-    finish,
-    measured,
-    numbers_of,
-    output_options,
-    servers_options,
+    BenchOutputOptions,
+    add_output_options,
+    add_server_options,
+    parse_connection_counts,
+    report_results,
+    run_on_servers,
 )
-from axis.commands.support.output import say
+from axis.commands.support.output import print_message
 
 if TYPE_CHECKING:
-    from adapters.tools.bench.servers import Servers
-    from adapters.tools.bench.submissions import Target
+    from adapters.tools.bench.servers import BenchServers
+    from adapters.tools.bench.submissions import BenchTarget
 
 
 @click.command("http")
@@ -44,8 +44,8 @@ if TYPE_CHECKING:
     " contain, media type and length, with tabs between, and then the body.",
 )
 @click.option("--pid", type=int, help="Process of the other server, to count its processor time.")
-@servers_options
-@output_options("http")
+@add_server_options
+@add_output_options("http")
 @click.pass_context
 def http(
     context: click.Context,
@@ -59,7 +59,7 @@ def http(
     pid: int | None,
     amqp: str | None,
     pg: str | None,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure signed packages over kept connections, each until its result.
 
@@ -71,31 +71,31 @@ def http(
       axis bench http --connections 16 --receipts
       axis bench http --beside http://127.0.0.1:8080/as4 --requests as4.bin
     """
-    from adapters.tools.bench.submissions import SubmissionsBench, run
+    from adapters.tools.bench.submissions import SubmissionBenchOptions, run_submission_bench
 
     if (beside is None) != (requests is None):
         raise click.UsageError("--beside and --requests go together")
-    bench = SubmissionsBench(
+    bench = SubmissionBenchOptions(
         docs=docs,
         size_bytes=size,
-        connections=numbers_of(connections),
+        connections=parse_connection_counts(connections),
         examiners=examiners,
         receipts=receipts,
-        beside=_target(beside, pid) if beside is not None else None,
+        beside=_parse_target(beside, pid) if beside is not None else None,
         requests=requests,
     )
 
-    def measure(where: Servers, home: Path) -> dict[str, Any]:
-        return run(bench, where, home / "run", say)
+    def measure(where: BenchServers, home: Path) -> dict[str, Any]:
+        return run_submission_bench(bench, where, home / "run", print_message)
 
-    finish(context, measured(context.obj, measure, amqp=amqp, pg=pg), output)
+    report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)
 
 
-def _target(url: str, pid: int | None) -> Target:
+def _parse_target(url: str, pid: int | None) -> BenchTarget:
     """Return the comparison server, which must be local because it gets the full load."""
     from urllib.parse import urlsplit
 
-    from adapters.tools.bench.submissions import Target
+    from adapters.tools.bench.submissions import BenchTarget
 
     parts = urlsplit(url)
     if parts.scheme != "http" or parts.hostname not in ("127.0.0.1", "::1", "localhost"):
@@ -107,7 +107,7 @@ def _target(url: str, pid: int | None) -> Target:
         socket.create_connection((parts.hostname, port), timeout=5).close()
     except OSError as error:
         raise click.UsageError(f"--beside {url}: {error.strerror or error}") from error
-    return Target(
+    return BenchTarget(
         host=parts.hostname,
         port=port,
         path=parts.path or "/",

@@ -5,11 +5,11 @@ from __future__ import annotations
 import click
 
 from adapters.tools.bench.commands.options import (
-    Output,
-    bench_database,
-    bench_home,
-    finish,
-    output_options,
+    BenchOutputOptions,
+    add_output_options,
+    open_bench_database,
+    open_bench_folder,
+    report_results,
 )
 
 
@@ -24,7 +24,7 @@ from adapters.tools.bench.commands.options import (
     help="Entries of the log that proofs are made from.",
 )
 @click.option("--processes", type=int, help="Verifying processes; default: one a processor.")
-@output_options("ledger")
+@add_output_options("ledger")
 @click.pass_context
 def ledger(
     context: click.Context,
@@ -33,7 +33,7 @@ def ledger(
     pg: str | None,
     proof_log: int,
     processes: int | None,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure appending, sequencing and signing, proofs from tiles, and whole verification.
 
@@ -46,16 +46,16 @@ def ledger(
     """
     import os
 
-    from adapters.tools.bench.ledger import LedgerBench, run
-    from adapters.tools.bench.validity import unsafe_settings
+    from adapters.tools.bench.ledger import LedgerBenchOptions, run_ledger_bench
+    from adapters.tools.bench.validity import find_unsafe_settings
 
-    bench = LedgerBench(
+    bench = LedgerBenchOptions(
         entries=entries,
         workers=workers,
         proof_log=proof_log,
         processes=processes or os.cpu_count() or 1,
     )
-    with bench_home(context.obj) as home, bench_database(home, pg) as url:
-        unsafe = unsafe_settings(url)
-        figures = {"wrong": unsafe} if unsafe else run(bench, url, home)
-    finish(context, figures, output)
+    with open_bench_folder(context.obj) as home, open_bench_database(home, pg) as url:
+        unsafe = find_unsafe_settings(url)
+        figures = {"wrong": unsafe} if unsafe else run_ledger_bench(bench, url, home)
+    report_results(context, figures, output)

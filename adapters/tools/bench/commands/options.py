@@ -15,19 +15,19 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.output import say, show_object, show_table
-from axis.commands.support.session import Session
+from axis.commands.support.output import print_json_object, print_message, print_table
+from axis.commands.support.session import CommandSession
 from axis.formats.bounded import read_file
 
 if TYPE_CHECKING:
-    from adapters.tools.bench.differences import Difference
-    from adapters.tools.bench.servers import Servers
+    from adapters.tools.bench.differences import MetricDifference
+    from adapters.tools.bench.servers import BenchServers
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Output:
+class BenchOutputOptions:
     """The options that control how the results of a benchmark are shown."""
 
     bench: str
@@ -37,7 +37,7 @@ class Output:
     load: float  #: load average of the machine in the minute before the run
 
 
-def output_options(bench: str) -> Callable[[_F], _F]:
+def add_output_options(bench: str) -> Callable[[_F], _F]:
     """Add ``--json``, ``--table``, ``--html`` and ``--compare``, passed together as ``output``."""
 
     def give(function: _F) -> _F:
@@ -57,9 +57,9 @@ def output_options(bench: str) -> Callable[[_F], _F]:
         def called(
             *args: Any, form: str | None, html: Path | None, compare: Path | None, **given: Any
         ) -> Any:
-            before = _before(compare, bench) if compare else None
+            before = _read_previous_results(compare, bench) if compare else None
             load = round(os.getloadavg()[0], 2)
-            output = Output(bench=bench, form=form, html=html, before=before, load=load)
+            output = BenchOutputOptions(bench=bench, form=form, html=html, before=before, load=load)
             return function(*args, output=output, **given)
 
         return called  # type: ignore[return-value]
@@ -67,20 +67,20 @@ def output_options(bench: str) -> Callable[[_F], _F]:
     return give
 
 
-def _before(compare: Path, bench: str) -> Mapping[str, Any]:
+def _read_previous_results(compare: Path, bench: str) -> Mapping[str, Any]:
     """Read the results of an earlier run for comparison, before the benchmark starts."""
-    from adapters.tools.bench.differences import parse_figures
+    from adapters.tools.bench.differences import parse_results
 
-    return parse_figures(read_file(compare), bench=bench, source=str(compare))
+    return parse_results(read_file(compare), bench=bench, source=str(compare))
 
 
-def servers_options(function: _F) -> _F:
+def add_server_options(function: _F) -> _F:
     """Add ``--amqp`` and ``--pg`` to a command."""
     function = click.option("--pg", help="PostgreSQL to use; default: one of its own.")(function)
     return click.option("--amqp", help="RabbitMQ to use; default: one of its own.")(function)
 
 
-def numbers_of(connections: str) -> list[int]:
+def parse_connection_counts(connections: str) -> list[int]:
     """Parse the comma-separated numbers of the option ``--connections``."""
     try:
         return [int(word) for word in connections.split(",")]
@@ -89,7 +89,7 @@ def numbers_of(connections: str) -> list[int]:
 
 
 @contextmanager
-def bench_home(session: Session) -> Iterator[Path]:
+def open_bench_folder(session: CommandSession) -> Iterator[Path]:
     """Yield an empty folder for one benchmark, and remove it afterwards."""
     home = session.settings.path("bench")
     shutil.rmtree(home, ignore_errors=True)
@@ -101,7 +101,7 @@ def bench_home(session: Session) -> Iterator[Path]:
 
 
 @contextmanager
-def bench_database(home: Path, pg: str | None) -> Iterator[str]:
+def open_bench_database(home: Path, pg: str | None) -> Iterator[str]:
     """Yield the URL of the given PostgreSQL, or of one that is started for this benchmark."""
     if pg is not None:
         yield pg
@@ -112,9 +112,9 @@ def bench_database(home: Path, pg: str | None) -> Iterator[str]:
         yield server.url
 
 
-def measured(
-    session: Session,
-    measure: Callable[[Servers, Path], dict[str, Any]],
+def run_on_servers(
+    session: CommandSession,
+    measure: Callable[[BenchServers, Path], dict[str, Any]],
     *,
     amqp: str | None,
     pg: str | None,
@@ -124,60 +124,62 @@ def measured(
     If PostgreSQL could lose a commit, nothing is measured and the result only lists the unsafe
     settings.
     """
-    from adapters.tools.bench.servers import servers
-    from adapters.tools.bench.validity import unsafe_settings
+    from adapters.tools.bench.servers import open_servers
+    from adapters.tools.bench.validity import find_unsafe_settings
 
-    with bench_home(session) as home, servers(amqp, pg, home) as where:
-        if unsafe := unsafe_settings(where.pg):
+    with open_bench_folder(session) as home, open_servers(amqp, pg, home) as where:
+        if unsafe := find_unsafe_settings(where.pg):
             return {"wrong": unsafe}
         return measure(where, home)
 
 
-def finish(context: click.Context, results: Mapping[str, Any], output: Output) -> None:
+def report_results(
+    context: click.Context, results: Mapping[str, Any], output: BenchOutputOptions
+) -> None:
     """Print the results of a benchmark, and exit with status 1 if they are invalid.
 
     The reasons why they are invalid are printed first.
     """
-    from adapters.tools.bench.differences import differences
+    from adapters.tools.bench.differences import compare_results
     from adapters.tools.bench.machine import describe_machine
 
     wrong = list(results.get("wrong", ()))
     for line in wrong:
-        say(line)
+        print_message(line)
     shown: dict[str, Any] = {"wrong": wrong} if wrong else {}
     machine = describe_machine() | {"load_before": output.load}
     shown |= {"bench": output.bench, **results, "wrong": wrong, "machine": machine}
-    compared = differences(output.before, shown) if output.before is not None else []
+    compared = compare_results(output.before, shown) if output.before is not None else []
     if output.html is not None:
-        output.html.write_text(_page(shown, compared), encoding="utf-8")
-        say("the page is {file}", file=output.html)
+        output.html.write_text(_render_results_page(shown, compared), encoding="utf-8")
+        print_message("the page is {file}", file=output.html)
     if output.form == "table" or (output.form is None and sys.stdout.isatty()):
-        _show(shown, compared)
+        _print_results_table(shown, compared)
     else:
         if output.before is not None:
             shown["compared"] = [difference.row for difference in compared]
-        show_object(shown)
+        print_json_object(shown)
     if wrong:
         context.exit(1)
 
 
-def _show(results: Mapping[str, Any], compared: Sequence[Difference]) -> None:
-    from adapters.tools.bench.differences import flat
+def _print_results_table(results: Mapping[str, Any], compared: Sequence[MetricDifference]) -> None:
+    from adapters.tools.bench.differences import flatten_results
 
     rows = [(f"machine.{name}", str(value)) for name, value in results["machine"].items()]
-    rows += [(name, _cell(value)) for name, value in flat(results).items()]
+    rows += [(name, _format_cell(value)) for name, value in flatten_results(results).items()]
     if not compared:
-        show_table(("figure", "value"), rows)
+        print_table(("figure", "value"), rows)
         return
     changes = {
         difference.figure: (f"{difference.before:g}", difference.change) for difference in compared
     }
     table = [(name, value, *changes.get(name, ("", ""))) for name, value in rows]
-    show_table(("figure", "value", "before", "change"), table)
+    print_table(("figure", "value", "before", "change"), table)
 
 
-def _page(results: Mapping[str, Any], compared: Sequence[Difference]) -> str:
-    from adapters.tools.bench.page import write_page
+def _render_results_page(results: Mapping[str, Any], compared: Sequence[MetricDifference]) -> str:
+    from adapters.tools.bench.page import render_results_page
 
     words = {
         "wrong": translate("these figures say nothing"),
@@ -188,10 +190,10 @@ def _page(results: Mapping[str, Any], compared: Sequence[Difference]) -> str:
         "now": translate("now"),
         "change": translate("change"),
     }
-    return write_page(
+    return render_results_page(
         results, title=f"axis bench {results['bench']}", words=words, compared=compared
     )
 
 
-def _cell(value: object) -> str:
+def _format_cell(value: object) -> str:
     return f"{value:g}" if isinstance(value, float) else str(value)

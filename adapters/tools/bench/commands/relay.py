@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from adapters.tools.bench.commands.options import (
-    Output,
-    finish,
-    measured,
-    output_options,
-    servers_options,
+    BenchOutputOptions,
+    add_output_options,
+    add_server_options,
+    report_results,
+    run_on_servers,
 )
-from axis.commands.support.output import say
+from axis.commands.support.output import print_message
 
 if TYPE_CHECKING:
-    from adapters.tools.bench.servers import Servers
+    from adapters.tools.bench.servers import BenchServers
 
 
 @click.command
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 @click.option("--size", default=5000, show_default=True, help="Bytes of the attachment, Base64.")
 @click.option("--workers", default=2, show_default=True, help="Relay processes.")
 @click.option("--examiners", default=1, show_default=True, help="Processes of each that read.")
-@servers_options
+@add_server_options
 @click.option("--pairs", default=1, show_default=True, help="How often to measure.")
 @click.option(
     "--floor",
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     default=True,
     help="Verify each signature by two implementations.",
 )
-@output_options("relay")
+@add_output_options("relay")
 @click.pass_context
 def relay(
     context: click.Context,
@@ -52,7 +52,7 @@ def relay(
     floor: Path | None,
     scaling: bool,
     second_opinion: bool,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure signed packages per second from the intake to confirmed delivery notices.
 
@@ -64,12 +64,12 @@ def relay(
       axis bench relay --docs 5000 --size 30000 --html relay.html
       axis bench relay --pairs 3 --floor floor.py
     """
-    from adapters.tools.bench.baseline import run_pairs
-    from adapters.tools.bench.relay import RelayBench, run_scaling
+    from adapters.tools.bench.baseline import run_with_baseline
+    from adapters.tools.bench.relay import RelayBenchOptions, run_scaling_bench
 
     if scaling and (floor is not None or pairs > 1):
         raise click.UsageError("--scaling goes without --floor and --pairs")
-    bench = RelayBench(
+    bench = RelayBenchOptions(
         docs=docs,
         size_bytes=size,
         workers=workers,
@@ -77,12 +77,12 @@ def relay(
         second_opinion=second_opinion,
     )
 
-    def measure(where: Servers, home: Path) -> dict[str, Any]:
+    def measure(where: BenchServers, home: Path) -> dict[str, Any]:
         if scaling:
-            return run_scaling(bench, where, home)
-        return run_pairs(bench, where, home, pairs=pairs, script=floor, say=say)
+            return run_scaling_bench(bench, where, home)
+        return run_with_baseline(bench, where, home, pairs=pairs, script=floor, say=print_message)
 
-    finish(context, measured(context.obj, measure, amqp=amqp, pg=pg), output)
+    report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)
 
 
 @click.command
@@ -98,8 +98,8 @@ def relay(
     help="Bytes of the attachment, Base64; may repeat. Default: 5000, 30000 and 300000.",
 )
 @click.option("--docs", type=int, help="Packages of a run; default: some seconds' worth.")
-@servers_options
-@output_options("floor")
+@add_server_options
+@add_output_options("floor")
 @click.pass_context
 def floor(
     context: click.Context,
@@ -111,7 +111,7 @@ def floor(
     docs: int | None,
     amqp: str | None,
     pg: str | None,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure the relay beside a yardstick at several sizes, in turn, and print the ratios.
 
@@ -124,22 +124,25 @@ def floor(
       axis bench floor floor.py --pairs 3
       axis bench floor floor.py --size 30000 --examiners 0
     """
-    from adapters.tools.bench.baseline import SIZES, run_sizes
-    from adapters.tools.bench.relay import RelayBench
+    from adapters.tools.bench.baseline import PACKAGE_COUNT_BY_SIZE, compare_at_sizes
+    from adapters.tools.bench.relay import RelayBenchOptions
 
-    def measure(where: Servers, home: Path) -> dict[str, Any]:
+    def measure(where: BenchServers, home: Path) -> dict[str, Any]:
         benches = [
-            RelayBench(
+            RelayBenchOptions(
                 docs=docs or usual,
                 size_bytes=size,
                 workers=workers,
                 examiners=examiners,
             )
-            for size, usual in ((size, SIZES.get(size, 2000)) for size in sizes or SIZES)
+            for size, usual in (
+                (size, PACKAGE_COUNT_BY_SIZE.get(size, 2000))
+                for size in sizes or PACKAGE_COUNT_BY_SIZE
+            )
         ]
-        return run_sizes(benches, where, home, pairs=pairs, script=script, say=say)
+        return compare_at_sizes(benches, where, home, pairs=pairs, script=script, say=print_message)
 
-    finish(context, measured(context.obj, measure, amqp=amqp, pg=pg), output)
+    report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)
 
 
 @click.command
@@ -147,8 +150,8 @@ def floor(
 @click.option("--offices", default=3321, show_default=True, help="Offices that each goes to.")
 @click.option("--systems", default=34, show_default=True, help="Systems that serve them.")
 @click.option("--workers", default=2, show_default=True, help="Relay processes.")
-@servers_options
-@output_options("fanout")
+@add_server_options
+@add_output_options("fanout")
 @click.pass_context
 def fanout(
     context: click.Context,
@@ -158,7 +161,7 @@ def fanout(
     workers: int,
     amqp: str | None,
     pg: str | None,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure circulars to every commune: deliveries recorded and announced per second.
 
@@ -170,22 +173,24 @@ def fanout(
       axis bench fanout
       axis bench fanout --docs 3 --offices 123000 --systems 200
     """
-    from adapters.tools.bench.relay import FanoutBench, run_fanout
+    from adapters.tools.bench.relay import FanoutBenchOptions, run_fanout_bench
 
-    bench = FanoutBench(docs=docs, offices=offices, systems=systems, workers=workers)
+    bench = FanoutBenchOptions(docs=docs, offices=offices, systems=systems, workers=workers)
 
-    def measure(where: Servers, home: Path) -> dict[str, Any]:
-        return run_fanout(bench, where, home / "run")
+    def measure(where: BenchServers, home: Path) -> dict[str, Any]:
+        return run_fanout_bench(bench, where, home / "run")
 
-    finish(context, measured(context.obj, measure, amqp=amqp, pg=pg), output)
+    report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)
 
 
 @click.command
 @click.option("--offices", default=123_000, show_default=True, help="Size of the country.")
 @click.option("--pg", help="PostgreSQL database without tables; default: a SQLite file.")
-@output_options("directory")
+@add_output_options("directory")
 @click.pass_context
-def directory(context: click.Context, offices: int, pg: str | None, output: Output) -> None:
+def directory(
+    context: click.Context, offices: int, pg: str | None, output: BenchOutputOptions
+) -> None:
     """Measure the directory: import, load, memory, resolution, refresh.
 
     Prints one JSON object, on a terminal a table.
@@ -195,9 +200,13 @@ def directory(context: click.Context, offices: int, pg: str | None, output: Outp
       axis bench directory
       axis bench directory --offices 20000 --pg postgresql://axis@db/empty
     """
-    from adapters.tools.bench.directory import run
-    from adapters.tools.bench.validity import unsafe_settings
+    from adapters.tools.bench.directory import run_directory_bench
+    from adapters.tools.bench.validity import find_unsafe_settings
 
-    unsafe = unsafe_settings(pg) if pg else []
-    figures = {"wrong": unsafe} if unsafe else run({"offices": offices, "database_url": pg})
-    finish(context, figures, output)
+    unsafe = find_unsafe_settings(pg) if pg else []
+    figures = (
+        {"wrong": unsafe}
+        if unsafe
+        else run_directory_bench({"offices": offices, "database_url": pg})
+    )
+    report_results(context, figures, output)

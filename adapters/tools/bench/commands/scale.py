@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import show_object, show_table
+from axis.commands.support.output import print_json_object, print_table
 
 
 @click.command
@@ -26,22 +26,28 @@ def scale(per_month: float, as_json: bool, as_page: bool) -> None:
       axis bench scale
       axis bench scale --month 280000000 --json
     """
-    from adapters.tools.bench.scale import Load, limits, markdown, most_per_month, need
+    from adapters.tools.bench.scale import (
+        TrafficVolume,
+        estimate_resources,
+        estimate_utilisation,
+        find_bottleneck,
+        render_capacity_tables,
+    )
 
     if as_page:
-        click.echo(markdown(), nl=False)
+        click.echo(render_capacity_tables(), nl=False)
         return
-    load = Load(per_month=per_month)
-    first, most = most_per_month(load)
-    wanted = need(load) | {"breaks_first": first, "breaks_at_per_month": round(most)}
+    load = TrafficVolume(per_month=per_month)
+    first, most = find_bottleneck(load)
+    wanted = estimate_resources(load) | {"breaks_first": first, "breaks_at_per_month": round(most)}
     if as_json:
-        show_object(wanted | {"used": limits(load)})
+        print_json_object(wanted | {"used": estimate_utilisation(load)})
         return
     cores = wanted.pop("cores")
     wanted |= {f"cores_{kind.lower()}": value for kind, value in cores.items()}
-    shown = ((name, v if isinstance(v, str) else _number(v)) for name, v in wanted.items())
-    show_table(("what", "value"), shown)
+    shown = ((name, v if isinstance(v, str) else _format_number(v)) for name, v in wanted.items())
+    print_table(("what", "value"), shown)
 
 
-def _number(value: float) -> str:
+def _format_number(value: float) -> str:
     return f"{value:,.0f}" if value >= 1000 else f"{value:.3g}"

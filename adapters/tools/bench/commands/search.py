@@ -5,13 +5,13 @@ from __future__ import annotations
 import click
 
 from adapters.tools.bench.commands.options import (
-    Output,
-    bench_database,
-    bench_home,
-    finish,
-    output_options,
+    BenchOutputOptions,
+    add_output_options,
+    open_bench_database,
+    open_bench_folder,
+    report_results,
 )
-from axis.commands.support.output import say
+from axis.commands.support.output import print_message
 
 
 @click.command
@@ -21,10 +21,15 @@ from axis.commands.support.output import say
 )
 @click.option("--asked", default=200, show_default=True, help="How often each question is asked.")
 @click.option("--pg", help="PostgreSQL to use; default: one of its own.")
-@output_options("search")
+@add_output_options("search")
 @click.pass_context
 def search(
-    context: click.Context, docs: int, offices: int, asked: int, pg: str | None, output: Output
+    context: click.Context,
+    docs: int,
+    offices: int,
+    asked: int,
+    pg: str | None,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure search, trace and the pages of the console among generated documents.
 
@@ -36,11 +41,11 @@ def search(
       axis bench search
       axis bench search --docs 1000000 --asked 500
     """
-    from adapters.tools.bench.search import SearchBench, run
-    from adapters.tools.bench.validity import unsafe_settings
+    from adapters.tools.bench.search import SearchBenchOptions, run_search_bench
+    from adapters.tools.bench.validity import find_unsafe_settings
 
-    with bench_home(context.obj) as home, bench_database(home, pg) as url:
-        unsafe = unsafe_settings(url)
-        bench = SearchBench(docs=docs, asked=asked, offices=offices)
-        figures = {"wrong": unsafe} if unsafe else run(bench, url, home, say)
-    finish(context, figures, output)
+    with open_bench_folder(context.obj) as home, open_bench_database(home, pg) as url:
+        unsafe = find_unsafe_settings(url)
+        bench = SearchBenchOptions(docs=docs, asked=asked, offices=offices)
+        figures = {"wrong": unsafe} if unsafe else run_search_bench(bench, url, home, print_message)
+    report_results(context, figures, output)

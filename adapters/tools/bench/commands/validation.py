@@ -6,7 +6,11 @@ from pathlib import Path
 
 import click
 
-from adapters.tools.bench.commands.options import Output, finish, output_options
+from adapters.tools.bench.commands.options import (
+    BenchOutputOptions,
+    add_output_options,
+    report_results,
+)
 
 
 @click.command
@@ -20,7 +24,7 @@ from adapters.tools.bench.commands.options import Output, finish, output_options
 @click.option("--seconds", default=3.0, show_default=True, help="How long for each size.")
 @click.option("--signxml", is_flag=True, help="Measure that library too.")
 @click.option("--types", default=0, help="Carry so many message types beside, in three versions.")
-@output_options("examine")
+@add_output_options("examine")
 @click.pass_context
 def examine(
     context: click.Context,
@@ -29,7 +33,7 @@ def examine(
     seconds: float,
     signxml: bool,
     types: int,
-    output: Output,
+    output: BenchOutputOptions,
 ) -> None:
     """Measure examining against bare parse, C14N, SHA-256 and RSA of the same bytes.
 
@@ -41,11 +45,17 @@ def examine(
       axis bench examine --size 30000 --shape manifest --signxml
       axis bench examine --size 4000 --types 50
     """
-    from adapters.tools.bench.validation import SIZES, run
-    from axis.trust.values import Shape
+    from adapters.tools.bench.validation import DEFAULT_PACKAGE_SIZES, run_validation_bench
+    from axis.trust.values import SignatureShape
 
-    rows = run(sizes or SIZES, Shape(shape), seconds=seconds, signxml=signxml, types=types)
-    finish(context, {"sizes": list(rows), "wrong": []}, output)
+    rows = run_validation_bench(
+        sizes or DEFAULT_PACKAGE_SIZES,
+        SignatureShape(shape),
+        seconds=seconds,
+        signxml=signxml,
+        types=types,
+    )
+    report_results(context, {"sizes": list(rows), "wrong": []}, output)
 
 
 @click.command
@@ -55,9 +65,11 @@ def examine(
     type=click.Path(exists=True, file_okay=False, path_type=Path),
     help="On which disk; three times the size must be free. Default: that of temporary files.",
 )
-@output_options("parts")
+@add_output_options("parts")
 @click.pass_context
-def parts(context: click.Context, megabytes: int, folder: Path | None, output: Output) -> None:
+def parts(
+    context: click.Context, megabytes: int, folder: Path | None, output: BenchOutputOptions
+) -> None:
     """Measure time and memory of an attachment that travels apart: brought, resumed, given out.
 
     The peak of memory is what the kernel counted above the idle process. Prints one JSON object,
@@ -68,6 +80,6 @@ def parts(context: click.Context, megabytes: int, folder: Path | None, output: O
       axis bench parts
       axis bench parts --megabytes 256 --folder /srv/axis
     """
-    from adapters.tools.bench.attachments import run
+    from adapters.tools.bench.attachments import run_attachment_bench
 
-    finish(context, {**run(megabytes, folder), "wrong": []}, output)
+    report_results(context, {**run_attachment_bench(megabytes, folder), "wrong": []}, output)

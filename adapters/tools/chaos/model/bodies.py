@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from adapters.tools.chaos.model.fault_injection import Fault, FaultInjector, Point
-from axis.store.bodies import DiskBodies
+from adapters.tools.chaos.model.fault_injection import FaultInjector, InjectionPoint, ModelFaultKind
+from axis.store.bodies import DiskBodyStore
 from axis.store.bodies.errors import BodyStoreFullError
 from axis.store.bodies.store import StoredBody
 
 
-class Store(DiskBodies):
+class FaultyBodyStore(DiskBodyStore):
     """A body store on disk that fails when the fault injector triggers a fault."""
 
     def __init__(self, root: Path, injector: FaultInjector) -> None:
@@ -37,5 +37,5 @@ class Store(DiskBodies):
         return super().read(digest)
 
     def _fail_if_planned(self) -> None:
-        if self._injector.hit(Point.BODY):
-            raise BodyStoreFullError(reason=Fault.NO_STORE.value)
+        if self._injector.count_step(InjectionPoint.BODY):
+            raise BodyStoreFullError(reason=ModelFaultKind.NO_STORE.value)

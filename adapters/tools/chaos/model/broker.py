@@ -10,22 +10,22 @@ from types import SimpleNamespace
 import aiormq
 from aiormq.exceptions import DeliveryError
 
-from adapters.tools.chaos.model.fault_injection import Fault, FaultInjector, Point
-from axis.broker.consumer import Taken
+from adapters.tools.chaos.model.fault_injection import FaultInjector, InjectionPoint, ModelFaultKind
+from axis.broker.consumer import ConsumedMessage
 from axis.broker.errors import PublishUnconfirmedError
 from axis.broker.publisher import OutgoingMessage
 
 
-class Broker:
+class InMemoryBroker:
     """An in-memory message broker that keeps each message until it is acknowledged."""
 
     def __init__(self, injector: FaultInjector) -> None:
         """Start with empty queues."""
         self._injector = injector
-        self._queues: defaultdict[str, deque[Taken]] = defaultdict(deque)
-        self._taken: dict[int, tuple[str, Taken]] = {}
+        self._queues: defaultdict[str, deque[ConsumedMessage]] = defaultdict(deque)
+        self._taken: dict[int, tuple[str, ConsumedMessage]] = {}
         self._tags = 0
-        self.parked: list[Taken] = []
+        self.parked: list[ConsumedMessage] = []
 
     # --- interface of the publisher ---
 
@@ -46,17 +46,21 @@ class Broker:
         outgoing = list(notices)
         if not outgoing:
             return []
-        if self._injector.hit(Point.PUBLISH):
-            return [_unconfirmed(key, Fault.REFUSES) for _, key, _ in outgoing]
+        if self._injector.count_step(InjectionPoint.PUBLISH):
+            return [_build_unconfirmed_error(key, ModelFaultKind.REFUSES) for _, key, _ in outgoing]
         for _, key, body in outgoing:
             self._tags += 1
-            message = Taken(body=body, delivery_tag=self._tags, redelivered=False, tries=0)
+            message = ConsumedMessage(
+                body=body, delivery_tag=self._tags, redelivered=False, tries=0
+            )
             self._queues[key].append(message)
-        if self._injector.hit(Point.PUBLISHED):
-            return [_unconfirmed(key, Fault.UNCONFIRMED) for _, key, _ in outgoing]
+        if self._injector.count_step(InjectionPoint.PUBLISHED):
+            return [
+                _build_unconfirmed_error(key, ModelFaultKind.UNCONFIRMED) for _, key, _ in outgoing
+            ]
         return [None for _ in outgoing]
 
-    def tell_all(self, notices: Iterable[OutgoingMessage]) -> None:
+    def publish_unconfirmed(self, notices: Iterable[OutgoingMessage]) -> None:
         """Discard best-effort notices, whose receivers also poll the database."""
 
     async def queue_declare(self, queue: str, *, passive: bool) -> SimpleNamespace:
@@ -66,33 +70,35 @@ class Broker:
 
     # --- interface of the consumer ---
 
-    def take(self, queue: str, *, most: int = 50) -> list[Taken]:
+    def consume_batch(self, queue: str, *, most: int = 50) -> list[ConsumedMessage]:
         """Deliver a batch of messages from a queue, and keep them until acknowledged."""
         waiting = self._queues[queue]
         messages = [waiting.popleft() for _ in range(min(most, len(waiting)))]
         self._taken |= {message.delivery_tag: (queue, message) for message in messages}
         return messages
 
-    async def acknowledge(self, batch: Sequence[Taken], *, failed: Iterable[Taken] = ()) -> None:
+    async def acknowledge(
+        self, batch: Sequence[ConsumedMessage], *, failed: Iterable[ConsumedMessage] = ()
+    ) -> None:
         """Acknowledge a batch, except the ``failed`` messages, which are delivered again."""
-        self._injector.hit(Point.ACKNOWLEDGE)
+        self._injector.count_step(InjectionPoint.ACKNOWLEDGE)
         again = {message.delivery_tag for message in failed}
         for message in batch:
             if message.delivery_tag not in again:
                 self._taken.pop(message.delivery_tag, None)
-        self.give_back()
+        self.requeue_unacknowledged()
 
-    async def acknowledge_one(self, taken: Taken) -> None:
+    async def acknowledge_one(self, taken: ConsumedMessage) -> None:
         """Acknowledge one message."""
-        self._injector.hit(Point.ACKNOWLEDGE)
+        self._injector.count_step(InjectionPoint.ACKNOWLEDGE)
         self._taken.pop(taken.delivery_tag, None)
 
-    async def park(self, taken: Taken) -> None:
+    async def park(self, taken: ConsumedMessage) -> None:
         """Move a message to the parking queue."""
         self._taken.pop(taken.delivery_tag, None)
         self.parked.append(taken)
 
-    def give_back(self) -> None:
+    def requeue_unacknowledged(self) -> None:
         """Requeue all unacknowledged messages, as when their consumer is gone."""
         for tag in sorted(self._taken, reverse=True):
             queue, message = self._taken.pop(tag)
@@ -100,14 +106,14 @@ class Broker:
                 replace(message, redelivered=True, tries=message.tries + 1)
             )
 
-    def lose_everything(self) -> None:
+    def drop_all_messages(self) -> None:
         """Drop all messages, as when RabbitMQ restarts on an empty disk."""
         self._queues.clear()
         self._taken.clear()
 
 
-def _unconfirmed(key: str, fault: Fault) -> PublishUnconfirmedError:
+def _build_unconfirmed_error(key: str, fault: ModelFaultKind) -> PublishUnconfirmedError:
     error = PublishUnconfirmedError(routing_key=key, reason=fault.value)
-    if fault is Fault.REFUSES:
+    if fault is ModelFaultKind.REFUSES:
         error.__cause__ = DeliveryError(None, aiormq.spec.Basic.Nack())
     return error

@@ -5,51 +5,57 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from uuid import UUID
 
-from adapters.tools.chaos.model.country import NATION
-from adapters.tools.chaos.model.moment import WAITS, Moment
-from adapters.tools.chaos.model.offices import office_for
-from adapters.tools.chaos.model.packages import GROUP
-from adapters.tools.chaos.model.records import Records
-from axis.delivery.states import State
-from axis.delivery.status_rules import STOPS, Kind, Outcome
+from adapters.tools.chaos.model.country import NATIONAL_AXIS
+from adapters.tools.chaos.model.moment import FETCHABLE_STATES, EventSnapshot
+from adapters.tools.chaos.model.offices import resolve_office
+from adapters.tools.chaos.model.packages import GROUP_ADDRESS
+from adapters.tools.chaos.model.records import DatabaseSnapshot
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind, ChangeOutcome
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import BusinessType, StatusEnvelope
 
 
-def a_change_concerns_what_was_meant(moment: Moment) -> Iterator[str]:
+def a_change_concerns_what_was_meant(moment: EventSnapshot) -> Iterator[str]:
     """Check that a change applies to one document only, and to none sent after it."""
     for axis, records in moment.after.items():
         known = set(moment.before[axis].requests)
         reached: dict[UUID, set[UUID]] = {}
         for request in records.requests:
             old = moment.before[axis].deliveries.get(request.delivery_id)
-            was_recalled = old is not None and old.state is State.RECALLED
-            if request in known or request.outcome is Outcome.MOOT or was_recalled:
+            was_recalled = old is not None and old.state is DeliveryState.RECALLED
+            if request in known or request.outcome is ChangeOutcome.MOOT or was_recalled:
                 continue
             change = records.packages[request.package_id]
             target = records.packages[request.target_package_id]
             if target.received_at > change.received_at:
-                yield f"{moment.name(change)} concerns {moment.name(target)}, sent after it"
-            receivers = set(moment.envelope(change).addresses)
+                yield (
+                    f"{moment.get_package_name(change)} concerns "
+                    f"{moment.get_package_name(target)}, sent after it"
+                )
+            receivers = set(moment.get_envelope(change).addresses)
             delivery = records.deliveries[request.delivery_id]
             is_recall = change.business_type == BusinessType.RECALL or change.status_code == "13"
-            if is_recall and not receivers & _names_of(moment, axis, delivery):
-                yield f"{moment.name(change)} also concerns the copy for {delivery.address}"
+            if is_recall and not receivers & _get_receiver_codes(moment, axis, delivery):
+                yield (
+                    f"{moment.get_package_name(change)} also concerns the copy for "
+                    f"{delivery.address}"
+                )
             if target.business_type == BusinessType.NEW:
                 reached.setdefault(change.id, set()).add(target.id)
         for change_id, targets in reached.items():
             if len(targets) > 1:
                 change = records.packages[change_id]
-                yield f"{moment.name(change)} concerns {len(targets)} documents"
+                yield f"{moment.get_package_name(change)} concerns {len(targets)} documents"
 
 
-def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
+def who_has_it_can_be_asked_for_it(moment: EventSnapshot) -> Iterator[str]:
     """Check that a recall stops unfetched deliveries and asks the offices that fetched theirs."""
-    records = moment.after[NATION]
-    new = {package.id for package in moment.newly_judged()}
-    again = {package.id for package in moment.judged()} - new
+    records = moment.after[NATIONAL_AXIS]
+    new = {package.id for package in moment.iter_newly_validated()}
+    again = {package.id for package in moment.iter_validated()} - new
     for change in records.packages.values():
-        envelope = moment.envelope(change)
+        envelope = moment.get_envelope(change)
         if isinstance(envelope, StatusEnvelope):
             if envelope.status_code.value != "13":
                 continue
@@ -72,14 +78,17 @@ def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
         due = {
             document.id: concerned
             for document in candidates
-            if (concerned := list(_to_be_asked(moment, document, envelope.addresses)))
+            if (concerned := list(_find_recalled_deliveries(moment, document, envelope.addresses)))
         }
         if len(due) != 1:
             continue  # nothing is left to recall, or it is ambiguous which document is meant
         if not change.accepted:
             code = change.refusal.code if change.refusal else "–"
-            if not code.endswith(".ambiguous") or _may_be_meant(records, candidates) <= due.keys():
-                yield f"{moment.name(change)} is refused: {code}"
+            if (
+                not code.endswith(".ambiguous")
+                or _find_recall_candidates(records, candidates) <= due.keys()
+            ):
+                yield f"{moment.get_package_name(change)} is refused: {code}"
             continue
         outcomes = {
             request.delivery_id: request.outcome
@@ -89,68 +98,85 @@ def who_has_it_can_be_asked_for_it(moment: Moment) -> Iterator[str]:
         for delivery in next(iter(due.values())):
             outcome, after = outcomes.get(delivery.id), records.deliveries[delivery.id]
             is_again = delivery.package_id in again or after.routed_at != delivery.routed_at
-            if after.state is State.RECALLED or is_again:
+            if after.state is DeliveryState.RECALLED or is_again:
                 continue  # another recall of the batch stopped it, or its sender sent it again
-            if outcome is None and outcomes and len(candidates) > 1 and _is_asked(records, delivery):
+            if (
+                outcome is None
+                and outcomes
+                and len(candidates) > 1
+                and _has_recall_request(records, delivery)
+            ):
                 continue  # it was recalled before, so this recall means the other document
             if outcome is None:
-                yield f"{moment.name(change)} is accepted; {delivery.address} is not asked"
-            elif delivery.fetched_at is not None and outcome in {Outcome.STOPPED, Outcome.MOOT}:
+                yield (
+                    f"{moment.get_package_name(change)} is accepted; {delivery.address} is "
+                    f"not asked"
+                )
+            elif delivery.fetched_at is not None and outcome in {
+                ChangeOutcome.STOPPED,
+                ChangeOutcome.MOOT,
+            }:
                 yield f"{delivery.address} has it, and the sender reads: {outcome.value}"
-            elif not _is_had(delivery) and after.state in WAITS:
-                yield f"{moment.name(change)} is accepted; {delivery.address} can still take it"
+            elif not _is_received(delivery) and after.state in FETCHABLE_STATES:
+                yield (
+                    f"{moment.get_package_name(change)} is accepted; {delivery.address} can "
+                    f"still take it"
+                )
 
 
-def _may_be_meant(records: Records, documents: Iterable[Package]) -> set[UUID]:
+def _find_recall_candidates(records: DatabaseSnapshot, documents: Iterable[Package]) -> set[UUID]:
     """Return the ids of documents that have an update or a status, as recall candidates."""
-    targets = {r.target_package_id for r in records.requests if r.kind is Kind.UPDATE}
+    targets = {r.target_package_id for r in records.requests if r.kind is ChangeKind.UPDATE}
     targets |= {d.package_id for d in records.deliveries.values() if d.status_code is not None}
     return targets & {document.id for document in documents}
 
 
-def _is_asked(records: Records, delivery: Delivery) -> bool:
+def _has_recall_request(records: DatabaseSnapshot, delivery: Delivery) -> bool:
     """Return whether an office was asked to return a document and has not refused."""
     return any(
-        request.kind in STOPS and request.outcome in {Outcome.PENDING, Outcome.AGREED}
+        request.kind in STOPPING_CHANGE_KINDS
+        and request.outcome in {ChangeOutcome.PENDING, ChangeOutcome.AGREED}
         for request in records.requests
         if request.delivery_id == delivery.id
     )
 
 
-def _to_be_asked(moment: Moment, document: Package, receivers: Iterable[str]) -> Iterator[Delivery]:
+def _find_recalled_deliveries(
+    moment: EventSnapshot, document: Package, receivers: Iterable[str]
+) -> Iterator[Delivery]:
     """Yield the deliveries that a recall to these receivers affects, as before the event."""
-    before = moment.before[NATION].deliveries
-    for now in moment.after[NATION].of_package(document.id):
+    before = moment.before[NATIONAL_AXIS].deliveries
+    for now in moment.after[NATIONAL_AXIS].list_deliveries(document.id):
         delivery = before.get(now.id, now)
-        has_it = delivery.fetched_at is not None and delivery.state is not State.REFUSED
-        if _names_of(moment, NATION, delivery) & set(receivers) and (
-            has_it or delivery.state in WAITS
+        has_it = delivery.fetched_at is not None and delivery.state is not DeliveryState.REFUSED
+        if _get_receiver_codes(moment, NATIONAL_AXIS, delivery) & set(receivers) and (
+            has_it or delivery.state in FETCHABLE_STATES
         ):
             yield delivery
 
 
-def _names_of(moment: Moment, axis: str, delivery: Delivery) -> set[str]:
+def _get_receiver_codes(moment: EventSnapshot, axis: str, delivery: Delivery) -> set[str]:
     """Return the office codes that refer to a delivery or to the deliveries it replaced."""
     records, origin = moment.after[axis], delivery
-    names = {delivery.address, moment.holder(delivery)}
+    names = {delivery.address, moment.get_receiver_code(delivery)}
     while origin.redirect_of is not None:
         origin = records.deliveries[origin.redirect_of]
-        names |= {origin.address, moment.holder(origin)}
-    if origin.address not in moment.envelope(records.packages[origin.package_id]).addresses:
-        names.add(GROUP)
+        names |= {origin.address, moment.get_receiver_code(origin)}
+    if origin.address not in moment.get_envelope(records.packages[origin.package_id]).addresses:
+        names.add(GROUP_ADDRESS)
     return names
 
 
-def _is_had(delivery: Delivery) -> bool:
+def _is_received(delivery: Delivery) -> bool:
     """Return whether an office has fetched a document or sent a status for it."""
     return delivery.fetched_at is not None or delivery.status_code is not None
 
 
-def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
+def who_has_it_is_heard(moment: EventSnapshot) -> Iterator[str]:
     """Check that an office that has a document can send statuses and answer requests."""
-    before = moment.before[NATION]
-    for package in moment.newly_judged():
-        envelope = moment.envelope(package)
+    before = moment.before[NATIONAL_AXIS]
+    for package in moment.iter_newly_validated():
+        envelope = moment.get_envelope(package)
         if not isinstance(envelope, StatusEnvelope):
             continue
         code, about = envelope.status_code.value, envelope.response_for.document_id
@@ -158,77 +184,92 @@ def who_has_it_is_heard(moment: Moment) -> Iterator[str]:
         mine = {
             delivery.id: delivery
             for delivery in before.deliveries.values()
-            if moment.holder(delivery) == reporter
+            if moment.get_receiver_code(delivery) == reporter
         }
         refusal = package.refusal.code if package.refusal else "accepted"
         if refusal.startswith("sender."):
             continue  # the office is closed, or another system acts for it
         if code in {"15", "16"}:
-            redirected = {d.package_id for d in mine.values() if d.state is State.REDIRECTED}
+            redirected = {
+                d.package_id for d in mine.values() if d.state is DeliveryState.REDIRECTED
+            }
             waits = {
                 (request.package_id, request.delivery_id)
                 for request in before.requests
                 if request.delivery_id in mine
                 and request.package_id not in redirected  # then the other office answers
-                and request.outcome is Outcome.PENDING
+                and request.outcome is ChangeOutcome.PENDING
                 and about
-                in {_named(before, request.package_id), _named(before, request.target_package_id)}
+                in {
+                    _get_document_id(before, request.package_id),
+                    _get_document_id(before, request.target_package_id),
+                }
             }
-            after = moment.after[NATION].requests
-            asked = {r.delivery_id for r in after if r.outcome is Outcome.PENDING} & mine.keys()
+            after = moment.after[NATIONAL_AXIS].requests
+            asked = {
+                r.delivery_id for r in after if r.outcome is ChangeOutcome.PENDING
+            } & mine.keys()
             if _is_ambiguous(refusal, before, (mine[key] for key in asked)):
                 continue
             # A package of the same batch may have ended a request before.
-            waits &= {(r.package_id, r.delivery_id) for r in after if r.outcome is Outcome.PENDING}
+            waits &= {
+                (r.package_id, r.delivery_id) for r in after if r.outcome is ChangeOutcome.PENDING
+            }
             if waits and all(request.answer_package_id != package.id for request in after):
-                yield f"{moment.name(package)} answers nothing that was asked: {refusal}"
+                yield (
+                    f"{moment.get_package_name(package)} answers nothing that was asked: {refusal}"
+                )
         elif code in {"01", "02", "03"} and not package.accepted:
             had = [
                 delivery
                 for delivery in mine.values()
-                if _named(before, delivery.package_id) == about
+                if _get_document_id(before, delivery.package_id) == about
                 and before.packages[delivery.package_id].business_type is not None
                 and delivery.fetched_at is not None
-                and delivery.state is not State.REFUSED
+                and delivery.state is not DeliveryState.REFUSED
             ]
             is_first = any(delivery.status_code is None for delivery in had)
             if is_first and not (code == "02" and _is_ambiguous(refusal, before, had)):
-                yield f"{moment.name(package)} is refused: {refusal}"
+                yield f"{moment.get_package_name(package)} is refused: {refusal}"
 
 
-def _is_ambiguous(refusal: str, records: Records, deliveries: Iterable[Delivery]) -> bool:
+def _is_ambiguous(refusal: str, records: DatabaseSnapshot, deliveries: Iterable[Delivery]) -> bool:
     """Return whether a status was correctly refused for matching several documents."""
     packages = [records.packages[delivery.package_id] for delivery in deliveries]
     documents = {package.id for package in packages if package.business_type == BusinessType.NEW}
     return refusal == "status.ambiguous" and len(documents) > 1
 
 
-def _named(records: Records, package_id: UUID) -> str | None:
+def _get_document_id(records: DatabaseSnapshot, package_id: UUID) -> str | None:
     return records.packages[package_id].document_id
 
 
-def a_request_reaches_who_is_asked(moment: Moment) -> Iterator[str]:
+def a_request_reaches_who_is_asked(moment: EventSnapshot) -> Iterator[str]:
     """Check that an office that has to answer a recall request receives that request."""
-    records = moment.after[NATION]
+    records = moment.after[NATIONAL_AXIS]
     for request in records.requests:
-        if request.outcome is not Outcome.PENDING or request.kind not in STOPS:
+        if (
+            request.outcome is not ChangeOutcome.PENDING
+            or request.kind not in STOPPING_CHANGE_KINDS
+        ):
             continue
         code = moment.offices[request.office_id]
         if code in moment.divided:
             continue  # the rules of the split determine the successor
         asked = moment.successors.get(code, code)
         if all(
-            moment.holder(delivery) != asked for delivery in records.of_package(request.package_id)
+            moment.get_receiver_code(delivery) != asked
+            for delivery in records.list_deliveries(request.package_id)
         ):
-            name = moment.name(records.packages[request.package_id])
+            name = moment.get_package_name(records.packages[request.package_id])
             yield f"{name} waits for an answer of {asked}, which does not get it"
 
 
-def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
+def an_update_reaches_whom_it_adds(moment: EventSnapshot) -> Iterator[str]:
     """Check that each receiver added by an update, or its successor, gets the document."""
-    records = moment.after[NATION]
-    for package in moment.newly_judged() if moment.is_clock_right else ():
-        envelope = moment.envelope(package)
+    records = moment.after[NATIONAL_AXIS]
+    for package in moment.iter_newly_validated() if moment.is_clock_right else ():
+        envelope = moment.get_envelope(package)
         if not package.accepted or isinstance(envelope, StatusEnvelope) or not envelope.added:
             continue
         target = envelope.business.document_id
@@ -242,7 +283,7 @@ def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
         versions = documents | {  # the receiver gets the latest version
             request.package_id
             for request in records.requests
-            if request.kind is Kind.UPDATE and request.target_package_id in documents
+            if request.kind is ChangeKind.UPDATE and request.target_package_id in documents
         }
         stopped = {  # by a package sent after the update and validated in the same batch
             request.delivery_id
@@ -250,16 +291,16 @@ def an_update_reaches_whom_it_adds(moment: Moment) -> Iterator[str]:
             if records.packages[request.package_id].received_at > package.received_at
         }
         for address in envelope.added if documents else ():
-            office_id = office_for(moment.directory, address, envelope, now=moment.now)
+            office_id = resolve_office(moment.directory, address, envelope, now=moment.now)
             has_some = any(
                 (delivery.address == address or delivery.office_id == office_id)
                 and delivery.package_id in versions | {package.id}
                 and (
-                    delivery.state in WAITS
+                    delivery.state in FETCHABLE_STATES
                     or delivery.fetched_at is not None
                     or delivery.id in stopped
                 )
                 for delivery in records.deliveries.values()
             )
             if not has_some:
-                yield f"{moment.name(package)} is accepted; {address} gets nothing"
+                yield f"{moment.get_package_name(package)} is accepted; {address} gets nothing"

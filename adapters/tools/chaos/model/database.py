@@ -12,18 +12,18 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.pool import StaticPool
 
-from adapters.tools.chaos.model.fault_injection import FaultInjector, Point
+from adapters.tools.chaos.model.fault_injection import FaultInjector, InjectionPoint
 from axis.store.tables import METADATA
 
 
-class _Connection(sqlite3.Connection):
+class _SavepointConnection(sqlite3.Connection):
     """The single SQLite connection of the model, which SQLAlchemy reuses in one thread."""
 
     injector: FaultInjector
     is_busy = False
 
     def begin(self) -> None:
-        self.injector.at_database(Point.BEGIN)
+        self.injector.count_database_step(InjectionPoint.BEGIN)
         if self.is_busy:
             raise AssertionError("a transaction began within another")
         self.execute("savepoint work")
@@ -31,10 +31,10 @@ class _Connection(sqlite3.Connection):
 
     def commit(self) -> None:
         if self.is_busy:
-            self.injector.at_database(Point.COMMIT)
+            self.injector.count_database_step(InjectionPoint.COMMIT)
             self.is_busy = False
             self.execute("release work")
-            self.injector.at_database(Point.COMMITTED)
+            self.injector.count_database_step(InjectionPoint.COMMITTED)
 
     def rollback(self) -> None:
         if self.is_busy:
@@ -46,7 +46,7 @@ class _Connection(sqlite3.Connection):
         """Do nothing, so the connection stays open when SQLAlchemy closes it after a crash."""
 
 
-class Database:
+class UndoableDatabase:
     """An in-memory database with the current schema, whose commits can be undone."""
 
     def __init__(self, injector: FaultInjector) -> None:
@@ -54,7 +54,9 @@ class Database:
 
         ``injector`` can inject faults when a transaction begins and ends.
         """
-        self._connection = sqlite3.connect(":memory:", isolation_level=None, factory=_Connection)
+        self._connection = sqlite3.connect(
+            ":memory:", isolation_level=None, factory=_SavepointConnection
+        )
         self._connection.injector = injector
         self._connection.execute("pragma foreign_keys=on")
         self._connection.execute("begin")
@@ -71,11 +73,11 @@ class Database:
         except sqlite3.OperationalError as error:
             raise sa.exc.OperationalError("begin", None, error) from error
 
-    def forget_open(self) -> None:
+    def rollback_open_transaction(self) -> None:
         """Roll back the open transaction of a process that died."""
         self._connection.rollback()
 
-    def mark(self) -> None:
+    def create_savepoint(self) -> None:
         """Create a savepoint, to be undone in last-in, first-out order."""
         self._connection.execute("savepoint mark")
 

@@ -6,11 +6,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from uuid import UUID
 
-from adapters.tools.chaos.model.world import World
+from adapters.tools.chaos.model.world import ModelSimulation
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Refused:
+class RefusedSystemRequest:
     """A request of a system that the simulated axis refused."""
 
     axis: str
@@ -20,12 +20,12 @@ class Refused:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Effects:
+class EventEffects:
     """The effects of a model event that cannot be read from the database."""
 
     judged: tuple[UUID, ...] = ()  #: packages that the relay of the ministry's axis processed
     sent_again: UUID | None = None  #: the package that its sender submitted once more
-    refused: tuple[Refused, ...] = ()
+    refused: tuple[RefusedSystemRequest, ...] = ()
     by_system: bool = False  #: a receiving system refused a delivery
     by_operator: bool = False  #: an operator acted on deliveries
     clock_worked: bool = False  #: the scheduler did everything that was due
@@ -34,11 +34,13 @@ class Effects:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Event:
+class ModelEvent:
     """An event that can happen in the model, with its precondition and action."""
 
     name: str
-    do: Callable[[World], Effects]
-    is_possible: Callable[[World], bool] = lambda _world: True
-    cut_short: Effects = Effects()  #: effects that are assumed even if a fault interrupted it
+    do: Callable[[ModelSimulation], EventEffects]
+    is_possible: Callable[[ModelSimulation], bool] = lambda _world: True
+    cut_short: EventEffects = (
+        EventEffects()
+    )  #: effects that are assumed even if a fault interrupted it
     can_fail: bool = True  #: whether faults may be injected

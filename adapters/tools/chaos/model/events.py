@@ -10,36 +10,36 @@ from uuid import UUID
 
 from adapters.tools.chaos.model import offices, product
 from adapters.tools.chaos.model.country import (
-    CITY,
-    FAR,
-    HOME,
-    NATION,
-    PROVINCE,
-    TOWN,
-    WARD,
-    YOUNG,
-    Axis,
+    CITY_CODE,
+    NATIONAL_AXIS,
+    NEW_OFFICE,
+    PROVINCIAL_AXIS,
+    REMOTE_OFFICE,
+    SYSTEM_BY_OFFICE,
+    TOWN_CODE,
+    WARD_CODE,
+    SimulatedAxis,
 )
-from adapters.tools.chaos.model.event import Effects, Event, Refused
-from adapters.tools.chaos.model.packages import ENVELOPES, GROUP
-from adapters.tools.chaos.model.world import World
-from axis.delivery.states import UNDELIVERED, State
+from adapters.tools.chaos.model.event import EventEffects, ModelEvent, RefusedSystemRequest
+from adapters.tools.chaos.model.packages import ENVELOPES, GROUP_ADDRESS
+from adapters.tools.chaos.model.world import ModelSimulation
+from axis.delivery.states import UNDELIVERED_STATES, DeliveryState
 from axis.delivery.values import Delivery
-from axis.errors import AxisError, Fault
+from axis.errors import AxisError, FaultCategory
 
-CITY_SYSTEM: Final = HOME[CITY][1]
-TOWN_SYSTEM: Final = HOME[TOWN][1]
-FAR_SYSTEM: Final = HOME[FAR][1]
+CITY_SYSTEM: Final = SYSTEM_BY_OFFICE[CITY_CODE][1]
+TOWN_SYSTEM: Final = SYSTEM_BY_OFFICE[TOWN_CODE][1]
+REMOTE_SYSTEM: Final = SYSTEM_BY_OFFICE[REMOTE_OFFICE][1]
 NEW_SYSTEM: Final = "eoffice-moi"
 
 #: Names of the systems in reports.
-_NAMES: Final = {
+_SYSTEM_LABELS: Final = {
     CITY_SYSTEM: "the city's system",
     TOWN_SYSTEM: "the town's system",
-    FAR_SYSTEM: "the far office's system",
+    REMOTE_SYSTEM: "the far office's system",
     NEW_SYSTEM: "the new eOffice",
 }
-_ACTS: Final = {
+_ACTION_LABELS: Final = {
     "park": "sets aside",
     "release": "releases",
     "retry": "lets the axis repeat",
@@ -48,194 +48,213 @@ _ACTS: Final = {
 }
 
 #: Error of a clock that was wrong at boot.
-AHEAD: Final = timedelta(days=365)
+BOOT_CLOCK_SKEW: Final = timedelta(days=365)
 
 
 # --- packages ---
 
 
-def send(name: str) -> Event:
+def make_send_event(name: str) -> ModelEvent:
     """Return an event that submits a package, which the relay validates at once."""
 
-    def do(world: World) -> Effects:
+    def do(world: ModelSimulation) -> EventEffects:
         world.submit(world.packages[name])
-        return Effects(judged=tuple(world.relay()))
+        return EventEffects(judged=tuple(world.run_relay()))
 
-    return Event(name=f"send {name}", do=do, is_possible=lambda world: not _is_sent(world, name))
-
-
-def send_again(name: str) -> Event:
-    """Return an event that resubmits an identical package."""
-
-    def do(world: World) -> Effects:
-        world.submit(world.packages[name])
-        return Effects(judged=tuple(world.relay()), sent_again=world.packages[name].id)
-
-    return Event(
-        name=f"send {name} again",
-        do=do,
-        is_possible=lambda world: _is_judged(world, name),
+    return ModelEvent(
+        name=f"send {name}", do=do, is_possible=lambda world: not _is_sent(world, name)
     )
 
 
-def hand_over(name: str) -> Event:
+def make_resend_event(name: str) -> ModelEvent:
+    """Return an event that resubmits an identical package."""
+
+    def do(world: ModelSimulation) -> EventEffects:
+        world.submit(world.packages[name])
+        return EventEffects(judged=tuple(world.run_relay()), sent_again=world.packages[name].id)
+
+    return ModelEvent(
+        name=f"send {name} again",
+        do=do,
+        is_possible=lambda world: _has_verdict(world, name),
+    )
+
+
+def make_enqueue_event(name: str) -> ModelEvent:
     """Return an event that submits a package and leaves it in the intake queue."""
 
-    def do(world: World) -> Effects:
+    def do(world: ModelSimulation) -> EventEffects:
         world.submit(world.packages[name])
-        return Effects()
+        return EventEffects()
 
-    return Event(
+    return ModelEvent(
         name=f"hand over {name}", do=do, is_possible=lambda world: not _is_sent(world, name)
     )
 
 
-def _is_judged(world: World, name: str) -> bool:
+def _has_verdict(world: ModelSimulation, name: str) -> bool:
     package = world.packages[name]
-    return package.id in world.records(package.axis).packages
+    return package.id in world.get_records(package.axis).packages
 
 
-def _is_sent(world: World, name: str) -> bool:
+def _is_sent(world: ModelSimulation, name: str) -> bool:
     waits = any(name == waiting for waiting, _ in world.situation.intake)
-    return waits or _is_judged(world, name)
+    return waits or _has_verdict(world, name)
 
 
-def _relay(world: World) -> Effects:
-    return Effects(judged=tuple(world.relay()))
+def _run_relay(world: ModelSimulation) -> EventEffects:
+    return EventEffects(judged=tuple(world.run_relay()))
 
 
 # --- receivers ---
 
 
-def _mine(world: World, axis: str, system: str, states: Iterable[State]) -> list[Delivery]:
+def _list_system_deliveries(
+    world: ModelSimulation, axis: str, system: str, states: Iterable[DeliveryState]
+) -> list[Delivery]:
     chosen = set(states)
     return [
         delivery
-        for delivery in world.records(axis).deliveries.values()
+        for delivery in world.get_records(axis).deliveries.values()
         if delivery.system_id == system and delivery.state in chosen
     ]
 
 
-def fetch(system: str, axis: str = NATION) -> Event:
+def make_fetch_event(system: str, axis: str = NATIONAL_AXIS) -> ModelEvent:
     """Return an event in which a system fetches the pending deliveries that it lacks."""
 
-    def missing(world: World) -> list[Delivery]:
-        states = (State.ROUTED, State.OFFERED, State.FETCHED)
+    def missing(world: ModelSimulation) -> list[Delivery]:
+        states = (DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED)
         given = world.situation.given
         return [
             delivery
-            for delivery in _mine(world, axis, system, states)
+            for delivery in _list_system_deliveries(world, axis, system, states)
             if delivery.fetched_at is None or (axis, delivery.id, system) not in given
         ]
 
-    def do(world: World) -> Effects:
-        refused: list[Refused] = []
+    def do(world: ModelSimulation) -> EventEffects:
+        refused: list[RefusedSystemRequest] = []
         for delivery in missing(world):
             try:
-                product.fetch(world.axes[axis], delivery.id, system, world.now)
+                product.fetch_delivery(world.axes[axis], delivery.id, system, world.now)
             except AxisError as error:
-                refused += _refused(axis, delivery.id, "fetch", error)
+                refused += _list_refusals(axis, delivery.id, "fetch", error)
                 continue
-            world.change(given=world.situation.given | {(axis, delivery.id, system)})
-        return Effects(refused=tuple(refused))
+            world.update_state(given=world.situation.given | {(axis, delivery.id, system)})
+        return EventEffects(refused=tuple(refused))
 
-    return Event(
-        name=f"{_NAMES[system]} fetches",
+    return ModelEvent(
+        name=f"{_SYSTEM_LABELS[system]} fetches",
         do=do,
         is_possible=lambda world: bool(missing(world)),
     )
 
 
-def confirm(system: str, axis: str = NATION) -> Event:
+def make_confirm_event(system: str, axis: str = NATIONAL_AXIS) -> ModelEvent:
     """Return an event in which a system confirms its fetched deliveries, however late."""
 
-    def unconfirmed(world: World) -> list[UUID]:
-        records = world.records(axis)
+    def unconfirmed(world: ModelSimulation) -> list[UUID]:
+        records = world.get_records(axis)
         return sorted(
             delivery_id
             for where, delivery_id, holder in world.situation.given
             if (where, holder) == (axis, system)
             and records.deliveries[delivery_id].confirmed_at is None
-            and records.deliveries[delivery_id].state is not State.REFUSED
+            and records.deliveries[delivery_id].state is not DeliveryState.REFUSED
         )
 
-    def do(world: World) -> Effects:
-        refused: list[Refused] = []
+    def do(world: ModelSimulation) -> EventEffects:
+        refused: list[RefusedSystemRequest] = []
         for delivery_id in unconfirmed(world):
             try:
-                product.confirm(world.axes[axis], delivery_id, system, world.now)
+                product.confirm_delivery(world.axes[axis], delivery_id, system, world.now)
             except AxisError as error:
-                refused += _refused(axis, delivery_id, "confirm", error)
-        return Effects(refused=tuple(refused))
+                refused += _list_refusals(axis, delivery_id, "confirm", error)
+        return EventEffects(refused=tuple(refused))
 
-    return Event(
-        name=f"{_NAMES[system]} confirms", do=do, is_possible=lambda world: bool(unconfirmed(world))
-    )
-
-
-def refuse(system: str, axis: str = NATION) -> Event:
-    """Return an event in which a system refuses all its pending deliveries."""
-    states = (State.ROUTED, State.OFFERED, State.FETCHED)
-
-    def do(world: World) -> Effects:
-        refused: list[Refused] = []
-        for delivery in _mine(world, axis, system, states):
-            try:
-                product.refuse(world.axes[axis], delivery.id, system, world.now)
-            except AxisError as error:
-                refused += _refused(axis, delivery.id, "refuse", error)
-        return Effects(refused=tuple(refused), by_system=True)
-
-    return Event(
-        name=f"{_NAMES[system]} refuses",
+    return ModelEvent(
+        name=f"{_SYSTEM_LABELS[system]} confirms",
         do=do,
-        cut_short=Effects(by_system=True),
-        is_possible=lambda world: bool(_mine(world, axis, system, states)),
+        is_possible=lambda world: bool(unconfirmed(world)),
     )
 
 
-def _refused(axis: str, delivery_id: UUID, step: str, error: AxisError) -> list[Refused]:
-    if error.fault is Fault.OUTAGE:
+def make_refuse_event(system: str, axis: str = NATIONAL_AXIS) -> ModelEvent:
+    """Return an event in which a system refuses all its pending deliveries."""
+    states = (DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED)
+
+    def do(world: ModelSimulation) -> EventEffects:
+        refused: list[RefusedSystemRequest] = []
+        for delivery in _list_system_deliveries(world, axis, system, states):
+            try:
+                product.refuse_delivery(world.axes[axis], delivery.id, system, world.now)
+            except AxisError as error:
+                refused += _list_refusals(axis, delivery.id, "refuse", error)
+        return EventEffects(refused=tuple(refused), by_system=True)
+
+    return ModelEvent(
+        name=f"{_SYSTEM_LABELS[system]} refuses",
+        do=do,
+        cut_short=EventEffects(by_system=True),
+        is_possible=lambda world: bool(_list_system_deliveries(world, axis, system, states)),
+    )
+
+
+def _list_refusals(
+    axis: str, delivery_id: UUID, step: str, error: AxisError
+) -> list[RefusedSystemRequest]:
+    if error.fault is FaultCategory.OUTAGE:
         return []  # the system retries
-    return [Refused(axis=axis, delivery_id=delivery_id, step=step, code=error.code)]
+    return [RefusedSystemRequest(axis=axis, delivery_id=delivery_id, step=step, code=error.code)]
 
 
 # --- the operator ---
 
 
-def operate(act: str, system: str, to: str | None = None) -> Event:
+def make_operator_event(act: str, system: str, to: str | None = None) -> ModelEvent:
     """Return an event that applies an operator action to a system's open deliveries."""
-    states = frozenset({State.PARKED}) if act == "release" else UNDELIVERED - {State.HELD}
+    states = (
+        frozenset({DeliveryState.PARKED})
+        if act == "release"
+        else UNDELIVERED_STATES - {DeliveryState.HELD}
+    )
 
-    def do(world: World) -> Effects:
-        chosen = [delivery.id for delivery in _mine(world, NATION, system, states)]
-        product.order(world.home, act, chosen, now=world.now, to=to)
-        return Effects(by_operator=True)
+    def do(world: ModelSimulation) -> EventEffects:
+        chosen = [
+            delivery.id
+            for delivery in _list_system_deliveries(world, NATIONAL_AXIS, system, states)
+        ]
+        product.run_operator_action(world.home, act, chosen, now=world.now, to=to)
+        return EventEffects(by_operator=True)
 
-    return Event(
-        name=f"the operator {_ACTS[act]} what {_NAMES[system]} has not taken",
+    return ModelEvent(
+        name=f"the operator {_ACTION_LABELS[act]} what {_SYSTEM_LABELS[system]} has not taken",
         do=do,
-        cut_short=Effects(by_operator=True),
-        is_possible=lambda world: bool(_mine(world, NATION, system, states)),
+        cut_short=EventEffects(by_operator=True),
+        is_possible=lambda world: bool(
+            _list_system_deliveries(world, NATIONAL_AXIS, system, states)
+        ),
     )
 
 
-def _purge(world: World) -> Effects:
-    world.pass_time(timedelta(days=31))
-    product.note_scheduler(world.home, now=world.now)
-    product.forget_bodies(world.home, days=30, now=world.now)
-    return Effects()
+def _purge_bodies(world: ModelSimulation) -> EventEffects:
+    world.advance_time(timedelta(days=31))
+    product.record_scheduler_round(world.home, now=world.now)
+    product.purge_old_bodies(world.home, days=30, now=world.now)
+    return EventEffects()
 
 
 # --- changes of the directory ---
 
 
-def _act(name: str, act: Callable[[World, Axis], None]) -> Event:
-    def do(world: World) -> Effects:
-        world.enact(name, partial(act, world))
-        return Effects()
+def _make_directory_event(
+    name: str, act: Callable[[ModelSimulation, SimulatedAxis], None]
+) -> ModelEvent:
+    def do(world: ModelSimulation) -> EventEffects:
+        world.apply_directory_change(name, partial(act, world))
+        return EventEffects()
 
-    return Event(
+    return ModelEvent(
         name=name,
         do=do,
         is_possible=lambda world: all(
@@ -245,149 +264,167 @@ def _act(name: str, act: Callable[[World, Axis], None]) -> Event:
     )
 
 
-def _merge(world: World, axis: Axis) -> None:
-    offices.merge(axis, TOWN, CITY, now=world.now)
-    world.change(successors={**world.situation.successors, TOWN: CITY})
+def _merge_town(world: ModelSimulation, axis: SimulatedAxis) -> None:
+    offices.merge_offices(axis, TOWN_CODE, CITY_CODE, now=world.now)
+    world.update_state(successors={**world.situation.successors, TOWN_CODE: CITY_CODE})
 
 
-def _divide(world: World, axis: Axis) -> None:
-    offices.divide(axis, TOWN, (YOUNG, CITY), document_types={"Công văn": CITY}, now=world.now)
-    world.change(divided=frozenset({TOWN}))
+def _split_town(world: ModelSimulation, axis: SimulatedAxis) -> None:
+    offices.split_office(
+        axis,
+        TOWN_CODE,
+        (NEW_OFFICE, CITY_CODE),
+        document_types={"Công văn": CITY_CODE},
+        now=world.now,
+    )
+    world.update_state(divided=frozenset({TOWN_CODE}))
 
 
-def _new_system(world: World, axis: Axis) -> None:
-    offices.assign(axis, NEW_SYSTEM, TOWN, now=world.now)
+def _assign_new_system(world: ModelSimulation, axis: SimulatedAxis) -> None:
+    offices.assign_system(axis, NEW_SYSTEM, TOWN_CODE, now=world.now)
 
 
-def _connect(world: World, axis: Axis) -> None:
-    offices.assign(axis, NEW_SYSTEM, WARD, now=world.now)
+def _connect_ward(world: ModelSimulation, axis: SimulatedAxis) -> None:
+    offices.assign_system(axis, NEW_SYSTEM, WARD_CODE, now=world.now)
 
 
-def _leave(world: World, axis: Axis) -> None:
-    offices.set_members(axis, GROUP, [CITY], now=world.now)
+def _remove_town_from_group(world: ModelSimulation, axis: SimulatedAxis) -> None:
+    offices.set_group_members(axis, GROUP_ADDRESS, [CITY_CODE], now=world.now)
 
 
 # --- the scheduler ---
 
 
-def after(days: int) -> Event:
+def make_time_event(days: int) -> ModelEvent:
     """Return an event that advances time by some days and runs the scheduler."""
 
-    def do(world: World) -> Effects:
-        world.pass_time(timedelta(days=days))
-        product.note_scheduler(world.home, now=world.now)
-        return _round(world)
+    def do(world: ModelSimulation) -> EventEffects:
+        world.advance_time(timedelta(days=days))
+        product.record_scheduler_round(world.home, now=world.now)
+        return _run_scheduler_round(world)
 
-    return Event(name=f"{days} day{'s' if days > 1 else ''} pass{'' if days > 1 else 'es'}", do=do)
-
-
-def _round(world: World) -> Effects:
-    product.schedule(world.home, world.reference().directory, now=world.now)
-    return Effects(clock_worked=True)
+    return ModelEvent(
+        name=f"{days} day{'s' if days > 1 else ''} pass{'' if days > 1 else 'es'}", do=do
+    )
 
 
-def _clock_ahead(world: World) -> Effects:
-    directory = world.reference().directory
-    product.schedule(world.home, directory, now=world.now + AHEAD)
-    product.schedule(world.home, directory, now=world.now)  # NTP has corrected the clock
-    return Effects()
+def _run_scheduler_round(world: ModelSimulation) -> EventEffects:
+    product.run_scheduler_round(world.home, world.get_reference_data().directory, now=world.now)
+    return EventEffects(clock_worked=True)
 
 
-def _tell(world: World) -> Effects:
+def _run_with_skewed_clock(world: ModelSimulation) -> EventEffects:
+    directory = world.get_reference_data().directory
+    product.run_scheduler_round(world.home, directory, now=world.now + BOOT_CLOCK_SKEW)
+    product.run_scheduler_round(world.home, directory, now=world.now)  # NTP has corrected the clock
+    return EventEffects()
+
+
+def _repeat_notices(world: ModelSimulation) -> EventEffects:
     for _ in range(3):
-        world.pass_time(timedelta(hours=7))
-        world.tell()
-    with world.injector.paused():
-        product.note_scheduler(world.home, now=world.now)  # it was running, so this is no gap
-    return Effects()
+        world.advance_time(timedelta(hours=7))
+        world.republish_notices()
+    with world.injector.pause_injection():
+        product.record_scheduler_round(
+            world.home, now=world.now
+        )  # it was running, so this is no gap
+    return EventEffects()
 
 
-def push(*, answers: bool) -> Event:
+def make_webhook_event(*, answers: bool) -> ModelEvent:
     """Return an event that sends webhook notifications, which succeed or fail."""
 
-    def do(world: World) -> Effects:
-        world.pass_time(timedelta(hours=2))
-        world.tell()
-        notified = world.told_endpoint()
-        product.note_told(world.home, TOWN_SYSTEM, notified, now=world.now)
-        product.push(world.home, world.run, answers=answers, now=world.now)
-        return Effects(pushed=answers)
+    def do(world: ModelSimulation) -> EventEffects:
+        world.advance_time(timedelta(hours=2))
+        world.republish_notices()
+        notified = world.consume_webhook_notices()
+        product.record_pending_webhooks(world.home, TOWN_SYSTEM, notified, now=world.now)
+        product.send_webhooks(world.home, world.run, answers=answers, now=world.now)
+        return EventEffects(pushed=answers)
 
-    return Event(name=f"endpoints {'take' if answers else 'refuse'} notices", do=do)
+    return ModelEvent(name=f"endpoints {'take' if answers else 'refuse'} notices", do=do)
 
 
 # --- the link ---
 
 
-def _link(world: World) -> Effects:
-    world.link()
-    world.pass_time(timedelta(hours=2))  # by then all retries are due
-    world.link()
-    return Effects(link_worked=not world.situation.is_lost)
+def _run_peer_link(world: ModelSimulation) -> EventEffects:
+    world.run_peer_links()
+    world.advance_time(timedelta(hours=2))  # by then all retries are due
+    world.run_peer_links()
+    return EventEffects(link_worked=not world.situation.is_lost)
 
 
-def _is_linked(world: World) -> bool:
-    states = (State.ROUTED, State.OFFERED, State.FETCHED)
-    return any(_mine(world, *way, states) for way in ((NATION, PROVINCE), (PROVINCE, NATION)))
+def _has_peer_deliveries(world: ModelSimulation) -> bool:
+    states = (DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED)
+    return any(
+        _list_system_deliveries(world, *way, states)
+        for way in ((NATIONAL_AXIS, PROVINCIAL_AXIS), (PROVINCIAL_AXIS, NATIONAL_AXIS))
+    )
 
 
-def _lose(world: World) -> Effects:
-    world.change(is_lost=not world.situation.is_lost)
-    return Effects()
+def _toggle_proxy_failure(world: ModelSimulation) -> EventEffects:
+    world.update_state(is_lost=not world.situation.is_lost)
+    return EventEffects()
 
 
-def _shrink(world: World) -> Effects:
-    world.change(package_bytes=40_000)
-    return Effects()
+def _lower_peer_size_limit(world: ModelSimulation) -> EventEffects:
+    world.update_state(package_bytes=40_000)
+    return EventEffects()
 
 
-def _universe() -> Mapping[str, Event]:
+def _build_events() -> Mapping[str, ModelEvent]:
     documents = [name for name in ENVELOPES if not name.startswith("status")]
     events = [
-        *(send(name) for name in ENVELOPES),
-        *(send_again(name) for name in documents),
-        *(hand_over(name) for name in documents),
-        Event(
+        *(make_send_event(name) for name in ENVELOPES),
+        *(make_resend_event(name) for name in documents),
+        *(make_enqueue_event(name) for name in documents),
+        ModelEvent(
             name="the relay judges what waits",
-            do=_relay,
+            do=_run_relay,
             is_possible=lambda world: bool(world.situation.intake),
         ),
         *(
             make(system)
-            for make in (fetch, confirm, refuse)
+            for make in (make_fetch_event, make_confirm_event, make_refuse_event)
             for system in (CITY_SYSTEM, TOWN_SYSTEM, NEW_SYSTEM)
         ),
-        *(make(FAR_SYSTEM, PROVINCE) for make in (fetch, confirm, refuse)),
         *(
-            operate(act, system)
+            make(REMOTE_SYSTEM, PROVINCIAL_AXIS)
+            for make in (make_fetch_event, make_confirm_event, make_refuse_event)
+        ),
+        *(
+            make_operator_event(act, system)
             for act in ("park", "release", "give-up", "retry")
             for system in (CITY_SYSTEM, TOWN_SYSTEM)
         ),
-        operate("redirect", TOWN_SYSTEM, to=YOUNG),
-        Event(name="31 days pass, and bodies that are over are purged", do=_purge),
-        _act("the town is merged into the city", _merge),
-        _act("the town is divided, and its Công văn go to the city", _divide),
-        _act("the town gets a new eOffice", _new_system),
-        _act("the ward is connected", _connect),
-        _act("the town leaves the group", _leave),
-        after(1),
-        after(59),
-        after(61),
-        Event(name="the clock does what is due", do=_round),
-        Event(
+        make_operator_event("redirect", TOWN_SYSTEM, to=NEW_OFFICE),
+        ModelEvent(name="31 days pass, and bodies that are over are purged", do=_purge_bodies),
+        _make_directory_event("the town is merged into the city", _merge_town),
+        _make_directory_event("the town is divided, and its Công văn go to the city", _split_town),
+        _make_directory_event("the town gets a new eOffice", _assign_new_system),
+        _make_directory_event("the ward is connected", _connect_ward),
+        _make_directory_event("the town leaves the group", _remove_town_from_group),
+        make_time_event(1),
+        make_time_event(59),
+        make_time_event(61),
+        ModelEvent(name="the clock does what is due", do=_run_scheduler_round),
+        ModelEvent(
             name="the machine's clock is a year ahead for one round",
-            do=_clock_ahead,
+            do=_run_with_skewed_clock,
             can_fail=False,  # the wrong clock is the fault
         ),
-        Event(name="notices are repeated for a day", do=_tell),
-        push(answers=True),
-        push(answers=False),
-        Event(name="the link works", do=_link, is_possible=_is_linked),
-        Event(name="a proxy answers for the other axis, or stops to", do=_lose),
-        Event(name="the other axis takes small packages only", do=_shrink),
+        ModelEvent(name="notices are repeated for a day", do=_repeat_notices),
+        make_webhook_event(answers=True),
+        make_webhook_event(answers=False),
+        ModelEvent(name="the link works", do=_run_peer_link, is_possible=_has_peer_deliveries),
+        ModelEvent(
+            name="a proxy answers for the other axis, or stops to", do=_toggle_proxy_failure
+        ),
+        ModelEvent(name="the other axis takes small packages only", do=_lower_peer_size_limit),
     ]
     return {event.name: event for event in events}
 
 
 #: All events by name.
-EVENTS: Final = _universe()
+EVENTS_BY_NAME: Final = _build_events()

@@ -10,11 +10,11 @@ from enum import StrEnum
 from typing import Final
 
 
-class ProcessDied(BaseException):
+class SimulatedCrash(BaseException):
     """A simulated process crash, which undoes uncommitted and unacknowledged work."""
 
 
-class Point(StrEnum):
+class InjectionPoint(StrEnum):
     """A step of the production code at which a fault can be injected."""
 
     BEGIN = "begin"  #: a transaction begins
@@ -26,7 +26,7 @@ class Point(StrEnum):
     BODY = "body"  #: the body store is used
 
 
-class Fault(StrEnum):
+class ModelFaultKind(StrEnum):
     """A kind of injected fault, whose value is its description in reports."""
 
     DIES = "the process dies"
@@ -40,15 +40,15 @@ class Fault(StrEnum):
 
 
 #: The steps at which each fault can happen; a wrong clock is wrong during the whole event.
-_POINTS_OF: Final = {
-    Fault.DIES: frozenset(Point),
-    Fault.AWAY: frozenset({Point.BEGIN}),
-    Fault.UNANSWERED: frozenset({Point.COMMITTED}),
-    Fault.REFUSES: frozenset({Point.PUBLISH}),
-    Fault.UNCONFIRMED: frozenset({Point.PUBLISHED}),
-    Fault.NO_STORE: frozenset({Point.BODY}),
-    Fault.BEHIND: frozenset[Point](),
-    Fault.AHEAD: frozenset[Point](),
+_POINTS_BY_FAULT: Final = {
+    ModelFaultKind.DIES: frozenset(InjectionPoint),
+    ModelFaultKind.AWAY: frozenset({InjectionPoint.BEGIN}),
+    ModelFaultKind.UNANSWERED: frozenset({InjectionPoint.COMMITTED}),
+    ModelFaultKind.REFUSES: frozenset({InjectionPoint.PUBLISH}),
+    ModelFaultKind.UNCONFIRMED: frozenset({InjectionPoint.PUBLISHED}),
+    ModelFaultKind.NO_STORE: frozenset({InjectionPoint.BODY}),
+    ModelFaultKind.BEHIND: frozenset[InjectionPoint](),
+    ModelFaultKind.AHEAD: frozenset[InjectionPoint](),
 }
 
 
@@ -56,7 +56,7 @@ _POINTS_OF: Final = {
 class InjectedFault:
     """A fault that is scheduled for the n-th step at which it can happen."""
 
-    fault: Fault
+    fault: ModelFaultKind
     at: int  #: number of the step, from 1
 
     def __str__(self) -> str:
@@ -73,7 +73,7 @@ class FaultInjector:
         self.fault_count = 0  #: number of faults that have happened
 
     @contextmanager
-    def during(self, injected: InjectedFault | None) -> Iterator[None]:
+    def plan_fault(self, injected: InjectedFault | None) -> Iterator[None]:
         """Plan a fault for the steps within the block."""
         self._planned, self._passed = injected, 0
         try:
@@ -82,7 +82,7 @@ class FaultInjector:
             self._planned = None
 
     @contextmanager
-    def paused(self) -> Iterator[None]:
+    def pause_injection(self) -> Iterator[None]:
         """Suspend fault injection within the block, so the model can read the database."""
         planned, self._planned = self._planned, None
         try:
@@ -90,29 +90,29 @@ class FaultInjector:
         finally:
             self._planned = planned
 
-    def hit(self, point: Point) -> bool:
+    def count_step(self, point: InjectionPoint) -> bool:
         """Count a step and return whether the planned fault happens at it.
 
         Raises:
             ProcessDied: the fault is that the process is killed at this step.
         """
-        if self._planned is None or point not in _POINTS_OF[self._planned.fault]:
+        if self._planned is None or point not in _POINTS_BY_FAULT[self._planned.fault]:
             return False
         self._passed += 1
         if self._passed != self._planned.at:
             return False
         fault, self._planned = self._planned.fault, None
         self.fault_count += 1
-        if fault is Fault.DIES:
-            raise ProcessDied(point.value)
+        if fault is ModelFaultKind.DIES:
+            raise SimulatedCrash(point.value)
         return True
 
-    def at_database(self, point: Point) -> None:
+    def count_database_step(self, point: InjectionPoint) -> None:
         """Count a database step, and raise an error if the planned fault happens at it.
 
         Raises:
             sqlite3.OperationalError: the fault is a lost connection, as the driver reports it.
             ProcessDied: the fault is that the process is killed at this step.
         """
-        if self.hit(point):
+        if self.count_step(point):
             raise sqlite3.OperationalError(f"the server closed the connection at {point.value}")

@@ -19,56 +19,59 @@ from adapters.tools.chaos.model.change_invariants import (
     who_has_it_can_be_asked_for_it,
     who_has_it_is_heard,
 )
-from adapters.tools.chaos.model.country import HOME, NATION, PROVINCE
+from adapters.tools.chaos.model.country import NATIONAL_AXIS, PROVINCIAL_AXIS, SYSTEM_BY_OFFICE
 from adapters.tools.chaos.model.events import TOWN_SYSTEM
-from adapters.tools.chaos.model.moment import UNFINISHED, WAITS, Moment
-from adapters.tools.chaos.model.packages import GROUP
-from axis.delivery.causes import CAUSES
-from axis.delivery.lanes import Lane
-from axis.delivery.states import State
-from axis.delivery.status_rules import Outcome
+from adapters.tools.chaos.model.moment import FETCHABLE_STATES, UNFINISHED_STATES, EventSnapshot
+from adapters.tools.chaos.model.packages import GROUP_ADDRESS
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import ChangeOutcome
 from axis.delivery.values import Delivery
 from axis.envelope.values import BusinessType, DocumentEnvelope
 
-LIFE: Final = {Lane.EXPRESS: timedelta(days=15), Lane.NORMAL: timedelta(days=60)}
-CLOCKS: Final = timedelta(days=1)  #: how far a clock may be ahead or behind
+LIFETIME_BY_LANE: Final = {
+    PriorityLane.EXPRESS: timedelta(days=15),
+    PriorityLane.NORMAL: timedelta(days=60),
+}
+MAX_CLOCK_SKEW: Final = timedelta(days=1)  #: how far a clock may be ahead or behind
 
 
-Promise = Callable[[Moment], Iterator[str]]
+InvariantCheck = Callable[[EventSnapshot], Iterator[str]]
 
 
-def everyone_is_accounted_for(moment: Moment) -> Iterator[str]:
+def everyone_is_accounted_for(moment: EventSnapshot) -> Iterator[str]:
     """Check that each addressee has a delivery, and that each failed delivery has a reason."""
     for axis, records in moment.after.items():
         for package in records.packages.values():
-            envelope = moment.envelope(package)
+            envelope = moment.get_envelope(package)
             if not package.accepted or not isinstance(envelope, DocumentEnvelope):
                 continue
-            reached = {delivery.address for delivery in records.of_package(package.id)}
+            reached = {delivery.address for delivery in records.list_deliveries(package.id)}
             for address in envelope.addresses:
-                is_here = axis == NATION or HOME.get(address, ("",))[0] == axis
-                if is_here and address != GROUP and address not in reached:
+                is_here = axis == NATIONAL_AXIS or SYSTEM_BY_OFFICE.get(address, ("",))[0] == axis
+                if is_here and address != GROUP_ADDRESS and address not in reached:
                     yield f"nothing was recorded for {address} of {package.subject}"
         replaced = {delivery.redirect_of for delivery in records.deliveries.values()}
         for delivery in records.deliveries.values():
-            has_ended = delivery.state not in UNFINISHED | {State.CONFIRMED}
-            if (has_ended or delivery.state in {State.HELD, State.PARKED}) and (
-                delivery.held_reason not in CAUSES
+            has_ended = delivery.state not in UNFINISHED_STATES | {DeliveryState.CONFIRMED}
+            if (has_ended or delivery.state in {DeliveryState.HELD, DeliveryState.PARKED}) and (
+                delivery.held_reason not in DELIVERY_CAUSES
             ):
                 state = delivery.state.value
                 yield f"the delivery to {delivery.address} is {state} without a cause"
-            if delivery.state is State.REDIRECTED and delivery.id not in replaced:
+            if delivery.state is DeliveryState.REDIRECTED and delivery.id not in replaced:
                 yield f"the delivery to {delivery.address} was redirected to nobody"
 
 
-def nobody_gets_it_twice(moment: Moment) -> Iterator[str]:
+def nobody_gets_it_twice(moment: EventSnapshot) -> Iterator[str]:
     """Check that confirmed deliveries stay confirmed and each address has one delivery.
 
     A delivery that the office has returned may be reopened.
     """
-    due_again = moment.due_again()
-    for axis, before, after in moment.moved():
-        if before.state is State.CONFIRMED and (axis, before.id) not in due_again:
+    due_again = moment.find_reopened()
+    for axis, before, after in moment.iter_state_changes():
+        if before.state is DeliveryState.CONFIRMED and (axis, before.id) not in due_again:
             yield f"{after.address} had confirmed, and is {after.state.value}"
     for records in moment.after.values():
         seen: set[tuple[UUID, str]] = set()
@@ -77,66 +80,75 @@ def nobody_gets_it_twice(moment: Moment) -> Iterator[str]:
                 yield f"{delivery.address} has two deliveries of one package"
             seen.add((delivery.package_id, delivery.address))
             source = records.deliveries.get(delivery.redirect_of) if delivery.redirect_of else None
-            if source is not None and source.state in WAITS and delivery.state in WAITS:
+            if (
+                source is not None
+                and source.state in FETCHABLE_STATES
+                and delivery.state in FETCHABLE_STATES
+            ):
                 yield f"{source.address} and {delivery.address} can both take what was redirected"
 
 
-def nothing_ends_on_weak_evidence(moment: Moment) -> Iterator[str]:
+def nothing_ends_on_weak_evidence(moment: EventSnapshot) -> Iterator[str]:
     """Check that a delivery ends only for a valid reason.
 
     It expires after its full lifetime, is refused by its receiver's system, recalled by a request,
     and redirected or given up by an operator.
     """
-    for axis, before, delivery in moment.moved():
-        if before.state not in UNFINISHED or _has_ended_there(moment, axis, delivery):
+    for axis, before, delivery in moment.iter_state_changes():
+        if before.state not in UNFINISHED_STATES or _has_ended_at_peer(moment, axis, delivery):
             continue
-        if delivery.state is State.EXPIRED:
+        if delivery.state is DeliveryState.EXPIRED:
             waited = moment.now - moment.available[delivery.id]
-            if waited < LIFE[delivery.lane] - CLOCKS * (1 if moment.is_clock_right else 2):
+            if waited < LIFETIME_BY_LANE[delivery.lane] - MAX_CLOCK_SKEW * (
+                1 if moment.is_clock_right else 2
+            ):
                 yield f"the delivery to {delivery.address} expired after {waited.days} days"
-        elif delivery.state is State.REFUSED and not moment.effects.by_system:
+        elif delivery.state is DeliveryState.REFUSED and not moment.effects.by_system:
             yield f"the delivery to {delivery.address} was refused, and not by its system"
-        elif delivery.state is State.RECALLED:
+        elif delivery.state is DeliveryState.RECALLED:
             asked = moment.after[axis].requests
             if not any(
-                r.delivery_id == delivery.id and r.outcome is Outcome.STOPPED for r in asked
+                r.delivery_id == delivery.id and r.outcome is ChangeOutcome.STOPPED for r in asked
             ):
                 yield f"the delivery to {delivery.address} was recalled by nobody"
         elif (
-            delivery.state in {State.UNDELIVERABLE, State.REDIRECTED}
+            delivery.state in {DeliveryState.UNDELIVERABLE, DeliveryState.REDIRECTED}
             and not moment.effects.by_operator
         ):
             yield f"the delivery to {delivery.address} is {delivery.state.value} by nobody's act"
 
 
-def _has_ended_there(moment: Moment, axis: str, delivery: Delivery) -> bool:
+def _has_ended_at_peer(moment: EventSnapshot, axis: str, delivery: Delivery) -> bool:
     """Return whether a delivery to the peer axis has ended there or is too large for it."""
     if delivery.system_id is None or delivery.system_id not in moment.after:
         return False
     package = moment.after[axis].packages[delivery.package_id]
-    if axis == NATION and package.size_bytes > moment.package_bytes:
+    if axis == NATIONAL_AXIS and package.size_bytes > moment.package_bytes:
         return True
     there = moment.after[delivery.system_id]
     return any(
         remote.address == delivery.address
         and there.packages[remote.package_id].digest == package.digest
-        and remote.state not in UNFINISHED | {State.CONFIRMED}
+        and remote.state not in UNFINISHED_STATES | {DeliveryState.CONFIRMED}
         for remote in there.deliveries.values()
     )
 
 
-def a_second_sending_is_not_in_vain(moment: Moment) -> Iterator[str]:
+def a_second_sending_is_not_in_vain(moment: EventSnapshot) -> Iterator[str]:
     """Check that resubmitting a package reopens the deliveries that did not arrive."""
-    for package in moment.judged() if moment.is_clock_right else ():
+    for package in moment.iter_validated() if moment.is_clock_right else ():
         if package.id != moment.effects.sent_again or not package.accepted:
             continue
-        for delivery in moment.after[NATION].of_package(package.id):
-            is_lost = delivery.state in {State.REFUSED, State.UNDELIVERABLE}
-            if is_lost or (delivery.state is State.EXPIRED and delivery.fetched_at is None):
-                yield f"{moment.name(package)} is accepted again; {delivery.address} gets nothing"
+        for delivery in moment.after[NATIONAL_AXIS].list_deliveries(package.id):
+            is_lost = delivery.state in {DeliveryState.REFUSED, DeliveryState.UNDELIVERABLE}
+            if is_lost or (delivery.state is DeliveryState.EXPIRED and delivery.fetched_at is None):
+                yield (
+                    f"{moment.get_package_name(package)} is accepted again; {delivery.address} "
+                    f"gets nothing"
+                )
 
 
-def who_fetched_may_confirm(moment: Moment) -> Iterator[str]:
+def who_fetched_may_confirm(moment: EventSnapshot) -> Iterator[str]:
     """Check that a system can fetch offered deliveries and always confirm fetched ones."""
     for refused in moment.effects.refused:
         if refused.step == "confirm":
@@ -148,17 +160,17 @@ def who_fetched_may_confirm(moment: Moment) -> Iterator[str]:
             yield f"{delivery.address} is offered what it cannot fetch: {refused.code}"
 
 
-def what_is_offered_is_there(moment: Moment) -> Iterator[str]:
+def what_is_offered_is_there(moment: EventSnapshot) -> Iterator[str]:
     """Check that no body is purged while its delivery can still be fetched."""
     for records in moment.after.values():
         for delivery in records.deliveries.values():
-            if delivery.state in WAITS and delivery.package_id in records.purged:
+            if delivery.state in FETCHABLE_STATES and delivery.package_id in records.purged:
                 yield f"{delivery.address} is offered a document whose bytes were purged"
 
 
-def it_waits_where_the_office_looks(moment: Moment) -> Iterator[str]:
+def it_waits_where_the_office_looks(moment: EventSnapshot) -> Iterator[str]:
     """Check that an unfetched delivery is assigned to its office's current system."""
-    before, after = moment.before[NATION], moment.after[NATION]
+    before, after = moment.before[NATIONAL_AXIS], moment.after[NATIONAL_AXIS]
     for delivery in after.deliveries.values():
         is_new = delivery.id not in before.deliveries and moment.is_clock_right
         package = after.packages[delivery.package_id]
@@ -167,29 +179,31 @@ def it_waits_where_the_office_looks(moment: Moment) -> Iterator[str]:
         )  # it goes to the offices that have the document
         is_due = moment.effects.clock_worked or (is_new and not follows)
         if (
-            delivery.state not in WAITS - {State.PARKED}
+            delivery.state not in FETCHABLE_STATES - {DeliveryState.PARKED}
             or delivery.fetched_at is not None
             or not is_due
         ):
             continue
-        if follows and offices.serves(
+        if follows and offices.is_served_by(
             moment.directory, delivery.system_id, delivery.office_id, now=moment.now
         ):
             continue
-        envelope = moment.envelope(package)
-        wanted = offices.system_for(moment.directory, delivery.address, envelope, now=moment.now)
+        envelope = moment.get_envelope(package)
+        wanted = offices.resolve_system(
+            moment.directory, delivery.address, envelope, now=moment.now
+        )
         if wanted != delivery.system_id:
             actual = delivery.system_id
             yield f"the delivery to {delivery.address} waits at {actual}, not at {wanted}"
 
 
-def who_is_served_is_told(moment: Moment) -> Iterator[str]:
+def who_is_served_is_told(moment: EventSnapshot) -> Iterator[str]:
     """Check that a working webhook endpoint is notified of every pending delivery."""
-    records = moment.after[NATION]
+    records = moment.after[NATIONAL_AXIS]
     for delivery in records.deliveries.values() if moment.is_clock_right else ():
         waits = delivery.system_id == TOWN_SYSTEM and delivery.state in {
-            State.ROUTED,
-            State.OFFERED,
+            DeliveryState.ROUTED,
+            DeliveryState.OFFERED,
         }
         if (
             moment.effects.pushed
@@ -199,41 +213,44 @@ def who_is_served_is_told(moment: Moment) -> Iterator[str]:
             yield f"the endpoint of {delivery.address} is never told of what waits"
 
 
-def a_release_begins_anew(moment: Moment) -> Iterator[str]:
+def a_release_begins_anew(moment: EventSnapshot) -> Iterator[str]:
     """Check that a released delivery is listed under the day of its release."""
-    for _, before, after in moment.moved():
-        is_released = before.state is State.HELD and after.state in {State.ROUTED, State.OFFERED}
+    for _, before, after in moment.iter_state_changes():
+        is_released = before.state is DeliveryState.HELD and after.state in {
+            DeliveryState.ROUTED,
+            DeliveryState.OFFERED,
+        }
         if is_released and moment.now - after.routed_at > timedelta(days=1):
             yield f"what was released to {after.address} is listed under a day long ago"
 
 
-def both_axes_agree(moment: Moment) -> Iterator[str]:
+def both_axes_agree(moment: EventSnapshot) -> Iterator[str]:
     """Check that both peers agree on documents and delivery states after a link round."""
     if not moment.effects.link_worked or not moment.is_clock_right:
         return
-    here, there = moment.after[NATION], moment.after[PROVINCE]
+    here, there = moment.after[NATIONAL_AXIS], moment.after[PROVINCIAL_AXIS]
     states = {
         (there.packages[delivery.package_id].digest, delivery.address): delivery.state
         for delivery in there.deliveries.values()
     }
     for delivery in here.deliveries.values():
-        if delivery.system_id != PROVINCE:
+        if delivery.system_id != PROVINCIAL_AXIS:
             continue
         state = states.get((here.packages[delivery.package_id].digest, delivery.address))
-        if state is State.CONFIRMED and delivery.state is not State.CONFIRMED:
+        if state is DeliveryState.CONFIRMED and delivery.state is not DeliveryState.CONFIRMED:
             yield f"{delivery.address} has confirmed; its sender reads {delivery.state.value}"
         elif (
             state is None
-            and delivery.state in UNFINISHED - {State.HELD, State.PARKED}
-            and not _follows_what_expired(moment, delivery)
+            and delivery.state in UNFINISHED_STATES - {DeliveryState.HELD, DeliveryState.PARKED}
+            and not _targets_only_expired(moment, delivery)
         ):
             yield f"the axis of {delivery.address} has not got what waits for it"
 
 
-def _follows_what_expired(moment: Moment, delivery: Delivery) -> bool:
+def _targets_only_expired(moment: EventSnapshot, delivery: Delivery) -> bool:
     """Return whether a change concerns only deliveries that expired without being fetched."""
-    records = moment.after[NATION]
-    if delivery.address in moment.envelope(records.packages[delivery.package_id]).addresses:
+    records = moment.after[NATIONAL_AXIS]
+    if delivery.address in moment.get_envelope(records.packages[delivery.package_id]).addresses:
         return False
     targets = [
         records.deliveries[request.delivery_id]
@@ -241,12 +258,12 @@ def _follows_what_expired(moment: Moment, delivery: Delivery) -> bool:
         if (request.package_id, request.office_id) == (delivery.package_id, delivery.office_id)
     ]
     return bool(targets) and all(
-        target.state is State.EXPIRED and target.fetched_at is None for target in targets
+        target.state is DeliveryState.EXPIRED and target.fetched_at is None for target in targets
     )
 
 
 #: All invariants by their name in reports.
-PROMISES: Final[Mapping[str, Promise]] = {
+INVARIANTS: Final[Mapping[str, InvariantCheck]] = {
     promise.__name__.replace("_", " "): promise
     for promise in (
         everyone_is_accounted_for,

@@ -10,25 +10,25 @@ from uuid import UUID
 import msgspec
 
 from adapters.client import exchange, flows
-from adapters.tools.chaos.model.records import Records
-from axis.ledger.events import Event
+from adapters.tools.chaos.model.records import DatabaseSnapshot
+from axis.ledger.events import LedgerEvent
 
 #: Adapters are imported by name, because the axis must not depend on them.
 
 #: Slow enough that packages that are sent together arrive in the order of their size.
 BYTES_PER_S: Final = 10_000
 
-Take = Callable[[bytes, str | None], UUID]
+SubmitFunction = Callable[[bytes, str | None], UUID]
 
 
-class OtherAxis:
+class SimulatedPeerClient:
     """A fake HTTP client that connects a peer link to the other simulated axis."""
 
     def __init__(
         self,
-        take: Take,
-        records: Callable[[], Records],
-        entry_of: Callable[[Event, UUID], UUID],
+        take: SubmitFunction,
+        records: Callable[[], DatabaseSnapshot],
+        entry_of: Callable[[LedgerEvent, UUID], UUID],
         *,
         origin: str,
         package_bytes: int,
@@ -62,23 +62,25 @@ class OtherAxis:
 
     async def verdict(self, package_id: UUID) -> Any:
         """Return the verdict on a package."""
-        return await self.run(flows.verdict(package_id, None))
+        return await self.run(flows.fetch_verdict(package_id, None))
 
     async def run(self, flow: Any) -> Any:
         """Respond to all HTTP requests of a client flow and return its result."""
-        request = exchange.step(flow)
-        while not isinstance(request, exchange.Done):
+        request = exchange.advance_flow(flow)
+        while not isinstance(request, exchange.FlowResult):
             if request.source is not None:
                 await asyncio.sleep(request.source.length / BYTES_PER_S)
-            request = exchange.step(flow, self._carry(request))
+            request = exchange.advance_flow(flow, self._send_request(request))
         return request.value
 
-    def _carry(self, request: exchange.Request) -> Any:
-        status, content = self._answer(request)
-        answer = exchange.Answer(status=status, headers={}, content=content, call=request.call)
-        return exchange.demand(request, answer)
+    def _send_request(self, request: exchange.ClientRequest) -> Any:
+        status, content = self._handle_request(request)
+        answer = exchange.ClientResponse(
+            status=status, headers={}, content=content, call=request.call
+        )
+        return exchange.check_response_status(request, answer)
 
-    def _answer(self, request: Any) -> tuple[int, bytes]:
+    def _handle_request(self, request: Any) -> tuple[int, bytes]:
         if request.path == "/v1/ledger/key":
             return 200, f"{self._origin}+00000000+AA==".encode()
         if self._is_lost:
@@ -87,18 +89,20 @@ class OtherAxis:
             what = request.source.what
             body = what if isinstance(what, bytes) else what.read_bytes()
             if len(body) > self._package_bytes:
-                return 413, _problem("http.body-too-large")
-            return 200, self._submission(self._take(body, request.headers.get("Axis-Relayed")))
+                return 413, _encode_problem("http.body-too-large")
+            return 200, self._encode_submission(
+                self._take(body, request.headers.get("Axis-Relayed"))
+            )
         package_id = UUID(request.path.split("/")[3])
         if package_id not in self._records().packages:
-            return 404, _problem("package.unknown")
+            return 404, _encode_problem("package.unknown")
         if request.path.endswith("/receipts"):
-            event = Event.SUBMISSION_ACCEPTANCE
+            event = LedgerEvent.SUBMISSION_ACCEPTANCE
             step = {"event": event.value, "entry_id": self._entry_of(event, package_id)}
             return 200, msgspec.json.encode({"items": [step], "count": 1})
-        return 200, self._submission(package_id)
+        return 200, self._encode_submission(package_id)
 
-    def _submission(self, package_id: UUID) -> bytes:
+    def _encode_submission(self, package_id: UUID) -> bytes:
         records = self._records()
         package = records.packages[package_id]
         refusal = package.refusal
@@ -122,11 +126,11 @@ class OtherAxis:
                         "held_reason": delivery.held_reason,
                         "redirect_of": delivery.redirect_of,
                     }
-                    for delivery in records.of_package(package_id)
+                    for delivery in records.list_deliveries(package_id)
                 ],
             }
         )
 
 
-def _problem(code: str) -> bytes:
+def _encode_problem(code: str) -> bytes:
     return msgspec.json.encode({"code": code, "title": code})

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 
-class _Selector(selectors.DefaultSelector):
+class _SimulatedTimeSelector(selectors.DefaultSelector):
     """A selector that adds up the time the loop would have slept, without sleeping."""
 
     slept_s: float = 0.0
@@ -26,7 +26,7 @@ class SimulatedLoop(asyncio.SelectorEventLoop):
 
     def __init__(self) -> None:
         """Start at time zero."""
-        self._simulated = _Selector()
+        self._simulated = _SimulatedTimeSelector()
         super().__init__(self._simulated)
 
     def time(self) -> float:

@@ -8,31 +8,33 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from adapters.tools.chaos.model.country import NATION
-from adapters.tools.chaos.model.event import Effects
-from adapters.tools.chaos.model.packages import Envelope, SignedPackage
-from adapters.tools.chaos.model.records import Records
-from axis.delivery.states import State
-from axis.delivery.status_rules import REFUSED, STOPS, Outcome
+from adapters.tools.chaos.model.country import NATIONAL_AXIS
+from adapters.tools.chaos.model.event import EventEffects
+from adapters.tools.chaos.model.packages import AnyEnvelope, ModelPackage
+from adapters.tools.chaos.model.records import DatabaseSnapshot
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import REFUSED_STATUS, STOPPING_CHANGE_KINDS, ChangeOutcome
 from axis.delivery.values import Delivery, Package
 from axis.directory.snapshot import Directory
 
 #: States of deliveries that may still be fetched.
-WAITS: Final = frozenset({State.HELD, State.ROUTED, State.OFFERED, State.PARKED})
+FETCHABLE_STATES: Final = frozenset(
+    {DeliveryState.HELD, DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.PARKED}
+)
 
 
-UNFINISHED: Final = WAITS | {State.FETCHED}
+UNFINISHED_STATES: Final = FETCHABLE_STATES | {DeliveryState.FETCHED}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Moment:
+class EventSnapshot:
     """The records of both simulated axis instances before and after one event."""
 
-    before: Mapping[str, Records]
-    after: Mapping[str, Records]
-    effects: Effects
+    before: Mapping[str, DatabaseSnapshot]
+    after: Mapping[str, DatabaseSnapshot]
+    effects: EventEffects
     now: datetime
-    packages: Mapping[bytes, SignedPackage]  #: by digest
+    packages: Mapping[bytes, ModelPackage]  #: by digest
     successors: Mapping[str, str]  #: merged office → its successor
     divided: frozenset[str]  #: offices that were split
     offices: Mapping[str, str]  #: office id → code
@@ -41,30 +43,30 @@ class Moment:
     package_bytes: int  #: size of the largest package that the other axis accepts
     is_clock_right: bool  #: the clocks were never wrong, so recorded times can be compared
 
-    def envelope(self, package: Package) -> Envelope:
+    def get_envelope(self, package: Package) -> AnyEnvelope:
         """Return the envelope of a package."""
         return self.packages[package.digest].envelope
 
-    def name(self, package: Package) -> str:
+    def get_package_name(self, package: Package) -> str:
         """Return the name of a package in reports."""
         return self.packages[package.digest].name
 
-    def holder(self, delivery: Delivery) -> str:
+    def get_receiver_code(self, delivery: Delivery) -> str:
         """Return the code of a delivery's receiving office, or of that office's successor."""
         code = self.offices[delivery.office_id]
         return self.successors.get(code, code)
 
-    def judged(self) -> Iterator[Package]:
+    def iter_validated(self) -> Iterator[Package]:
         """Yield the packages that the relay processed in this event."""
         for package_id in self.effects.judged:
-            yield self.after[NATION].packages[package_id]
+            yield self.after[NATIONAL_AXIS].packages[package_id]
 
-    def newly_judged(self) -> Iterator[Package]:
+    def iter_newly_validated(self) -> Iterator[Package]:
         """Yield the packages that were accepted or refused for the first time in this event."""
-        known = self.before[NATION].packages
-        yield from (package for package in self.judged() if package.id not in known)
+        known = self.before[NATIONAL_AXIS].packages
+        yield from (package for package in self.iter_validated() if package.id not in known)
 
-    def moved(self) -> Iterator[tuple[str, Delivery, Delivery]]:
+    def iter_state_changes(self) -> Iterator[tuple[str, Delivery, Delivery]]:
         """Yield the axis, the old and the new record of each delivery whose state changed."""
         for axis, after in self.after.items():
             before = self.before[axis].deliveries
@@ -72,7 +74,7 @@ class Moment:
                 if key in before and before[key].state is not delivery.state:
                     yield axis, before[key], delivery
 
-    def due_again(self) -> set[tuple[str, UUID]]:
+    def find_reopened(self) -> set[tuple[str, UUID]]:
         """Return the axis and id of each reopened delivery that must be fetched again.
 
         These are documents that the office had returned, recalls that request them a second time,
@@ -80,26 +82,30 @@ class Moment:
         """
         return {
             (axis, before.id)
-            for axis, before, after in self.moved()
+            for axis, before, after in self.iter_state_changes()
             if after.routed_at != before.routed_at
             and (
                 self._is_returned(axis, before)
-                or self._asks_again(axis, before)
-                or (before.state is State.EXPIRED and after.system_id != before.system_id)
+                or self._is_repeated_recall(axis, before)
+                or (before.state is DeliveryState.EXPIRED and after.system_id != before.system_id)
             )
         }
 
     def _is_returned(self, axis: str, delivery: Delivery) -> bool:
         agreed = any(
-            request.kind in STOPS and request.outcome is Outcome.AGREED
+            request.kind in STOPPING_CHANGE_KINDS and request.outcome is ChangeOutcome.AGREED
             for request in self.after[axis].requests
             if request.delivery_id == delivery.id
         )
-        return agreed or delivery.state is State.REFUSED or delivery.status_code == REFUSED
+        return (
+            agreed
+            or delivery.state is DeliveryState.REFUSED
+            or delivery.status_code == REFUSED_STATUS
+        )
 
-    def _asks_again(self, axis: str, recall: Delivery) -> bool:
+    def _is_repeated_recall(self, axis: str, recall: Delivery) -> bool:
         return any(
-            request.kind in STOPS and request.outcome is Outcome.PENDING
+            request.kind in STOPPING_CHANGE_KINDS and request.outcome is ChangeOutcome.PENDING
             for request in set(self.after[axis].requests) - set(self.before[axis].requests)
             if (request.package_id, request.office_id) == (recall.package_id, recall.office_id)
         )

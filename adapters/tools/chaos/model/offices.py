@@ -6,24 +6,29 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from adapters.tools.chaos.model.country import Axis
-from axis.directory.reorganisations import Act, Successor
+from adapters.tools.chaos.model.country import SimulatedAxis
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.snapshot import Directory
 from axis.directory.succession import plan_reorganisation
-from axis.directory.systems import plan_add, plan_assign
-from axis.directory.values import Held, ReceivesBy, State, SuccessionKind, micros
+from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.values import HeldAddress, OfficeState, ReceiveMethod, SuccessionKind, to_micros
 from axis.envelope.values import Envelope
-from axis.store.directory_changes import change_directory
-from axis.store.directory_groups import set_group
+from axis.store.directory_changes import update_directory
+from axis.store.directory_groups import save_office_group
 
 
-def merge(axis: Axis, old: str, new: str, *, now: datetime) -> None:
+def merge_offices(axis: SimulatedAxis, old: str, new: str, *, now: datetime) -> None:
     """Merge an office into another, effective now."""
     _reorganise(axis, SuccessionKind.MERGE, old, (new,), now=now)
 
 
-def divide(
-    axis: Axis, old: str, new: Sequence[str], *, document_types: Mapping[str, str], now: datetime
+def split_office(
+    axis: SimulatedAxis,
+    old: str,
+    new: Sequence[str],
+    *,
+    document_types: Mapping[str, str],
+    now: datetime,
 ) -> None:
     """Split an office into several successors, effective now.
 
@@ -34,17 +39,23 @@ def divide(
 
 
 def _reorganise(
-    axis: Axis, kind: SuccessionKind, old: str, new: Sequence[str], *, now: datetime, **facts: Any
+    axis: SimulatedAxis,
+    kind: SuccessionKind,
+    old: str,
+    new: Sequence[str],
+    *,
+    now: datetime,
+    **facts: Any,
 ) -> None:
-    act = Act(
+    act = OfficeReorganisation(
         kind=kind,
         old=(old,),
-        at=micros(now),
+        at=to_micros(now),
         legal_basis="model",
-        new=tuple(Successor(code=code) for code in new),
+        new=tuple(SuccessorOffice(code=code) for code in new),
         **facts,
     )
-    change_directory(
+    update_directory(
         axis.engine,
         lambda directory: plan_reorganisation(directory, [act], source="model"),
         kind="succession",
@@ -53,29 +64,31 @@ def _reorganise(
     )
 
 
-def assign(axis: Axis, system_id: str, code: str, *, now: datetime) -> None:
+def assign_system(axis: SimulatedAxis, system_id: str, code: str, *, now: datetime) -> None:
     """Assign an office to a system from now on, adding the system if it is unknown."""
-    change_directory(
+    update_directory(
         axis.engine,
-        lambda directory: plan_add(
-            directory, system_id, name=system_id, receives_by=ReceivesBy.POLL, connected=True
+        lambda directory: plan_add_system(
+            directory, system_id, name=system_id, receives_by=ReceiveMethod.POLL, connected=True
         ),
         kind="system",
         by="model",
         at=now,
     )
-    change_directory(
+    update_directory(
         axis.engine,
-        lambda directory: plan_assign(directory, system_id, [code], start=None, now=now),
+        lambda directory: plan_assign_offices(directory, system_id, [code], start=None, now=now),
         kind="system",
         by="model",
         at=now,
     )
 
 
-def set_members(axis: Axis, group: str, members: Sequence[str], *, now: datetime) -> None:
+def set_group_members(
+    axis: SimulatedAxis, group: str, members: Sequence[str], *, now: datetime
+) -> None:
     """Set the members of a group, effective now."""
-    set_group(
+    save_office_group(
         axis.engine,
         group,
         start=now,
@@ -87,26 +100,31 @@ def set_members(axis: Axis, group: str, members: Sequence[str], *, now: datetime
     )
 
 
-def office_for(
+def resolve_office(
     directory: Directory, address: str, envelope: Envelope, *, now: datetime
 ) -> str | None:
     """Return the id of the office that now receives a package for an address, or None."""
     document_type = getattr(getattr(envelope, "document_type", None), "type_name", None)
     receiver = directory.resolve(address, now, document_type=document_type)
-    return None if isinstance(receiver, Held) else receiver.office_id
+    return None if isinstance(receiver, HeldAddress) else receiver.office_id
 
 
-def system_for(
+def resolve_system(
     directory: Directory, address: str, envelope: Envelope, *, now: datetime
 ) -> str | None:
     """Return the system that now receives a package for an address, or None."""
-    office_id = office_for(directory, address, envelope, now=now)
-    system = directory.system_of(office_id, now) if office_id is not None else None
+    office_id = resolve_office(directory, address, envelope, now=now)
+    system = directory.get_office_system(office_id, now) if office_id is not None else None
     return system.system_id if system is not None and system.connected else None
 
 
-def serves(directory: Directory, system_id: str | None, office_id: str, *, now: datetime) -> bool:
+def is_served_by(
+    directory: Directory, system_id: str | None, office_id: str, *, now: datetime
+) -> bool:
     """Return whether the office is active and the system receives its packages."""
-    office, system = directory.office(office_id, now), directory.system_of(office_id, now)
-    works = office is not None and office.state == State.ACTIVE
+    office, system = (
+        directory.get_office(office_id, now),
+        directory.get_office_system(office_id, now),
+    )
+    works = office is not None and office.state == OfficeState.ACTIVE
     return works and system is not None and system.system_id == system_id

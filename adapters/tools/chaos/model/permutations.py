@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
-from adapters.tools.chaos.model.events import EVENTS
-from adapters.tools.chaos.model.shrinking import shorten
-from adapters.tools.chaos.model.steps import Broken, end, happen
-from adapters.tools.chaos.model.world import World
+from adapters.tools.chaos.model.events import EVENTS_BY_NAME
+from adapters.tools.chaos.model.shrinking import shrink_sequence
+from adapters.tools.chaos.model.steps import ModelViolation, check_termination, execute_event
+from adapters.tools.chaos.model.world import ModelSimulation
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Scene:
+class ModelScenario:
     """A set of events that are tried in every order, each at most once."""
 
     name: str
@@ -21,104 +21,113 @@ class Scene:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Finding:
+class ModelCounterexample:
     """A sequence of events that violates an invariant."""
 
-    broken: Broken
+    broken: ModelViolation
     history: tuple[str, ...]
 
 
 @dataclass(slots=True)
-class Walked:
+class ExplorationResult:
     """The counters and invariant violations of an exhaustive search."""
 
-    is_over: Callable[[Walked], bool]
+    is_over: Callable[[ExplorationResult], bool]
     events: int = 0  #: events that happened
     situations: int = 0  #: distinct states
     histories: int = 0  #: complete histories
-    findings: dict[tuple[str, str], Finding] = field(default_factory=dict)
+    findings: dict[tuple[str, str], ModelCounterexample] = field(default_factory=dict)
 
-    def add(self, broken: Sequence[Broken], history: Sequence[str]) -> None:
+    def add(self, broken: Sequence[ModelViolation], history: Sequence[str]) -> None:
         """Record invariant violations, keeping the shortest event sequence for each."""
         for failure in broken:
             key = failure.promise, failure.what
             known = self.findings.get(key)
             if known is None or len(history) < len(known.history):
-                self.findings[key] = Finding(broken=failure, history=tuple(history))
+                self.findings[key] = ModelCounterexample(broken=failure, history=tuple(history))
 
 
-def walk(
-    world: World, scenario: Scene, *, is_over: Callable[[Walked], bool] = lambda _walked: False
-) -> Walked:
+def explore_scenario(
+    world: ModelSimulation,
+    scenario: ModelScenario,
+    *,
+    is_over: Callable[[ExplorationResult], bool] = lambda _walked: False,
+) -> ExplorationResult:
     """Try every order of a scenario's events, skipping states that were already visited.
 
     The search stops early when ``is_over`` returns True.
     """
-    result = Walked(is_over=is_over)
-    world.mark()
+    result = ExplorationResult(is_over=is_over)
+    world.create_savepoint()
     try:
         history = list(scenario.start)
         for name in scenario.start:
-            result.add(happen(world, EVENTS[name]), history)
-        _go_on(world, frozenset(scenario.events), history, set(), result)
+            result.add(execute_event(world, EVENTS_BY_NAME[name]), history)
+        _explore_from_state(world, frozenset(scenario.events), history, set(), result)
     finally:
         world.undo()
     return result
 
 
-def replay(world: World, history: Sequence[str]) -> Sequence[Broken]:
+def replay_events(world: ModelSimulation, history: Sequence[str]) -> Sequence[ModelViolation]:
     """Replay a sequence of events to completion and return the first violations.
 
     Events that are not possible are skipped. At the end, time passes until all deliveries have
     ended.
     """
-    world.mark()
+    world.create_savepoint()
     try:
         for name in history:
-            event = EVENTS[name]
-            broken = happen(world, event) if event.is_possible(world) else ()
+            event = EVENTS_BY_NAME[name]
+            broken = execute_event(world, event) if event.is_possible(world) else ()
             if broken:
                 return broken
-        return end(world)
+        return check_termination(world)
     finally:
         world.undo()
 
 
-def shortest(world: World, finding: Finding) -> Finding:
+def shrink_counterexample(
+    world: ModelSimulation, finding: ModelCounterexample
+) -> ModelCounterexample:
     """Reduce a counterexample to the events that are needed to reproduce it."""
     invariant = finding.broken.promise
 
     def breaks(history: Sequence[str]) -> bool:
-        return any(failure.promise == invariant for failure in replay(world, history))
+        return any(failure.promise == invariant for failure in replay_events(world, history))
 
-    history = tuple(shorten(finding.history, breaks))
+    history = tuple(shrink_sequence(finding.history, breaks))
     broken = next(
-        (failure for failure in replay(world, history) if failure.promise == invariant), None
+        (failure for failure in replay_events(world, history) if failure.promise == invariant), None
     )
-    return Finding(broken=broken or finding.broken, history=history)
+    return ModelCounterexample(broken=broken or finding.broken, history=history)
 
 
-def _go_on(
-    world: World, left: frozenset[str], history: list[str], seen: set[object], result: Walked
+def _explore_from_state(
+    world: ModelSimulation,
+    left: frozenset[str],
+    history: list[str],
+    seen: set[object],
+    result: ExplorationResult,
 ) -> None:
-    key = hash((left, world.state()))
+    key = hash((left, world.get_state_key()))
     if key in seen or result.is_over(result):
         return
     seen.add(key)
     result.situations += 1
-    possible = [name for name in sorted(left) if EVENTS[name].is_possible(world)]
+    possible = [name for name in sorted(left) if EVENTS_BY_NAME[name].is_possible(world)]
     for name in possible:
-        world.mark()
+        world.create_savepoint()
         history.append(name)
-        broken = happen(world, EVENTS[name])
+        broken = execute_event(world, EVENTS_BY_NAME[name])
         result.events += 1
         result.add(broken, history)
         if not broken:
-            _go_on(world, left - {name}, history, seen, result)
+            _explore_from_state(world, left - {name}, history, seen, result)
         history.pop()
         world.undo()
     if not possible:
         result.histories += 1
-        world.mark()
-        result.add(end(world), history)
+        world.create_savepoint()
+        result.add(check_termination(world), history)
         world.undo()

@@ -10,74 +10,74 @@ from uuid import UUID, uuid5
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from adapters.peer.process import Links
-from adapters.tools.chaos.model.broker import Broker
-from adapters.tools.chaos.model.country import Axis
-from axis.broker.consumer import Taken
+from adapters.peer.process import PeerLinkManager
+from adapters.tools.chaos.model.broker import InMemoryBroker
+from adapters.tools.chaos.model.country import SimulatedAxis
+from axis.broker.consumer import ConsumedMessage
 from axis.broker.notices import DeliveryNotice, IntakeNotice, parse_notice
-from axis.broker.topology import intake_queue, system_queue
-from axis.delivery.ids import NAMESPACE
-from axis.delivery.lanes import Lane
+from axis.broker.topology import get_intake_queue, get_system_queue
+from axis.delivery.ids import PACKAGE_ID_NAMESPACE
+from axis.delivery.lanes import PriorityLane
 from axis.directory.snapshot import Directory
-from axis.envelope.limits import Limits
+from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
 from axis.services.attachments.inspection.guard import AttachmentGuard
 from axis.services.attachments.inspection.signatures import SignatureChecker
-from axis.services.audit.consistency import check
-from axis.services.deliveries import mailbox as take
-from axis.services.deliveries.actions import Act as Order
-from axis.services.deliveries.actions import Order as Ordered
-from axis.services.deliveries.actions import perform
-from axis.services.deliveries.due import Due
-from axis.services.deliveries.notification import Notifier
-from axis.services.packages.commit import Committed, commit
-from axis.services.packages.intake import submit
-from axis.services.packages.reference_data import ReferenceSource
-from axis.services.packages.validation import Reference, judge
-from axis.services.retention.classes import classes
-from axis.services.retention.purge import purge
+from axis.services.audit.consistency import check_consistency
+from axis.services.deliveries import mailbox
+from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.deliveries.notification import DeliveryNotifier
+from axis.services.packages.commit import RecordedBatch, commit_batch
+from axis.services.packages.intake import submit_package
+from axis.services.packages.reference_data import ReferenceDataCache
+from axis.services.packages.validation import ReferenceData, validate_package
+from axis.services.retention.classes import build_retention_rules
+from axis.services.retention.purge import purge_expired_bodies
 from axis.settings import RetentionSettings, Settings
 from axis.store import webhooks
-from axis.store.deliveries import Round, mark_offered, save_round
+from axis.store.deliveries import SchedulerRun, mark_offered, save_scheduler_run
 from axis.store.engine import transaction
-from axis.store.peers import peers
-from axis.store.systems import queued_systems
-from axis.trust.inspection.inspect import Inspection
-from axis.workers.notary.term import NotaryTerm
-from axis.workers.relay.inspectors import Examiners
-from axis.workers.relay.pipeline import Pipeline
-from axis.workers.webhooks.process import Courier
+from axis.store.peers import select_peers
+from axis.store.systems import list_queued_systems
+from axis.trust.inspection.inspect import PackageInspection
+from axis.workers.notary.term import ActiveNotary
+from axis.workers.relay.inspectors import PackageInspectors
+from axis.workers.relay.pipeline import RelayPipeline
+from axis.workers.webhooks.process import WebhookSender
 
 T = TypeVar("T")
-Run = Callable[[Coroutine[Any, Any, T]], T]
+CoroutineRunner = Callable[[Coroutine[Any, Any, T]], T]
 
-_EXAMINERS: Final = Examiners(processes=0, limits=Limits(), second_opinion=False)
+_INSPECTORS: Final = PackageInspectors(processes=0, limits=PackageLimits(), second_opinion=False)
 
 
 # --- the relay ---
 
 
-def examine(body: bytes) -> Inspection | Refusal:
+def inspect_body(body: bytes) -> PackageInspection | Refusal:
     """Inspect a package and return the inspection result or the refusal."""
-    (inspection,) = _EXAMINERS.examine([body])
+    (inspection,) = _INSPECTORS.inspect_packages([body])
     return inspection
 
 
-def references_of(axis: Axis) -> ReferenceSource:
+def create_reference_source(axis: SimulatedAxis) -> ReferenceDataCache:
     """Return the source of directory and certificates for the relay of an axis."""
-    return ReferenceSource(axis.engine, limits=Limits(), trust=axis.trust)
+    return ReferenceDataCache(axis.engine, limits=PackageLimits(), trust=axis.trust)
 
 
-def relay(
-    axis: Axis,
-    batch: Sequence[tuple[IntakeNotice, Inspection | Refusal]],
-    reference: Reference,
+def relay_batch(
+    axis: SimulatedAxis,
+    batch: Sequence[tuple[IntakeNotice, PackageInspection | Refusal]],
+    reference: ReferenceData,
     *,
     now: datetime,
-) -> Committed:
+) -> RecordedBatch:
     """Validate and record one batch as :mod:`axis.workers.relay.pipeline` does."""
-    validated = [judge(notice, examined, reference, now=now) for notice, examined in batch]
-    return commit(
+    validated = [
+        validate_package(notice, examined, reference, now=now) for notice, examined in batch
+    ]
+    return commit_batch(
         axis.engine,
         validated,
         redelivered=(),
@@ -87,16 +87,24 @@ def relay(
     )
 
 
-def offered(axis: Axis, committed: Committed, *, now: datetime) -> None:
+def record_offered(axis: SimulatedAxis, committed: RecordedBatch, *, now: datetime) -> None:
     """Mark the deliveries whose notices are in the receivers' queues as offered."""
     with transaction(axis.engine) as connection:
-        queued = queued_systems(connection)
-        notified = [notice.delivery_id for system, notice in committed.deliveries if system in queued]
+        queued = list_queued_systems(connection)
+        notified = [
+            notice.delivery_id for system, notice in committed.deliveries if system in queued
+        ]
         mark_offered(connection, notified, at=now)
 
 
-def hand_in(
-    axis: Axis, broker: Broker, body: bytes, system_id: str, run: Run[Any], *, now: datetime
+def submit_to_broker(
+    axis: SimulatedAxis,
+    broker: InMemoryBroker,
+    body: bytes,
+    system_id: str,
+    run: CoroutineRunner[Any],
+    *,
+    now: datetime,
 ) -> None:
     """Submit a package as an API does, by storing it and publishing an intake notice."""
 
@@ -105,7 +113,7 @@ def hand_in(
 
     publisher: Any = broker
     run(
-        submit(
+        submit_package(
             pieces(),
             system_id=system_id,
             door="model",
@@ -117,11 +125,11 @@ def hand_in(
     )
 
 
-def work_off(
-    axis: Axis,
-    broker: Broker,
-    references: ReferenceSource,
-    run: Run[Any],
+def process_intake_queues(
+    axis: SimulatedAxis,
+    broker: InMemoryBroker,
+    references: ReferenceDataCache,
+    run: CoroutineRunner[Any],
     *,
     known: Container[UUID],
     now: datetime,
@@ -144,26 +152,28 @@ def work_off(
         trust=references.trust,
         clock=lambda: now,
     )
-    for lane in Lane:
-        batch = broker.take(intake_queue(lane))
+    for lane in PriorityLane:
+        batch = broker.consume_batch(get_intake_queue(lane))
         if not batch:
             continue
-        pipeline = Pipeline(
+        pipeline = RelayPipeline(
             engine=axis.engine,
             bodies=axis.bodies,
             reference=references,
-            examiners=_EXAMINERS,
+            examiners=_INSPECTORS,
             guard=AttachmentGuard(checker),
             sealer=axis.sealer,
             consumer=queues,
             publisher=queues,
             have_queues=have_queues,
             clock=lambda: now,
-            urgent=lane is Lane.EXPRESS,
+            urgent=lane is PriorityLane.EXPRESS,
         )
 
-        async def work(pipeline: Pipeline = pipeline, batch: list[Taken] = batch) -> None:
-            examined = await pipeline.examine(batch)
+        async def work(
+            pipeline: RelayPipeline = pipeline, batch: list[ConsumedMessage] = batch
+        ) -> None:
+            examined = await pipeline.validate_batch(batch)
             validated.extend(
                 package.notice.package_id
                 for taken, package in examined.judged
@@ -176,12 +186,12 @@ def work_off(
     return validated
 
 
-def notices_for(broker: Broker, system_id: str) -> list[tuple[Taken, UUID]]:
+def consume_notices(broker: InMemoryBroker, system_id: str) -> list[tuple[ConsumedMessage, UUID]]:
     """Consume the notices in a system's queues and return each with its delivery id."""
     notices = []
-    for lane in Lane:
-        queue = system_queue(system_id, lane)
-        for taken in broker.take(queue):
+    for lane in PriorityLane:
+        queue = get_system_queue(system_id, lane)
+        for taken in broker.consume_batch(queue):
             notice = parse_notice(taken.body, queue=queue)
             assert isinstance(notice, DeliveryNotice)  # noqa: S101  nothing else goes there
             notices.append((taken, notice.delivery_id))
@@ -191,9 +201,9 @@ def notices_for(broker: Broker, system_id: str) -> list[tuple[Taken, UUID]]:
 # --- the receivers ---
 
 
-def fetch(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> bytes:
+def fetch_delivery(axis: SimulatedAxis, delivery_id: UUID, system_id: str, now: datetime) -> bytes:
     """Fetch a delivery on behalf of a system and return its body."""
-    _, body = take.fetch(
+    _, body = mailbox.fetch_delivery(
         axis.engine,
         axis.bodies,
         axis.sealer,
@@ -204,14 +214,16 @@ def fetch(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> bytes
     return body
 
 
-def confirm(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> None:
+def confirm_delivery(axis: SimulatedAxis, delivery_id: UUID, system_id: str, now: datetime) -> None:
     """Confirm a delivery on behalf of a system."""
-    take.confirm(axis.engine, axis.sealer, delivery_id=delivery_id, system_id=system_id, now=now)
+    mailbox.confirm_delivery(
+        axis.engine, axis.sealer, delivery_id=delivery_id, system_id=system_id, now=now
+    )
 
 
-def refuse(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> None:
+def refuse_delivery(axis: SimulatedAxis, delivery_id: UUID, system_id: str, now: datetime) -> None:
     """Refuse a delivery on behalf of a system."""
-    take.refuse(
+    mailbox.refuse_delivery(
         axis.engine,
         axis.sealer,
         delivery_id=delivery_id,
@@ -224,58 +236,65 @@ def refuse(axis: Axis, delivery_id: UUID, system_id: str, now: datetime) -> None
 # --- the operator ---
 
 
-def order(
-    axis: Axis, act: str, deliveries: Sequence[UUID], *, now: datetime, to: str | None = None
+def run_operator_action(
+    axis: SimulatedAxis,
+    act: str,
+    deliveries: Sequence[UUID],
+    *,
+    now: datetime,
+    to: str | None = None,
 ) -> list[str]:
     """Apply an operator action to deliveries and return the codes of any refusals."""
-    done = perform(
+    done = apply_operator_action(
         axis.engine,
         axis.sealer,
-        Ordered(act=Order(act), who="operator", why="model", to=to),
+        ActionRequest(act=OperatorAction(act), who="operator", why="model", to=to),
         deliveries,
         chosen={},
-        act_id=uuid5(NAMESPACE, f"{act} {now}"),
+        act_id=uuid5(PACKAGE_ID_NAMESPACE, f"{act} {now}"),
         now=now,
     )
     return [refusal.code for _, refusal in done.refused]
 
 
-def forget_bodies(axis: Axis, *, days: int, now: datetime) -> None:
+def purge_old_bodies(axis: SimulatedAxis, *, days: int, now: datetime) -> None:
     """Purge the documents that ended ``days`` days ago.
 
     Only the records change. With ``wall`` at 0, the files count as new and are kept.
     """
-    kept = classes(RetentionSettings(documents_days=days), {"document": "documents"})
-    purge(axis.engine, axis.bodies, axis.sealer, kept, now=now, wall=lambda: 0.0)
+    kept = build_retention_rules(RetentionSettings(documents_days=days), {"document": "documents"})
+    purge_expired_bodies(axis.engine, axis.bodies, axis.sealer, kept, now=now, wall=lambda: 0.0)
 
 
 # --- the scheduler and the webhook sender ---
 
 
-def schedule(axis: Axis, known: Directory, *, now: datetime) -> None:
+def run_scheduler_round(axis: SimulatedAxis, known: Directory, *, now: datetime) -> None:
     """Run one round of the scheduler at the time ``now``.
 
     ``known`` is the directory that it has cached, as in a scheduler that has run for long.
     """
-    Due(
+    DeliveryScheduler(
         engine=axis.engine,
         settings=axis.settings.clock,
         sealer=axis.sealer,
         clock=lambda: now,
         _directory=known,
-    ).round()
+    ).run_round()
 
 
-def note_scheduler(axis: Axis, *, now: datetime) -> None:
+def record_scheduler_round(axis: SimulatedAxis, *, now: datetime) -> None:
     """Record that the scheduler has run until now."""
     with transaction(axis.engine) as connection:
-        save_round(connection, Round(now))
+        save_scheduler_run(connection, SchedulerRun(now))
 
 
-def tell_queues(axis: Axis, broker: Broker, run: Run[int], *, now: datetime) -> None:
+def republish_notices(
+    axis: SimulatedAxis, broker: InMemoryBroker, run: CoroutineRunner[int], *, now: datetime
+) -> None:
     """Run the scheduler's notifier to republish unqueued or unanswered notices."""
     queues: Any = broker
-    notifier = Notifier(
+    notifier = DeliveryNotifier(
         engine=axis.engine,
         publisher=queues,
         channel=queues,
@@ -285,11 +304,11 @@ def tell_queues(axis: Axis, broker: Broker, run: Run[int], *, now: datetime) -> 
         chance=lambda: 0.5,
     )
     with transaction(axis.engine) as connection:
-        systems = queued_systems(connection)
-    run(notifier.round(systems))
+        systems = list_queued_systems(connection)
+    run(notifier.run_round(systems))
 
 
-class _Courier(Courier):
+class _InMemoryWebhookSender(WebhookSender):
     """A webhook sender with in-memory endpoints, so that no request leaves the process."""
 
     answers: bool = True
@@ -301,52 +320,58 @@ class _Courier(Courier):
         return 200
 
 
-def push(axis: Axis, run: Run[None], *, answers: bool, now: datetime) -> None:
+def send_webhooks(
+    axis: SimulatedAxis, run: CoroutineRunner[None], *, answers: bool, now: datetime
+) -> None:
     """Send the due webhook notifications to endpoints that either accept them or fail."""
     settings = axis.settings
 
     async def rounds() -> None:
-        courier = _Courier(axis.engine, settings, _COURIER_KEY, clock=lambda: now)
+        courier = _InMemoryWebhookSender(axis.engine, settings, _WEBHOOK_KEY, clock=lambda: now)
         courier.answers = answers
-        await courier.round(wait=True)
+        await courier.run_round(wait=True)
         await courier.close()
 
     run(rounds())
 
 
-_COURIER_KEY: Final = Ed25519PrivateKey.from_private_bytes(b"k" * 32)
+_WEBHOOK_KEY: Final = Ed25519PrivateKey.from_private_bytes(b"k" * 32)
 
 
-def note_told(axis: Axis, system_id: str, deliveries: Sequence[UUID], *, now: datetime) -> None:
+def record_pending_webhooks(
+    axis: SimulatedAxis, system_id: str, deliveries: Sequence[UUID], *, now: datetime
+) -> None:
     """Record the deliveries that a webhook system has to be notified of."""
     with transaction(axis.engine) as connection:
-        webhooks.note_pushes(connection, system_id, deliveries, at=now)
+        webhooks.save_webhook_pushes(connection, system_id, deliveries, at=now)
 
 
 # --- the link ---
 
 
-def link_round(axis: Axis, client: object, run: Run[int], *, now: datetime) -> None:
+def run_link_round(
+    axis: SimulatedAxis, client: object, run: CoroutineRunner[int], *, now: datetime
+) -> None:
     """Run one round of the peer link, with ``client`` in place of its HTTP client."""
-    links: Any = Links(axis.engine, axis.settings, axis.sealer, clock=lambda: now)
+    links: Any = PeerLinkManager(axis.engine, axis.settings, axis.sealer, clock=lambda: now)
     links.client = lambda _peer: client
     with transaction(axis.engine) as connection:
-        (peer,) = peers(connection)
+        (peer,) = select_peers(connection)
     run(links.round(replace(peer)))
 
 
 # --- the ledger ---
 
 
-def place_entries(axis: Axis, *, now: datetime) -> None:
+def sequence_ledger_entries(axis: SimulatedAxis, *, now: datetime) -> None:
     """Run the notary to sequence all ledger entries, without signing a checkpoint."""
-    office = NotaryTerm(
+    office = ActiveNotary(
         axis.engine, axis.settings, holder="model", now=lambda: now, elapsed=lambda: 0.0
     )
-    office.round()
+    office.run_round()
 
 
-def contradictions(axis: Axis) -> list[str]:
+def list_inconsistencies(axis: SimulatedAxis) -> list[str]:
     """Return the findings of the product's consistency check."""
-    findings = check(axis.engine, axis.bodies, axis.sealer)
+    findings = check_consistency(axis.engine, axis.bodies, axis.sealer)
     return [f"{finding.invariant} {finding.what}: {finding.name}" for finding in findings]

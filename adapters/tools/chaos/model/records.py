@@ -10,13 +10,13 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from adapters.tools.chaos.model.country import BEGIN, Axis
-from axis.delivery.status_rules import Kind, Outcome
+from adapters.tools.chaos.model.country import START_TIME, SimulatedAxis
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome
 from axis.delivery.values import Delivery, Package
-from axis.store.deliveries import record_of
+from axis.store.deliveries import row_to_delivery
 from axis.store.engine import transaction
-from axis.store.packages import package_of
-from axis.store.requests import RequestRecord
+from axis.store.packages import row_to_package
+from axis.store.requests import ChangeRequestRecord
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE, CHANGE_REQUEST
 from axis.store.tables.peers import PEER_RELAY
@@ -24,25 +24,25 @@ from axis.store.tables.webhooks import WEBHOOK_PUSH
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Records:
+class DatabaseSnapshot:
     """A snapshot of the packages, deliveries and change requests in a database."""
 
     packages: Mapping[UUID, Package]
     deliveries: Mapping[UUID, Delivery]
-    requests: tuple[RequestRecord, ...]
+    requests: tuple[ChangeRequestRecord, ...]
     purged: frozenset[UUID]  #: packages whose bytes were purged
     pushes: Mapping[UUID, tuple[bool, bool]]  #: delivery → (notice is due, notice was sent)
     relayed: Mapping[
         UUID, bool
     ]  #: delivery that the other axis accepted → its state is still polled
 
-    def of_package(self, package_id: UUID) -> list[Delivery]:
+    def list_deliveries(self, package_id: UUID) -> list[Delivery]:
         """Return the deliveries of a package."""
         return [
             delivery for delivery in self.deliveries.values() if delivery.package_id == package_id
         ]
 
-    def state(self) -> tuple[Any, ...]:
+    def get_state_key(self) -> tuple[Any, ...]:
         """Return a comparable summary of the records, with times rounded to days.
 
         The summary contains everything that determines the further behaviour.
@@ -63,10 +63,10 @@ class Records:
                     delivery.held_reason,
                     delivery.status_code,
                     delivery.tries,
-                    _day(delivery.routed_at),
-                    _day(delivery.offered_at),
-                    _day(delivery.fetched_at),
-                    _day(delivery.confirmed_at),
+                    _to_day_number(delivery.routed_at),
+                    _to_day_number(delivery.offered_at),
+                    _to_day_number(delivery.fetched_at),
+                    _to_day_number(delivery.confirmed_at),
                 )
                 for delivery in self.deliveries.values()
             ),
@@ -80,37 +80,42 @@ class Records:
         )
 
 
-def _day(at: datetime | None) -> int | None:
-    return None if at is None else (at - BEGIN).days
+def _to_day_number(at: datetime | None) -> int | None:
+    return None if at is None else (at - START_TIME).days
 
 
 #: Built once, because building a statement takes longer here than running it.
-_PACKAGES: Final = sa.select(PACKAGE)
-_DELIVERIES: Final = sa.select(DELIVERY)
-_REQUESTS: Final = sa.select(CHANGE_REQUEST)
-_PURGED: Final = sa.select(BODY_PURGE.c.package_id)
-_PUSHES: Final = sa.select(WEBHOOK_PUSH)
-_RELAYED: Final = sa.select(PEER_RELAY)
+_SELECT_PACKAGES: Final = sa.select(PACKAGE)
+_SELECT_DELIVERIES: Final = sa.select(DELIVERY)
+_SELECT_REQUESTS: Final = sa.select(CHANGE_REQUEST)
+_SELECT_PURGED: Final = sa.select(BODY_PURGE.c.package_id)
+_SELECT_PUSHES: Final = sa.select(WEBHOOK_PUSH)
+_SELECT_RELAYED: Final = sa.select(PEER_RELAY)
 
 
-def read(axis: Axis) -> Records:
+def read_snapshot(axis: SimulatedAxis) -> DatabaseSnapshot:
     """Read the current records of an axis."""
     with transaction(axis.engine) as connection:
-        return Records(
-            packages={row.id: package_of(row) for row in connection.execute(_PACKAGES)},
-            deliveries={row.id: record_of(row) for row in connection.execute(_DELIVERIES)},
-            requests=tuple(_request(row) for row in connection.execute(_REQUESTS)),
-            purged=frozenset(connection.scalars(_PURGED)),
+        return DatabaseSnapshot(
+            packages={row.id: row_to_package(row) for row in connection.execute(_SELECT_PACKAGES)},
+            deliveries={
+                row.id: row_to_delivery(row) for row in connection.execute(_SELECT_DELIVERIES)
+            },
+            requests=tuple(_to_request_record(row) for row in connection.execute(_SELECT_REQUESTS)),
+            purged=frozenset(connection.scalars(_SELECT_PURGED)),
             pushes={
                 row.delivery_id: (row.due_at is not None, row.told_at is not None)
-                for row in connection.execute(_PUSHES)
+                for row in connection.execute(_SELECT_PUSHES)
             },
             relayed={
-                row.delivery_id: row.ask_at is not None for row in connection.execute(_RELAYED)
+                row.delivery_id: row.ask_at is not None
+                for row in connection.execute(_SELECT_RELAYED)
             },
         )
 
 
-def _request(row: sa.Row[Any]) -> RequestRecord:
-    values = {name: getattr(row, name) for name in RequestRecord.__slots__}
-    return RequestRecord(**values | {"kind": Kind(row.kind), "outcome": Outcome(row.outcome)})
+def _to_request_record(row: sa.Row[Any]) -> ChangeRequestRecord:
+    values = {name: getattr(row, name) for name in ChangeRequestRecord.__slots__}
+    return ChangeRequestRecord(
+        **values | {"kind": ChangeKind(row.kind), "outcome": ChangeOutcome(row.outcome)}
+    )

@@ -11,24 +11,28 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
 
-from adapters.tools.chaos.model.permutations import Scene, Walked, shortest, walk
-from adapters.tools.chaos.model.running import RunningWorld
-from adapters.tools.chaos.model.scenarios import SCENES
-from adapters.tools.chaos.model.walks import shortest as shortest_walk
-from adapters.tools.chaos.model.walks import walk_at_random
-from adapters.tools.chaos.model.world import World
+from adapters.tools.chaos.model.permutations import (
+    ExplorationResult,
+    ModelScenario,
+    explore_scenario,
+    shrink_counterexample,
+)
+from adapters.tools.chaos.model.running import QueuedSimulation
+from adapters.tools.chaos.model.scenarios import SCENARIOS
+from adapters.tools.chaos.model.walks import run_random_walk, shrink_walk
+from adapters.tools.chaos.model.world import ModelSimulation
 
 #: Maximum number of events in two combined scenarios. Each extra event multiplies the time.
-MOST_EVENTS: Final = 9
+MAX_EVENTS: Final = 9
 
 #: Time limit in seconds for two combined scenarios.
-PAIR_S: Final = 60
+PAIR_TIMEOUT_S: Final = 60
 
-Say = Callable[..., None]
+ProgressCallback = Callable[..., None]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Report:
+class ViolationReport:
     """An invariant violation, with the events that reproduce it."""
 
     promise: str
@@ -42,17 +46,19 @@ class Report:
 
 
 @dataclass(slots=True)
-class Tried:
+class ModelCheckResult:
     """The counters and invariant violations of a model checker run."""
 
     events: int = 0
     situations: int = 0
     walks: int = 0
     faults: int = 0  #: faults that really happened
-    broken: list[Report] = field(default_factory=list)
+    broken: list[ViolationReport] = field(default_factory=list)
 
 
-def run(*, minutes: float, seed: int, length: int, say: Say) -> Tried:
+def run_model_checker(
+    *, minutes: float, seed: int, length: int, say: ProgressCallback
+) -> ModelCheckResult:
     """Run the model until the time is up or an invariant is broken.
 
     Args:
@@ -62,38 +68,38 @@ def run(*, minutes: float, seed: int, length: int, say: Say) -> Tried:
         say: reports progress.
     """
     until = time.monotonic() + minutes * 60
-    result = Tried()
-    with _without_logs(), World() as world, RunningWorld() as running:
+    result = ModelCheckResult()
+    with _suppress_logging(), ModelSimulation() as world, QueuedSimulation() as running:
         # 1. All scenarios, as in every test run.
-        say("every order of the events of {count} scenes", count=len(SCENES))
-        for scenario in SCENES.values():
-            _walk(world, scenario, result, lambda _walked: False)
+        say("every order of the events of {count} scenes", count=len(SCENARIOS))
+        for scenario in SCENARIOS.values():
+            _check_scenario(world, scenario, result, lambda _walked: False)
         if result.broken:
             return result
         # 2. Random walks, alternating with combinations of two scenarios.
         say("random walks from seed {seed}", seed=seed)
-        pairs = _pairs(seed)
+        pairs = _generate_scenario_pairs(seed)
         while time.monotonic() < until:
             for _ in range(20):
-                if _walk_at_random(running, seed, length, result):
+                if _check_random_walk(running, seed, length, result):
                     return result
                 seed += 1
-            share = min(until, time.monotonic() + PAIR_S)
-            if _walk(world, next(pairs), result, partial(_is_later, share)):
+            share = min(until, time.monotonic() + PAIR_TIMEOUT_S)
+            if _check_scenario(world, next(pairs), result, partial(_is_past_deadline, share)):
                 return result
     return result
 
 
-def repeat(*, seed: int, length: int) -> Tried:
+def repeat_random_walk(*, seed: int, length: int) -> ModelCheckResult:
     """Repeat the random walk with the given seed."""
-    result = Tried()
-    with _without_logs(), RunningWorld() as world:
-        _walk_at_random(world, seed, length, result)
+    result = ModelCheckResult()
+    with _suppress_logging(), QueuedSimulation() as world:
+        _check_random_walk(world, seed, length, result)
     return result
 
 
 @contextmanager
-def _without_logs() -> Iterator[None]:
+def _suppress_logging() -> Iterator[None]:
     """Disable logging, because the model causes thousands of errors on purpose."""
     before = logging.root.manager.disable
     logging.disable(logging.CRITICAL)
@@ -103,13 +109,18 @@ def _without_logs() -> Iterator[None]:
         logging.disable(before)
 
 
-def _walk(world: World, scenario: Scene, result: Tried, is_over: Callable[[Walked], bool]) -> bool:
-    walked = walk(world, scenario, is_over=is_over)
+def _check_scenario(
+    world: ModelSimulation,
+    scenario: ModelScenario,
+    result: ModelCheckResult,
+    is_over: Callable[[ExplorationResult], bool],
+) -> bool:
+    walked = explore_scenario(world, scenario, is_over=is_over)
     result.events += walked.events
     result.situations += walked.situations
     for finding in walked.findings.values():
-        shortened = shortest(world, finding)
-        report = Report(
+        shortened = shrink_counterexample(world, finding)
+        report = ViolationReport(
             promise=shortened.broken.promise, what=shortened.broken.what, history=shortened.history
         )
         if report not in result.broken:
@@ -117,34 +128,38 @@ def _walk(world: World, scenario: Scene, result: Tried, is_over: Callable[[Walke
     return bool(result.broken)
 
 
-def _walk_at_random(world: RunningWorld, seed: int, length: int, result: Tried) -> bool:
-    walked = walk_at_random(world, seed, length=length)
+def _check_random_walk(
+    world: QueuedSimulation, seed: int, length: int, result: ModelCheckResult
+) -> bool:
+    walked = run_random_walk(world, seed, length=length)
     result.walks += 1
     result.events += len(walked.steps)
     result.faults += walked.fault_count
     if walked.broken:
         broken = walked.broken[0]
-        steps = shortest_walk(world, walked.steps, broken.promise)
+        steps = shrink_walk(world, walked.steps, broken.promise)
         result.broken.append(
-            Report(
+            ViolationReport(
                 promise=broken.promise, what=broken.what, history=tuple(map(str, steps)), seed=seed
             )
         )
     return bool(result.broken)
 
 
-def _is_later(until: float, _walked: Walked) -> bool:
+def _is_past_deadline(until: float, _walked: ExplorationResult) -> bool:
     return time.monotonic() > until
 
 
-def _pairs(seed: int) -> Iterator[Scene]:
+def _generate_scenario_pairs(seed: int) -> Iterator[ModelScenario]:
     """Yield random combinations of two scenarios indefinitely."""
     rng = random.Random(seed)  # noqa: S311  must be repeatable
     while True:
-        first_name, second_name = rng.sample(sorted(SCENES), 2)
-        first, second = SCENES[first_name], SCENES[second_name]
+        first_name, second_name = rng.sample(sorted(SCENARIOS), 2)
+        first, second = SCENARIOS[first_name], SCENARIOS[second_name]
         start = dict.fromkeys((*first.start, *second.start))
         events = dict.fromkeys((*first.events, *second.events))
         left = tuple(name for name in events if name not in start)
-        if len(left) <= MOST_EVENTS:
-            yield Scene(name=f"{first_name} + {second_name}", start=tuple(start), events=left)
+        if len(left) <= MAX_EVENTS:
+            yield ModelScenario(
+                name=f"{first_name} + {second_name}", start=tuple(start), events=left
+            )

@@ -7,29 +7,31 @@ from datetime import timedelta
 from uuid import UUID
 
 from adapters.tools.chaos.model import product
-from adapters.tools.chaos.model.country import CITY, HOME, NATION
-from adapters.tools.chaos.model.fault_injection import ProcessDied
-from adapters.tools.chaos.model.packages import SignedPackage
-from adapters.tools.chaos.model.world import ENDPOINT, World
-from axis.errors import AxisError, Fault
+from adapters.tools.chaos.model.country import CITY_CODE, NATIONAL_AXIS, SYSTEM_BY_OFFICE
+from adapters.tools.chaos.model.fault_injection import SimulatedCrash
+from adapters.tools.chaos.model.packages import ModelPackage
+from adapters.tools.chaos.model.world import WEBHOOK_SYSTEM, ModelSimulation
+from axis.errors import AxisError, FaultCategory
 
 
-class RunningWorld(World):
+class QueuedSimulation(ModelSimulation):
     """A model in which packages go through intake queues and the relay's real pipeline."""
 
-    def begin(self) -> None:
+    def reset(self) -> None:
         """Reset the queues and process state, but not the database."""
         self.skew = timedelta(0)
-        self._followers = {name: product.references_of(axis) for name, axis in self.axes.items()}
+        self._followers = {
+            name: product.create_reference_source(axis) for name, axis in self.axes.items()
+        }
         for broker in self.brokers.values():
-            broker.lose_everything()
+            broker.drop_all_messages()
 
-    def submit(self, package: SignedPackage) -> None:
+    def submit(self, package: ModelPackage) -> None:
         """Submit a package, ignoring failures because the sender retries later."""
         if all(package.name != name for name, _ in self.situation.intake):
-            self.change(intake=(*self.situation.intake, (package.name, self.now)))
+            self.update_state(intake=(*self.situation.intake, (package.name, self.now)))
         with suppress(AxisError):
-            product.hand_in(
+            product.submit_to_broker(
                 self.axes[package.axis],
                 self.brokers[package.axis],
                 package.body,
@@ -38,74 +40,74 @@ class RunningWorld(World):
                 now=self.now,
             )
 
-    def relay(self) -> list[UUID]:
+    def run_relay(self) -> list[UUID]:
         """Run both relays and return the ids of the packages validated by the national axis."""
         validated: list[UUID] = []
         for name, axis in self.axes.items():
             broker = self.brokers[name]
             try:
-                newly_validated = product.work_off(
+                newly_validated = product.process_intake_queues(
                     axis,
                     broker,
                     self._followers[name],
                     self.run,
-                    known=self.records(name).packages,
+                    known=self.get_records(name).packages,
                     now=self.now,
                 )
             except AxisError as error:
-                if error.fault is not Fault.OUTAGE:
+                if error.fault is not FaultCategory.OUTAGE:
                     raise
                 newly_validated = []
             finally:
-                broker.give_back()
-            validated += newly_validated if name == NATION else []
-        self._forget_judged()
-        return [package_id for package_id in validated if package_id in self.records().packages]
+                broker.requeue_unacknowledged()
+            validated += newly_validated if name == NATIONAL_AXIS else []
+        self._remove_validated()
+        return [package_id for package_id in validated if package_id in self.get_records().packages]
 
-    def _forget_judged(self) -> None:
+    def _remove_validated(self) -> None:
         waits = tuple(
             (name, at)
             for name, at in self.situation.intake
-            if self.packages[name].id not in self.records(self.packages[name].axis).packages
+            if self.packages[name].id not in self.get_records(self.packages[name].axis).packages
         )
-        self.change(intake=waits)
+        self.update_state(intake=waits)
 
-    def tell(self) -> None:
+    def republish_notices(self) -> None:
         """Run the scheduler's notifier to republish unqueued or unanswered notices."""
-        product.tell_queues(self.home, self.brokers[NATION], self.run, now=self.now)
+        product.republish_notices(self.home, self.brokers[NATIONAL_AXIS], self.run, now=self.now)
 
-    def told_endpoint(self) -> list[UUID]:
+    def consume_webhook_notices(self) -> list[UUID]:
         """Consume the webhook sender's notices and return their delivery ids."""
-        broker = self.brokers[NATION]
-        notices = product.notices_for(broker, ENDPOINT)
+        broker = self.brokers[NATIONAL_AXIS]
+        notices = product.consume_notices(broker, WEBHOOK_SYSTEM)
         self.run(broker.acknowledge([taken for taken, _ in notices]))
         return [delivery_id for _, delivery_id in notices]
 
-    def lose_queues(self) -> None:
+    def drop_all_messages(self) -> None:
         """Delete all messages, as when RabbitMQ restarts on an empty disk."""
         for broker in self.brokers.values():
-            broker.lose_everything()
+            broker.drop_all_messages()
 
-    def take_notices(self) -> None:
+    def process_city_queue(self) -> None:
         """Consume the queue of the city's system, fetching and confirming each delivery."""
-        system, broker = HOME[CITY][1], self.brokers[NATION]
+        system, broker = SYSTEM_BY_OFFICE[CITY_CODE][1], self.brokers[NATIONAL_AXIS]
         try:
-            for taken, delivery_id in product.notices_for(broker, system):
+            for taken, delivery_id in product.consume_notices(broker, system):
                 try:
-                    self._take(delivery_id, system)
+                    self._fetch_and_confirm(delivery_id, system)
                 except AxisError as error:
-                    if error.fault is Fault.OUTAGE:
+                    if error.fault is FaultCategory.OUTAGE:
                         continue  # not acknowledged, so it is redelivered
                 self.run(broker.acknowledge_one(taken))
         finally:
-            broker.give_back()
+            broker.requeue_unacknowledged()
 
-    def _take(self, delivery_id: UUID, system: str) -> None:
-        product.fetch(self.home, delivery_id, system, self.now)
-        self.change(given=self.situation.given | {(NATION, delivery_id, system)})
-        product.confirm(self.home, delivery_id, system, self.now)
+    def _fetch_and_confirm(self, delivery_id: UUID, system: str) -> None:
+        product.fetch_delivery(self.home, delivery_id, system, self.now)
+        self.update_state(given=self.situation.given | {(NATIONAL_AXIS, delivery_id, system)})
+        product.confirm_delivery(self.home, delivery_id, system, self.now)
 
-    def send_missing(self, name: str) -> None:
+    def resubmit(self, name: str) -> None:
         """Resubmit a package whose sender has not received a verdict."""
-        with suppress(ProcessDied):
+        with suppress(SimulatedCrash):
             self.submit(self.packages[name])

@@ -4,36 +4,39 @@ from __future__ import annotations
 
 from typing import Final
 
-from adapters.tools.chaos.model.permutations import Scene
+from adapters.tools.chaos.model.permutations import ModelScenario
 
-_CITY_TAKES: Final = ("the city's system fetches", "the city's system confirms")
-_TOWN_TAKES: Final = ("the town's system fetches", "the town's system confirms")
-_FAR_TAKES: Final = ("the far office's system fetches", "the far office's system confirms")
+_CITY_RECEIVE_EVENTS: Final = ("the city's system fetches", "the city's system confirms")
+_TOWN_RECEIVE_EVENTS: Final = ("the town's system fetches", "the town's system confirms")
+_REMOTE_RECEIVE_EVENTS: Final = (
+    "the far office's system fetches",
+    "the far office's system confirms",
+)
 
-SCENES: Final = {
+SCENARIOS: Final = {
     scene.name: scene
     for scene in (
-        Scene(
+        ModelScenario(
             name="recall",
             start=("send the circular",),
             events=(
-                *_TOWN_TAKES,
+                *_TOWN_RECEIVE_EVENTS,
                 "send the recall",
                 "send status 13 to the town",
                 "send status 15 of the town",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="statuses",
             start=("send the circular",),
             events=(
-                *_TOWN_TAKES,
+                *_TOWN_RECEIVE_EVENTS,
                 "send status 01 of the town",
                 "send status 02 of the town",
                 "send status 03 of the town",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="second sending",
             events=(
                 "send the circular",
@@ -43,7 +46,7 @@ SCENES: Final = {
                 "61 days pass",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="given back",
             start=("send the circular", "the town's system fetches"),
             events=(
@@ -54,7 +57,7 @@ SCENES: Final = {
                 "send the circular again",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="one DocumentId",
             events=(
                 "send the circular",
@@ -63,7 +66,7 @@ SCENES: Final = {
                 "the town's system fetches",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="one batch",
             events=(
                 "hand over the circular",
@@ -72,7 +75,7 @@ SCENES: Final = {
                 "the relay judges what waits",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="urgent recall",
             events=(
                 "hand over the circular",
@@ -80,7 +83,7 @@ SCENES: Final = {
                 "the relay judges what waits",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="update",
             start=("send the circular",),
             events=(
@@ -90,12 +93,12 @@ SCENES: Final = {
                 "send the update that removes the town",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="replacement",
             start=("send the circular",),
             events=("the town's system fetches", "send the replacement", "send the recall"),
         ),
-        Scene(
+        ModelScenario(
             name="rewritten list",
             start=("send the circular",),
             events=(
@@ -103,36 +106,36 @@ SCENES: Final = {
                 "send the update that lists the town as removed and as added",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="purge",
-            start=("send the circular", *_CITY_TAKES, *_TOWN_TAKES),
+            start=("send the circular", *_CITY_RECEIVE_EVENTS, *_TOWN_RECEIVE_EVENTS),
             events=(
                 "31 days pass, and bodies that are over are purged",
                 "send the update that adds the ward",
                 "send the circular again",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="merger",
             start=("send the circular",),
             events=(
-                *_TOWN_TAKES,
+                *_TOWN_RECEIVE_EVENTS,
                 "the town is merged into the city",
                 "send the recall from the town",
                 "send status 15 of the city about the recall from the town",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="merger and status 13",
             start=("send the circular",),
             events=(
-                *_TOWN_TAKES,
+                *_TOWN_RECEIVE_EVENTS,
                 "the town is merged into the city",
                 "send the recall from the city",
                 "send status 13 to the town",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="division",
             events=(
                 "send the circular",
@@ -140,21 +143,21 @@ SCENES: Final = {
                 "the town's system fetches",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="division and status 13",
             start=(
                 "the town is divided, and its Công văn go to the city",
                 "send the circular",
-                *_CITY_TAKES,
+                *_CITY_RECEIVE_EVENTS,
             ),
             events=("send status 13 to the town", "the clock does what is due"),
         ),
-        Scene(
+        ModelScenario(
             name="second sending and late confirmation",
             start=("send the circular", "the town's system fetches", "61 days pass"),
             events=("send the circular again", "the town's system confirms", "send the recall"),
         ),
-        Scene(
+        ModelScenario(
             name="group",
             events=(
                 "send the letter to the group",
@@ -163,21 +166,21 @@ SCENES: Final = {
                 "send the recall from the group",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="new eOffice",
             events=(
                 "send the circular",
                 "the town gets a new eOffice",
-                *_TOWN_TAKES,
+                *_TOWN_RECEIVE_EVENTS,
                 "the new eOffice fetches",
                 "1 day passes",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="ward",
             events=("send the letter to the ward", "the ward is connected", "59 days pass"),
         ),
-        Scene(
+        ModelScenario(
             name="wrong clock",
             events=(
                 "send the circular",
@@ -185,7 +188,7 @@ SCENES: Final = {
                 "the town's system fetches",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="operator",
             start=("send the circular",),
             events=(
@@ -195,7 +198,7 @@ SCENES: Final = {
                 "the town's system fetches",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="redirection",
             start=("send the circular",),
             events=(
@@ -205,21 +208,21 @@ SCENES: Final = {
                 "send the update that adds the town",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="silence",
             start=("send the circular",),
             events=(
-                *_CITY_TAKES,
+                *_CITY_RECEIVE_EVENTS,
                 "notices are repeated for a day",
                 "send the recall from the city",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="late confirmation",
             start=("send the circular",),
-            events=(*_CITY_TAKES, "61 days pass", "send the recall from the city"),
+            events=(*_CITY_RECEIVE_EVENTS, "61 days pass", "send the recall from the city"),
         ),
-        Scene(
+        ModelScenario(
             name="endpoint",
             start=("send the circular", "endpoints refuse notices"),
             events=(
@@ -229,32 +232,36 @@ SCENES: Final = {
                 "endpoints take notices",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="link",
             start=("send the letter",),
             events=(
                 "the link works",
-                *_FAR_TAKES,
+                *_REMOTE_RECEIVE_EVENTS,
                 "send the recall of the letter",
                 "send status 03 of the far office",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="update over the link",
             start=("send the letter",),
             events=("the link works", "send the update of the letter that adds the town"),
         ),
-        Scene(
+        ModelScenario(
             name="office added over the link",
             start=("send the circular",),
-            events=("send the update that adds the far office", "the link works", *_FAR_TAKES),
+            events=(
+                "send the update that adds the far office",
+                "the link works",
+                *_REMOTE_RECEIVE_EVENTS,
+            ),
         ),
-        Scene(
+        ModelScenario(
             name="replacement over the link",
             start=("send the circular", "send the update that adds the far office"),
             events=("send the replacement", "the link works"),
         ),
-        Scene(
+        ModelScenario(
             name="office removed over the link",
             start=("send the letter", "the link works"),
             events=(
@@ -263,7 +270,7 @@ SCENES: Final = {
                 "the far office's system fetches",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="proxy",
             start=("send the letter", "the link works"),
             events=(
@@ -272,13 +279,13 @@ SCENES: Final = {
                 "the link works",
             ),
         ),
-        Scene(
+        ModelScenario(
             name="new office",
             events=("send the letter to a new office", "the link works"),
         ),
-        Scene(
+        ModelScenario(
             name="large letter",
-            start=("send the letter", "the link works", *_FAR_TAKES),
+            start=("send the letter", "the link works", *_REMOTE_RECEIVE_EVENTS),
             events=(
                 "send the large letter",
                 "the other axis takes small packages only",

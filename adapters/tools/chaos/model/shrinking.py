@@ -8,7 +8,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-def shorten(history: Sequence[T], breaks: Callable[[Sequence[T]], bool]) -> list[T]:
+def shrink_sequence(history: Sequence[T], breaks: Callable[[Sequence[T]], bool]) -> list[T]:
     """Return a minimal subsequence for which ``breaks`` is still true (delta debugging).
 
     Large pieces are left out first, then ever smaller ones, so that long histories need few trials.

@@ -9,34 +9,42 @@ from datetime import timedelta
 from typing import Final
 
 from adapters.tools.chaos.model import product
-from adapters.tools.chaos.model.country import NATION, PROVINCE
-from adapters.tools.chaos.model.event import Effects, Event
+from adapters.tools.chaos.model.country import NATIONAL_AXIS, PROVINCIAL_AXIS
+from adapters.tools.chaos.model.event import EventEffects, ModelEvent
 from adapters.tools.chaos.model.events import (
     CITY_SYSTEM,
-    EVENTS,
-    FAR_SYSTEM,
+    EVENTS_BY_NAME,
     NEW_SYSTEM,
+    REMOTE_SYSTEM,
     TOWN_SYSTEM,
 )
-from adapters.tools.chaos.model.fault_injection import Fault, InjectedFault
-from adapters.tools.chaos.model.running import RunningWorld
-from adapters.tools.chaos.model.shrinking import shorten
-from adapters.tools.chaos.model.steps import Broken, audit, end, happen
-from adapters.tools.chaos.model.world import World
-from axis.delivery.states import OPEN
+from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
+from adapters.tools.chaos.model.running import QueuedSimulation
+from adapters.tools.chaos.model.shrinking import shrink_sequence
+from adapters.tools.chaos.model.steps import (
+    ModelViolation,
+    audit_consistency,
+    check_termination,
+    execute_event,
+)
+from adapters.tools.chaos.model.world import ModelSimulation
+from axis.delivery.states import OPEN_STATES
 
-ALL_ARRIVES: Final = "what is accepted arrives when all is well again"
+DELIVERY_INVARIANT: Final = "what is accepted arrives when all is well again"
 
-ALL_ANSWERED: Final = "whoever hands something over gets a verdict"
+VERDICT_INVARIANT: Final = "whoever hands something over gets a verdict"
 
 #: Clock error during each clock fault.
-_SKEWS: Final = {Fault.AHEAD: timedelta(days=1), Fault.BEHIND: timedelta(days=-1)}
+_SKEW_BY_FAULT: Final = {
+    ModelFaultKind.AHEAD: timedelta(days=1),
+    ModelFaultKind.BEHIND: timedelta(days=-1),
+}
 #: A fault happens at one of the first steps of an event, up to this number.
-_MOST_STEPS: Final = 12
+_MAX_FAULT_STEP: Final = 12
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class RandomWalkStep:
     """One event of a random walk, with the fault that is injected during it."""
 
     event: str
@@ -47,60 +55,67 @@ class Step:
 
 
 @dataclass(slots=True)
-class Walk:
+class RandomWalkResult:
     """The steps, fault count and invariant violations of a random walk."""
 
     seed: int
-    steps: list[Step] = field(default_factory=list)
-    broken: Sequence[Broken] = ()
+    steps: list[RandomWalkStep] = field(default_factory=list)
+    broken: Sequence[ModelViolation] = ()
     fault_count: int = 0  #: number of faults that really happened
 
 
-def _on_queues(work: Callable[[RunningWorld], None]) -> Callable[[World], Effects]:
-    def do(world: World) -> Effects:
-        assert isinstance(world, RunningWorld)  # noqa: S101  only walks have queues
+def _as_queued_action(
+    work: Callable[[QueuedSimulation], None],
+) -> Callable[[ModelSimulation], EventEffects]:
+    def do(world: ModelSimulation) -> EventEffects:
+        assert isinstance(world, QueuedSimulation)  # noqa: S101  only walks have queues
         work(world)
-        return Effects()
+        return EventEffects()
 
     return do
 
 
-def _work_of_the_clock(world: RunningWorld) -> None:
-    product.schedule(world.home, world.reference().directory, now=world.now)
-    world.tell()
+def _run_scheduler(world: QueuedSimulation) -> None:
+    product.run_scheduler_round(world.home, world.get_reference_data().directory, now=world.now)
+    world.republish_notices()
 
 
-def _place(world: RunningWorld) -> None:
+def _sequence_entries(world: QueuedSimulation) -> None:
     for axis in world.axes.values():
-        product.place_entries(axis, now=world.now)
+        product.sequence_ledger_entries(axis, now=world.now)
 
 
-_TAKE: Final = "the city's system works off its queue"
-_CLOCK: Final = "the clock works"
-_RELAY: Final = "the relay works"
+_CONSUME_EVENT: Final = "the city's system works off its queue"
+_SCHEDULER_EVENT: Final = "the clock works"
+_RELAY_EVENT: Final = "the relay works"
 
 #: Events that need message queues.
-_QUEUED: Final = (
-    Event(name=_TAKE, do=_on_queues(RunningWorld.take_notices)),
-    Event(name=_CLOCK, do=_on_queues(_work_of_the_clock)),
-    Event(name="the notary gives entries their places", do=_on_queues(_place)),
-    Event(name="RabbitMQ loses all its queues", do=_on_queues(RunningWorld.lose_queues)),
-    Event(
-        name=_RELAY,
-        do=lambda world: Effects(judged=tuple(world.relay())),
+_QUEUE_EVENTS: Final = (
+    ModelEvent(name=_CONSUME_EVENT, do=_as_queued_action(QueuedSimulation.process_city_queue)),
+    ModelEvent(name=_SCHEDULER_EVENT, do=_as_queued_action(_run_scheduler)),
+    ModelEvent(
+        name="the notary gives entries their places", do=_as_queued_action(_sequence_entries)
+    ),
+    ModelEvent(
+        name="RabbitMQ loses all its queues",
+        do=_as_queued_action(QueuedSimulation.drop_all_messages),
+    ),
+    ModelEvent(
+        name=_RELAY_EVENT,
+        do=lambda world: EventEffects(judged=tuple(world.run_relay())),
         is_possible=lambda world: bool(world.situation.intake),
     ),
 )
-ALL_EVENTS: Final[Mapping[str, Event]] = {
-    **EVENTS,
-    **{event.name: event for event in _QUEUED},
+ALL_EVENTS: Final[Mapping[str, ModelEvent]] = {
+    **EVENTS_BY_NAME,
+    **{event.name: event for event in _QUEUE_EVENTS},
 }
 
 #: Events of the days without faults, after which everything must have arrived.
-_QUIET: Final = (
-    _RELAY,
-    _CLOCK,
-    _TAKE,
+_RECOVERY_EVENTS: Final = (
+    _RELAY_EVENT,
+    _SCHEDULER_EVENT,
+    _CONSUME_EVENT,
     "endpoints take notices",
     "the town's system fetches",
     "the town's system confirms",
@@ -114,103 +129,113 @@ _QUIET: Final = (
 )
 
 
-def walk_at_random(world: RunningWorld, seed: int, *, length: int) -> Walk:
+def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> RandomWalkResult:
     """Run random events with faults, then fault-free days, checking the invariants."""
     rng = random.Random(seed)  # noqa: S311  must be repeatable
     names = rng.sample(sorted(ALL_EVENTS), rng.randint(10, 30))
-    names += ["send the circular", _RELAY, _TAKE, _CLOCK]
-    walk = Walk(seed)
+    names += ["send the circular", _RELAY_EVENT, _CONSUME_EVENT, _SCHEDULER_EVENT]
+    walk = RandomWalkResult(seed)
 
-    def choose() -> Step | None:
+    def choose() -> RandomWalkStep | None:
         possible = [name for name in names if ALL_EVENTS[name].is_possible(world)]
         if len(walk.steps) == length or not possible:
             return None
         name = rng.choice(possible)
         fails = rng.random() < 0.3 and ALL_EVENTS[name].can_fail
-        fault = InjectedFault(rng.choice(list(Fault)), rng.randint(1, _MOST_STEPS))
-        return Step(name, fault if fails else None)
+        fault = InjectedFault(rng.choice(list(ModelFaultKind)), rng.randint(1, _MAX_FAULT_STEP))
+        return RandomWalkStep(name, fault if fails else None)
 
     fault_count = world.injector.fault_count
-    walk.broken = _go(world, choose, walk.steps)
+    walk.broken = _run_steps(world, choose, walk.steps)
     walk.fault_count = world.injector.fault_count - fault_count
     return walk
 
 
-def replay(world: RunningWorld, steps: Sequence[Step]) -> Sequence[Broken]:
+def replay_walk(
+    world: QueuedSimulation, steps: Sequence[RandomWalkStep]
+) -> Sequence[ModelViolation]:
     """Replay the steps of a random walk and return the invariant violations.
 
     Steps that are not possible are skipped.
     """
     left = list(steps)
 
-    def choose() -> Step | None:
+    def choose() -> RandomWalkStep | None:
         while left:
             step = left.pop(0)
             if ALL_EVENTS[step.event].is_possible(world):
                 return step
         return None
 
-    return _go(world, choose, [])
+    return _run_steps(world, choose, [])
 
 
-def _go(
-    world: RunningWorld, choose: Callable[[], Step | None], taken: list[Step]
-) -> Sequence[Broken]:
-    world.mark()
-    world.begin()
+def _run_steps(
+    world: QueuedSimulation,
+    choose: Callable[[], RandomWalkStep | None],
+    taken: list[RandomWalkStep],
+) -> Sequence[ModelViolation]:
+    world.create_savepoint()
+    world.reset()
     try:
         while (step := choose()) is not None:
             taken.append(step)
             world.skew = (
-                _SKEWS.get(step.injected.fault, timedelta(0)) if step.injected else timedelta(0)
+                _SKEW_BY_FAULT.get(step.injected.fault, timedelta(0))
+                if step.injected
+                else timedelta(0)
             )
-            broken = happen(world, ALL_EVENTS[step.event], step.injected)
+            broken = execute_event(world, ALL_EVENTS[step.event], step.injected)
             world.skew = timedelta(0)
             if broken:
                 return broken
-        return _settle(world) or audit(world) or end(world)
+        return _run_recovery_period(world) or audit_consistency(world) or check_termination(world)
     finally:
         world.undo()
 
 
-def _settle(world: RunningWorld) -> Sequence[Broken]:
+def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
     """Simulate fault-free days and report packages that lack a verdict or did not arrive."""
     if world.situation.is_lost:
-        world.change(is_lost=False)
+        world.update_state(is_lost=False)
     for _ in range(4):
-        world.pass_time(timedelta(hours=7))
+        world.advance_time(timedelta(hours=7))
         for name, _ in world.situation.intake:
-            world.pass_time()
-            world.send_missing(name)
-        for name in _QUIET:
+            world.advance_time()
+            world.resubmit(name)
+        for name in _RECOVERY_EVENTS:
             event = ALL_EVENTS[name]
-            broken = happen(world, event) if event.is_possible(world) else ()
+            broken = execute_event(world, event) if event.is_possible(world) else ()
             if broken:
                 return broken
-    served = {CITY_SYSTEM, TOWN_SYSTEM, FAR_SYSTEM, NEW_SYSTEM}
+    served = {CITY_SYSTEM, TOWN_SYSTEM, REMOTE_SYSTEM, NEW_SYSTEM}
     return [
         *(
-            Broken(promise=ALL_ANSWERED, what=f"{name} has no verdict")
+            ModelViolation(promise=VERDICT_INVARIANT, what=f"{name} has no verdict")
             for name, _ in world.situation.intake
         ),
         *(
-            Broken(promise=ALL_ARRIVES, what=f"{delivery.address} still has to take something")
-            for name in (NATION, PROVINCE)
-            for delivery in world.records(name).deliveries.values()
-            if delivery.system_id in served and delivery.state in OPEN
+            ModelViolation(
+                promise=DELIVERY_INVARIANT, what=f"{delivery.address} still has to take something"
+            )
+            for name in (NATIONAL_AXIS, PROVINCIAL_AXIS)
+            for delivery in world.get_records(name).deliveries.values()
+            if delivery.system_id in served and delivery.state in OPEN_STATES
         ),
     ]
 
 
-def shortest(world: RunningWorld, steps: Sequence[Step], promise: str) -> list[Step]:
+def shrink_walk(
+    world: QueuedSimulation, steps: Sequence[RandomWalkStep], promise: str
+) -> list[RandomWalkStep]:
     """Return a minimal list of steps that still breaks the invariant."""
 
-    def breaks(steps_left: Sequence[Step]) -> bool:
-        return any(failure.promise == promise for failure in replay(world, steps_left))
+    def breaks(steps_left: Sequence[RandomWalkStep]) -> bool:
+        return any(failure.promise == promise for failure in replay_walk(world, steps_left))
 
-    left = shorten(steps, breaks)
+    left = shrink_sequence(steps, breaks)
     for place, step in enumerate(left):
-        plain = [*left[:place], Step(step.event), *left[place + 1 :]]
+        plain = [*left[:place], RandomWalkStep(step.event), *left[place + 1 :]]
         if step.injected is not None and breaks(plain):
             left = plain
     return left

@@ -9,11 +9,11 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from typing import Final
 
 from adapters.client import AsyncClient
-from adapters.client.errors import NotYetSignedError
+from adapters.client.errors import ReceiptPendingError
 from adapters.client.values import Receipt, Received, Submission
-from adapters.tools.demo.axes.side import Side
-from adapters.tools.demo.country import name_of, system_of
-from axis.trust.sign import Signer, sign
+from adapters.tools.demo.axes.side import PeeredDemoAxis
+from adapters.tools.demo.country import get_office_name, get_office_system
+from axis.trust.sign import Signer, sign_package
 
 TIMEOUT_S: Final = 90.0
 
@@ -26,26 +26,26 @@ class OfficeClients:
         self._signers = signers
         self.taken: list[tuple[str, str]] = []  #: address and SHA-256 of each received delivery
 
-    def of(self, office: str) -> AsyncClient:
+    def get_client(self, office: str) -> AsyncClient:
         """Return the client of an office's system."""
-        return self._clients[system_of(office).system_id]
+        return self._clients[get_office_system(office).system_id]
 
-    def name(self, office: str) -> str:
+    def get_office_name(self, office: str) -> str:
         """Return an office's name."""
-        return name_of(office)
+        return get_office_name(office)
 
     def sign(self, office: str, package: bytes) -> bytes:
         """Return the package signed with the office's key."""
-        return sign(package, self._signers[office])
+        return sign_package(package, self._signers[office])
 
-    async def next(self, office: str, count: int) -> list[Received]:
+    async def receive_packages(self, office: str, count: int) -> list[Received]:
         """Receive, verify and confirm ``count`` packages for an office.
 
         Raises:
             TimeoutError: fewer arrived in time.
             AxisError: verification failed.
         """
-        client, received = self.of(office), list[Received]()
+        client, received = self.get_client(office), list[Received]()
         async with asyncio.timeout(TIMEOUT_S):
             while len(received) < count:
                 async for delivery in client.mailbox(wait_s=2, forever=False):
@@ -56,11 +56,11 @@ class OfficeClients:
                         break
         return received
 
-    async def left(self) -> bool:
+    async def has_pending_deliveries(self) -> bool:
         """Return whether any office still has a pending delivery."""
         return any([(await client.waiting()).items for client in self._clients.values()])
 
-    async def receipts(
+    async def wait_for_receipts(
         self, office: str, of: Submission | Received, body: bytes | None
     ) -> Sequence[Receipt]:
         """Wait until the notary has signed the receipts, and return them verified.
@@ -72,17 +72,17 @@ class OfficeClients:
         async with asyncio.timeout(TIMEOUT_S):
             while True:
                 try:
-                    return await self.of(office).receipts(of, body=body)
-                except NotYetSignedError:
+                    return await self.get_client(office).receipts(of, body=body)
+                except ReceiptPendingError:
                     await asyncio.sleep(0.2)
 
 
 @asynccontextmanager
-async def opened(*sides: Side) -> AsyncIterator[OfficeClients]:
+async def open_office_clients(*sides: PeeredDemoAxis) -> AsyncIterator[OfficeClients]:
     """Connect the clients of all offices for the duration of a block."""
     async with AsyncExitStack() as stack:
         clients = {
-            system.system_id: await stack.enter_async_context(side.client(system))
+            system.system_id: await stack.enter_async_context(side.create_client(system))
             for side in sides
             for system in side.systems
         }
@@ -90,7 +90,7 @@ async def opened(*sides: Side) -> AsyncIterator[OfficeClients]:
         yield OfficeClients(clients, signers)
 
 
-async def until(holds: Callable[[], bool] | Callable[[], Awaitable[bool]]) -> bool:
+async def wait_until(holds: Callable[[], bool] | Callable[[], Awaitable[bool]]) -> bool:
     """Wait until a condition holds, and return False on timeout."""
     try:
         async with asyncio.timeout(TIMEOUT_S):

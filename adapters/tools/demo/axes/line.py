@@ -9,10 +9,10 @@ from enum import StrEnum
 from types import TracebackType
 from typing import Final, Self
 
-PIECE: Final = 65536
+CHUNK_BYTES: Final = 65536
 
 
-class Condition(StrEnum):
+class ConnectionCondition(StrEnum):
     """The state of the simulated connection between two axis instances."""
 
     WHOLE = "whole"
@@ -20,7 +20,7 @@ class Condition(StrEnum):
     CUT = "cut"  #: no connection is possible
 
 
-class Line:
+class InterruptibleForwarder:
     """An interruptible TCP forwarder to a local port."""
 
     def __init__(self, port: int) -> None:
@@ -33,7 +33,7 @@ class Line:
         self._server: asyncio.Server | None = None
         self._open: set[asyncio.StreamWriter] = set()
         self._running: set[asyncio.Task[None]] = set()
-        self.condition = Condition.WHOLE
+        self.condition = ConnectionCondition.WHOLE
         self.answers_lost = 0
 
     @property
@@ -42,7 +42,7 @@ class Line:
         return f"http://127.0.0.1:{self._listening.getsockname()[1]}"
 
     async def __aenter__(self) -> Self:
-        self._server = await asyncio.start_server(self._carry, sock=self._listening)
+        self._server = await asyncio.start_server(self._handle_connection, sock=self._listening)
         return self
 
     async def __aexit__(
@@ -53,32 +53,34 @@ class Line:
     ) -> None:
         assert self._server is not None  # noqa: S101  it was entered
         self._server.close()
-        self.cut()
+        self.disconnect()
         await asyncio.gather(*self._running, return_exceptions=True)
 
-    def cut(self) -> None:
-        """Close all connections and accept none until :meth:`mend`."""
-        self.condition = Condition.CUT
+    def disconnect(self) -> None:
+        """Close all connections and accept none until :meth:`reconnect`."""
+        self.condition = ConnectionCondition.CUT
         for writer in self._open:
             writer.close()
 
-    def mend(self) -> None:
+    def reconnect(self) -> None:
         """Resume forwarding all traffic."""
-        self.condition = Condition.WHOLE
+        self.condition = ConnectionCondition.WHOLE
 
-    async def _carry(self, near: asyncio.StreamReader, back: asyncio.StreamWriter) -> None:
+    async def _handle_connection(
+        self, near: asyncio.StreamReader, back: asyncio.StreamWriter
+    ) -> None:
         task = asyncio.current_task()
         assert task is not None  # noqa: S101  the server started us as one
         self._running.add(task)
         task.add_done_callback(self._running.discard)
         self._open.add(back)
         try:
-            if self.condition is Condition.CUT:
+            if self.condition is ConnectionCondition.CUT:
                 return
             far, forth = await asyncio.open_connection("127.0.0.1", self._port)
             self._open.add(forth)
             try:
-                await _Connection(self, near, back, far, forth).run()
+                await _ForwardedConnection(self, near, back, far, forth).run()
             finally:
                 self._open.discard(forth)
                 forth.close()
@@ -89,12 +91,12 @@ class Line:
             back.close()
 
 
-class _Connection:
+class _ForwardedConnection:
     """One forwarded connection."""
 
     def __init__(
         self,
-        line: Line,
+        line: InterruptibleForwarder,
         near: asyncio.StreamReader,
         back: asyncio.StreamWriter,
         far: asyncio.StreamReader,
@@ -106,25 +108,28 @@ class _Connection:
 
     async def run(self) -> None:
         """Forward both directions until either end closes."""
-        tasks = [asyncio.create_task(self._ask()), asyncio.create_task(self._answer())]
+        tasks = [
+            asyncio.create_task(self._forward_requests()),
+            asyncio.create_task(self._forward_responses()),
+        ]
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         for way in tasks:
             way.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
-    async def _ask(self) -> None:
+    async def _forward_requests(self) -> None:
         with suppress(OSError):
-            while chunk := await self._near.read(PIECE):
+            while chunk := await self._near.read(CHUNK_BYTES):
                 # The client waits for each response, so every request starts a new chunk.
                 if chunk.startswith((b"GET ", b"POST ", b"PUT ", b"HEAD ")):
                     self._posts = chunk.startswith(b"POST ")
                 self._forth.write(chunk)
                 await self._forth.drain()
 
-    async def _answer(self) -> None:
+    async def _forward_responses(self) -> None:
         with suppress(OSError):
-            while chunk := await self._far.read(PIECE):
-                if self._posts and self._line.condition is Condition.DEAF:
+            while chunk := await self._far.read(CHUNK_BYTES):
+                if self._posts and self._line.condition is ConnectionCondition.DEAF:
                     self._line.answers_lost += 1
                     return
                 self._back.write(chunk)

@@ -10,22 +10,24 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
-from adapters.tools.demo.axes.clients import opened
-from adapters.tools.demo.axes.line import Line
-from adapters.tools.demo.axes.side import Side
-from adapters.tools.demo.axes.steps import Day
-from adapters.tools.demo.country import CENTRE, SYSTEMS
+from adapters.tools.demo.axes.clients import open_office_clients
+from adapters.tools.demo.axes.line import InterruptibleForwarder
+from adapters.tools.demo.axes.side import PeeredDemoAxis
+from adapters.tools.demo.axes.steps import TwoAxesDemo
+from adapters.tools.demo.country import GOVERNMENT_OFFICE, SYSTEMS
 from adapters.tools.demo.evidence import show_history, verify_ledger
-from adapters.tools.demo.sample_packages import SamplePackages
-from adapters.tools.demo.steps import Teller
+from adapters.tools.demo.sample_packages import SamplePackageBuilder
+from adapters.tools.demo.steps import DemoReporter
 from axis.errors import Lang
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 
-NATIONAL: Final = tuple(system for system in SYSTEMS if CENTRE in system.offices)
-PROVINCIAL: Final = tuple(system for system in SYSTEMS if CENTRE not in system.offices)
+NATIONAL_SYSTEMS: Final = tuple(system for system in SYSTEMS if GOVERNMENT_OFFICE in system.offices)
+PROVINCIAL_SYSTEMS: Final = tuple(
+    system for system in SYSTEMS if GOVERNMENT_OFFICE not in system.offices
+)
 
 
-def run_two_axes(
+def run_two_axes_demo(
     home: Path, samples: Path | None, *, lang: Lang, echo: Callable[[str], None]
 ) -> list[str]:
     """Run the two-axis demo in the new folder ``home`` and return the failed checks.
@@ -35,52 +37,54 @@ def run_two_axes(
     """
     shutil.rmtree(home, ignore_errors=True)
     home.mkdir(parents=True)
-    reporter = Teller(lang, echo)
-    reporter.head(
+    reporter = DemoReporter(lang, echo)
+    reporter.print_heading(
         "Starting RabbitMQ, with a virtual host for each axis",
         "Khởi động RabbitMQ, mỗi trục một máy chủ ảo",
     )
     with PrivateRabbitMQ(home / "rabbitmq", disposable=True) as broker:
-        reporter.head(
+        reporter.print_heading(
             "Two axes: the national one for the Government Office, another for a province and its "
             "communes",
             "Hai trục: trục quốc gia cho Văn phòng Chính phủ, trục của tỉnh cho tỉnh và các xã",
         )
-        nation = Side(
+        nation = PeeredDemoAxis(
             home / "truc-quoc-gia",
             broker.url,
             system_id="truc-quoc-gia",
             origin="truc.gov.vn/so-cai",
             name="Demo quốc gia",
-            systems=NATIONAL,
+            systems=NATIONAL_SYSTEMS,
         )
-        province = Side(
+        province = PeeredDemoAxis(
             home / "truc-nghe-an",
             broker.add_vhost("truc-nghe-an"),
             system_id="truc-nghe-an",
             origin="truc.nghean.gov.vn/so-cai",
             name="Demo Nghệ An",
-            systems=PROVINCIAL,
+            systems=PROVINCIAL_SYSTEMS,
         )
-        onward = Line(province.settings.gateway.port)
-        back = Line(nation.settings.gateway.port)
-        nation.register(province)
-        province.register(nation)
-        nation.link(province, onward.url)
-        province.link(nation, back.url)
+        onward = InterruptibleForwarder(province.settings.gateway.port)
+        back = InterruptibleForwarder(nation.settings.gateway.port)
+        nation.register_peer(province)
+        province.register_peer(nation)
+        nation.link_to_peer(province, onward.url)
+        province.link_to_peer(nation, back.url)
         sides = (nation, province)
         for side in sides:
-            reporter.note(f"{side.system_id}: {', '.join(side.signers)}")
+            reporter.print_note(f"{side.system_id}: {', '.join(side.signers)}")
         try:
             for side in sides:
                 side.start("notary", "gateway", "peers")
-            sample_packages = SamplePackages(samples, now=datetime.now(UTC))
+            sample_packages = SamplePackageBuilder(samples, now=datetime.now(UTC))
             names: list[str] = []
             try:
-                names = asyncio.run(_day(nation, province, onward, back, sample_packages, reporter))
+                names = asyncio.run(
+                    _run_steps(nation, province, onward, back, sample_packages, reporter)
+                )
             except TimeoutError:
                 reporter.check(False, "what should follow did not come", "bước tiếp theo không tới")
-            reporter.head(
+            reporter.print_heading(
                 "7. Both ledgers, every row and hash up to the signed roots",
                 "7. Cả hai sổ cái, từng dòng và mã băm tới gốc đã ký",
             )
@@ -89,7 +93,7 @@ def run_two_axes(
             for name in names:
                 for side in sides:
                     command = f"{side.system_id}: axis trace {name}"
-                    reporter.head(command, command)
+                    reporter.print_heading(command, command)
                     show_history(side, name, reporter)
         finally:
             for side in sides:
@@ -97,14 +101,19 @@ def run_two_axes(
     return reporter.wrong
 
 
-async def _day(
-    nation: Side, province: Side, onward: Line, back: Line, papers: SamplePackages, teller: Teller
+async def _run_steps(
+    nation: PeeredDemoAxis,
+    province: PeeredDemoAxis,
+    onward: InterruptibleForwarder,
+    back: InterruptibleForwarder,
+    papers: SamplePackageBuilder,
+    teller: DemoReporter,
 ) -> list[str]:
     # Do not log retries, because the demo itself reports the interrupted connection.
     logging.getLogger("adapters.client").setLevel(logging.ERROR)
-    await asyncio.gather(nation.ready(), province.ready())
-    async with onward, back, opened(nation, province) as clients:
-        day = Day(
+    await asyncio.gather(nation.wait_until_ready(), province.wait_until_ready())
+    async with onward, back, open_office_clients(nation, province) as clients:
+        day = TwoAxesDemo(
             nation=nation,
             province=province,
             onward=onward,
@@ -113,4 +122,4 @@ async def _day(
             papers=papers,
             teller=teller,
         )
-        return await day.tell()
+        return await day.run_steps()

@@ -15,10 +15,10 @@ from typing import Final
 from adapters.client import AsyncClient, Trust
 from adapters.tools.country import ConnectedSystem, bind_certificates, connect_systems, issue_tokens
 from adapters.tools.demo.installation import DemoAxis
-from axis.directory.values import ReceivesBy
-from axis.operations.embedded.ports import free_ports
-from axis.services.ledger.signing import signer_of
-from axis.services.peers.links import Peer, add_peer, list_links
+from axis.directory.values import ReceiveMethod
+from axis.operations.embedded.ports import find_free_ports
+from axis.services.ledger.signing import load_log_signer
+from axis.services.peers.links import PeerRecord, add_peer, list_peer_links
 from axis.settings import (
     AmqpSettings,
     GatewaySettings,
@@ -29,11 +29,11 @@ from axis.settings import (
 )
 
 #: A link counts as down after this time, which is low to keep the demo short.
-PATIENCE_S: Final = 2.0
-RETRY_MOST_S: Final = 2.0
+LINK_TIMEOUT_S: Final = 2.0
+MAX_RETRY_DELAY_S: Final = 2.0
 
 
-class Side(DemoAxis):
+class PeeredDemoAxis(DemoAxis):
     """One of two linked demo installations, with its own keys and certificate authority."""
 
     def __init__(
@@ -53,41 +53,42 @@ class Side(DemoAxis):
                 amqp=AmqpSettings(url=amqp_url),
                 notary=NotarySettings(origin=origin),
                 relay=RelaySettings(examiners=0),  # validate in the relay's own process
-                gateway=GatewaySettings(port=free_ports(1)[0]),
-                peer=PeerSettings(patience_s=PATIENCE_S, retry_most_s=RETRY_MOST_S),
+                gateway=GatewaySettings(port=find_free_ports(1)[0]),
+                peer=PeerSettings(patience_s=LINK_TIMEOUT_S, retry_most_s=MAX_RETRY_DELAY_S),
             ),
             systems,
             name=name,
         )
         self.system_id = system_id
 
-    def is_down(self) -> bool:
+    def is_link_down(self) -> bool:
         """Return whether this axis has detected that the link to its peer is down."""
-        return list_links(self.engine)[0][0].failed_at is not None
+        return list_peer_links(self.engine)[0][0].failed_at is not None
 
-    def is_at_rest(self) -> bool:
+    def is_link_idle(self) -> bool:
         """Return whether the peer link works and has no pending deliveries."""
-        ((peer, left),) = list_links(self.engine)
+        ((peer, left),) = list_peer_links(self.engine)
         return peer.failed_at is None and not left.waiting and not left.under_way
 
-    def client(self, system: ConnectedSystem) -> AbstractAsyncContextManager[AsyncClient]:
+    def create_client(self, system: ConnectedSystem) -> AbstractAsyncContextManager[AsyncClient]:
         """Return a verifying API client for a system of this axis."""
         return AsyncClient(
             self.url,
             token=self.tokens[system.system_id],
             trust=Trust(anchors=self.settings.path("certs"), offices=system.offices),
-            log_key=str(signer_of(self.settings, datetime.now(UTC).year).verifier),
+            log_key=str(load_log_signer(self.settings, datetime.now(UTC).year).verifier),
             signer=self.signers[system.offices[0]],
         )
 
-    def register(self, other: Side) -> None:
+    def register_peer(self, other: PeeredDemoAxis) -> None:
         """Register the peer axis as a system, together with its offices' certificates.
 
-        This and :meth:`link` are the steps of docs/integrate/peer.md; the other axis does the same.
+        This and :meth:`link_to_peer` are the steps of docs/integrate/peer.md; the other axis does
+        the same.
         """
         now = datetime.now(UTC)
         system = ConnectedSystem(
-            system_id=other.system_id, offices=tuple(other.signers), receives_by=ReceivesBy.PEER
+            system_id=other.system_id, offices=tuple(other.signers), receives_by=ReceiveMethod.PEER
         )
         connect_systems(self.engine, [system], now=now)
         # Trust the issuer of the certificates too, because this axis verifies everything itself.
@@ -100,13 +101,13 @@ class Side(DemoAxis):
             self.engine, [(signer.certificate, [code]) for code, signer in signers], now=now
         )
 
-    def link(self, other: Side, url: str) -> None:
+    def link_to_peer(self, other: PeeredDemoAxis, url: str) -> None:
         """Record the URL of the peer axis and the token that the peer issues to this axis."""
         given = issue_tokens(other.engine, other.settings, [self.system_id])
         token = self.settings.path(f"{other.system_id}.token")
         token.touch(mode=0o600)
         token.write_text(given[self.system_id], "ascii")
-        peer = Peer(
+        peer = PeerRecord(
             system_id=other.system_id,
             url=url,
             token_file=str(token),

@@ -10,24 +10,27 @@ from datetime import UTC, datetime
 from typing import Final
 
 from adapters.client.values import Receipt, Received, Submission
-from adapters.tools.demo.axes.clients import OfficeClients, until
-from adapters.tools.demo.axes.line import Condition, Line
-from adapters.tools.demo.axes.side import Side
-from adapters.tools.demo.country import CENTRE, COMMUNES, PROVINCE
-from adapters.tools.demo.sample_packages import SamplePackage, SamplePackages
-from adapters.tools.demo.steps import Teller
-from axis.envelope.values import Code, DocumentEnvelope, StatusCode, StatusEnvelope
-from axis.ledger.events import Event
-from axis.services.ledger.signing import origin_of
+from adapters.tools.demo.axes.clients import OfficeClients, wait_until
+from adapters.tools.demo.axes.line import ConnectionCondition, InterruptibleForwarder
+from adapters.tools.demo.axes.side import PeeredDemoAxis
+from adapters.tools.demo.country import COMMUNES, GOVERNMENT_OFFICE, PROVINCE
+from adapters.tools.demo.sample_packages import SamplePackage, SamplePackageBuilder
+from adapters.tools.demo.steps import DemoReporter
+from axis.envelope.values import DocumentEnvelope, DocumentNumber, StatusCode, StatusEnvelope
+from axis.ledger.events import LedgerEvent
+from axis.services.ledger.signing import get_log_origin
 
 COMMUNE: Final = COMMUNES[2]
 #: Numbers and notations of the documents that are sent while the connection is interrupted.
-DURING: Final = (Code(number="7901", notation="VPCP-TTĐT"), Code(number="7902", notation="VPCP-KT"))
-UPWARDS: Final = Code(number="13", notation="BC-UBND")
+OUTAGE_DOCUMENT_CODES: Final = (
+    DocumentNumber(number="7901", notation="VPCP-TTĐT"),
+    DocumentNumber(number="7902", notation="VPCP-KT"),
+)
+OUTAGE_REPORT_CODE: Final = DocumentNumber(number="13", notation="BC-UBND")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Sent:
+class SentDemoDocument:
     """A signed document that an office has submitted in the demo."""
 
     package: bytes
@@ -41,45 +44,47 @@ class Sent:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Day:
+class TwoAxesDemo:
     """The steps of the two-axis demo and their shared state."""
 
-    nation: Side
-    province: Side
-    onward: Line  #: from the national axis to the provincial one
-    back: Line
+    nation: PeeredDemoAxis
+    province: PeeredDemoAxis
+    onward: InterruptibleForwarder  #: from the national axis to the provincial one
+    back: InterruptibleForwarder
     clients: OfficeClients
-    papers: SamplePackages
-    teller: Teller
+    papers: SamplePackageBuilder
+    teller: DemoReporter
 
-    async def tell(self) -> list[str]:
+    async def run_steps(self) -> list[str]:
         """Run all demo steps and return the document numbers for tracing."""
-        directive, received = await self._down()
-        await self._statuses(directive, received)
-        await self._up()
-        await self._broken()
-        await self._receipts(directive, received)
-        return [directive.sign, DURING[0].sign]
+        directive, received = await self._send_directive()
+        await self._send_statuses(directive, received)
+        await self._send_report()
+        await self._interrupt_link()
+        await self._check_receipts(directive, received)
+        return [directive.sign, OUTAGE_DOCUMENT_CODES[0].sign]
 
-    async def _down(self) -> tuple[Sent, Received]:
-        self.teller.head(
+    async def _send_directive(self) -> tuple[SentDemoDocument, Received]:
+        self.teller.print_heading(
             "1. The Government Office, at home on the national axis, writes to a province and a "
             "commune that are at home on the provincial one",
             "1. Văn phòng Chính phủ, thuộc trục quốc gia, gửi văn bản tới một tỉnh và một xã "
             "thuộc trục của tỉnh",
         )
-        sent = await self._send(CENTRE, self.papers.directive(CENTRE, (PROVINCE, COMMUNE)))
-        await self._take(PROVINCE, sent)
-        return sent, (await self._take(COMMUNE, sent))[0]
+        sent = await self._send(
+            GOVERNMENT_OFFICE, self.papers.build_directive(GOVERNMENT_OFFICE, (PROVINCE, COMMUNE))
+        )
+        await self._receive_and_check(PROVINCE, sent)
+        return sent, (await self._receive_and_check(COMMUNE, sent))[0]
 
-    async def _statuses(self, directive: Sent, received: Received) -> None:
-        self.teller.head(
+    async def _send_statuses(self, directive: SentDemoDocument, received: Received) -> None:
+        self.teller.print_heading(
             "2. The commune reports that it arrived (01) and was registered (03)",
             "2. Xã báo đã đến (01) và đã vào sổ (03)",
         )
         for code in (StatusCode.ARRIVED, StatusCode.REGISTERED):
-            submission = await self.clients.of(COMMUNE).report(received, code)
-            (status,) = await self.clients.next(CENTRE, 1)
+            submission = await self.clients.get_client(COMMUNE).report(received, code)
+            (status,) = await self.clients.receive_packages(GOVERNMENT_OFFICE, 1)
             self.teller.check(
                 status.delivery.sha256 == submission.sha256
                 and isinstance(status.envelope, StatusEnvelope)
@@ -89,7 +94,9 @@ class Day:
             )
 
         async def is_known() -> bool:
-            known = await self.clients.of(CENTRE).verdict(directive.submission.package_id)
+            known = await self.clients.get_client(GOVERNMENT_OFFICE).verdict(
+                directive.submission.package_id
+            )
             found = {
                 recipient.address: (recipient.state, recipient.status_code)
                 for recipient in known.recipients
@@ -97,78 +104,95 @@ class Day:
             return found == {PROVINCE: ("confirmed", None), COMMUNE: ("confirmed", "03")}
 
         self.teller.check(
-            await until(is_known),
+            await wait_until(is_known),
             "the national axis knows that both offices have it, and that the commune registered it",
             "trục quốc gia biết cả hai nơi đã nhận, và xã đã vào sổ",
         )
 
-    async def _up(self) -> None:
-        self.teller.head(
+    async def _send_report(self) -> None:
+        self.teller.print_heading(
             "3. The commune reports up to the Government Office",
             "3. Xã gửi báo cáo lên Văn phòng Chính phủ",
         )
-        sent = await self._send(COMMUNE, self.papers.report(COMMUNE, CENTRE))
-        await self._take(CENTRE, sent)
+        sent = await self._send(COMMUNE, self.papers.build_report(COMMUNE, GOVERNMENT_OFFICE))
+        await self._receive_and_check(GOVERNMENT_OFFICE, sent)
 
-    async def _broken(self) -> None:
-        self.teller.head(
+    async def _interrupt_link(self) -> None:
+        self.teller.print_heading(
             "4. The line between the axes breaks at the worst moment; both go on working",
             "4. Đường truyền giữa hai trục đứt vào lúc xấu nhất; cả hai trục vẫn làm việc",
         )
-        self.onward.condition = Condition.DEAF
-        first = await self._send(CENTRE, self.papers.directive(CENTRE, (COMMUNE,), code=DURING[0]))
-        lost = await until(lambda: self.onward.answers_lost > 0)
-        self.onward.cut()
-        self.back.cut()
+        self.onward.condition = ConnectionCondition.DEAF
+        first = await self._send(
+            GOVERNMENT_OFFICE,
+            self.papers.build_directive(
+                GOVERNMENT_OFFICE, (COMMUNE,), code=OUTAGE_DOCUMENT_CODES[0]
+            ),
+        )
+        lost = await wait_until(lambda: self.onward.answers_lost > 0)
+        self.onward.disconnect()
+        self.back.disconnect()
         self.teller.check(
             lost,
             "cut when the other axis had accepted and its answer was not yet back",
             "đứt khi trục kia đã tiếp nhận mà câu trả lời chưa về tới nơi",
         )
-        second = await self._send(CENTRE, self.papers.directive(CENTRE, (COMMUNE,), code=DURING[1]))
-        report = await self._send(COMMUNE, self.papers.report(COMMUNE, CENTRE, code=UPWARDS))
+        second = await self._send(
+            GOVERNMENT_OFFICE,
+            self.papers.build_directive(
+                GOVERNMENT_OFFICE, (COMMUNE,), code=OUTAGE_DOCUMENT_CODES[1]
+            ),
+        )
+        report = await self._send(
+            COMMUNE, self.papers.build_report(COMMUNE, GOVERNMENT_OFFICE, code=OUTAGE_REPORT_CODE)
+        )
         sides = (self.nation, self.province)
         self.teller.check(
-            await until(lambda: all(side.is_down() for side in sides)),
+            await wait_until(lambda: all(side.is_link_down() for side in sides)),
             "both axes know that the link is down (axis peer status) and keep what waits for it",
             "cả hai trục đều biết đường nối đang hỏng (axis peer status) và giữ văn bản nằm chờ",
         )
-        self.teller.head(
+        self.teller.print_heading(
             "5. The line is mended; everything arrives, once",
             "5. Đường truyền được nối lại; mọi văn bản đều đến, đúng một lần",
         )
-        self.onward.mend()
-        self.back.mend()
-        await self._take(COMMUNE, first, second)
-        await self._take(CENTRE, report)
-        at_rest = await until(lambda: all(side.is_at_rest() for side in sides))
+        self.onward.reconnect()
+        self.back.reconnect()
+        await self._receive_and_check(COMMUNE, first, second)
+        await self._receive_and_check(GOVERNMENT_OFFICE, report)
+        at_rest = await wait_until(lambda: all(side.is_link_idle() for side in sides))
         twice = [key for key, count in Counter(self.clients.taken).items() if count > 1]
         self.teller.check(
-            at_rest and not twice and not await self.clients.left(),
+            at_rest and not twice and not await self.clients.has_pending_deliveries(),
             f"{len(self.clients.taken)} deliveries in all, none twice, none left on the way",
             f"tổng cộng {len(self.clients.taken)} lượt giao, không lượt nào lặp, không sót văn bản",
         )
 
-    async def _receipts(self, directive: Sent, received: Received) -> None:
-        self.teller.head(
+    async def _check_receipts(self, directive: SentDemoDocument, received: Received) -> None:
+        self.teller.print_heading(
             "6. Receipts from both ledgers, which name each other's entries",
             "6. Biên nhận từ hai sổ cái, dẫn chiếu mục của nhau",
         )
-        of_sender = await self.clients.receipts(CENTRE, directive.submission, directive.package)
-        of_commune = await self.clients.receipts(COMMUNE, received, None)
-        here = _only(of_sender, Event.SUBMISSION_ACCEPTANCE)
-        there = _only(of_commune, Event.SUBMISSION_ACCEPTANCE)
+        of_sender = await self.clients.wait_for_receipts(
+            GOVERNMENT_OFFICE, directive.submission, directive.package
+        )
+        of_commune = await self.clients.wait_for_receipts(COMMUNE, received, None)
+        here = _get_single_receipt(of_sender, LedgerEvent.SUBMISSION_ACCEPTANCE)
+        there = _get_single_receipt(of_commune, LedgerEvent.SUBMISSION_ACCEPTANCE)
         year = datetime.now(UTC).year
-        cited_here = f"{origin_of(self.province.settings, year)} {there.verified.leaf.id}"
-        cited_there = f"{origin_of(self.nation.settings, year)} {here.verified.leaf.id}"
-        relayed = [receipt for receipt in of_sender if receipt.event == Event.RELAY_ACCEPTANCE]
+        cited_here = f"{get_log_origin(self.province.settings, year)} {there.verified.leaf.id}"
+        cited_there = f"{get_log_origin(self.nation.settings, year)} {here.verified.leaf.id}"
+        relayed = [
+            receipt for receipt in of_sender if receipt.event == LedgerEvent.RELAY_ACCEPTANCE
+        ]
         self.teller.check(
-            len(relayed) == 2 and all(_cited(receipt) == cited_here for receipt in relayed),
+            len(relayed) == 2
+            and all(_get_cited_entry(receipt) == cited_here for receipt in relayed),
             f"the national ledger names {cited_here}",
             f"sổ cái quốc gia dẫn {cited_here}",
         )
         self.teller.check(
-            _cited(there) == cited_there,
+            _get_cited_entry(there) == cited_there,
             f"the provincial ledger names {cited_there}",
             f"sổ cái của tỉnh dẫn {cited_there}",
         )
@@ -179,25 +203,27 @@ class Day:
             f"cả hai nói về cùng một dãy byte ({directive.digest[:12]})",
         )
 
-    async def _send(self, office: str, sample: SamplePackage) -> Sent:
+    async def _send(self, office: str, sample: SamplePackage) -> SentDemoDocument:
         package = self.clients.sign(office, sample.package)
-        submission = await self.clients.of(office).submit(package)
+        submission = await self.clients.get_client(office).submit(package)
         assert isinstance(sample.envelope, DocumentEnvelope)  # noqa: S101
         sign = sample.envelope.code.sign
         self.teller.check(
-            submission.state == "accepted", f"{sign} accepted at home", f"{sign}: trục nhà đã tiếp nhận"
+            submission.state == "accepted",
+            f"{sign} accepted at home",
+            f"{sign}: trục nhà đã tiếp nhận",
         )
-        return Sent(package=package, sign=sign, submission=submission)
+        return SentDemoDocument(package=package, sign=sign, submission=submission)
 
-    async def _take(self, office: str, *sent: Sent) -> list[Received]:
+    async def _receive_and_check(self, office: str, *sent: SentDemoDocument) -> list[Received]:
         """Receive the packages sent to an office, and verify them with its client."""
-        received = await self.clients.next(office, len(sent))
+        received = await self.clients.receive_packages(office, len(sent))
         wanted = {document.digest for document in sent}
         found = {hashlib.sha256(package.body).hexdigest() for package in received}
         bodies_same = {document.package for document in sent} == {
             package.body for package in received
         }
-        title = self.clients.name(office)
+        title = self.clients.get_office_name(office)
         shown = ", ".join(sorted(digest[:12] for digest in found))
         self.teller.check(
             found == wanted and bodies_same,
@@ -207,11 +233,11 @@ class Day:
         return received
 
 
-def _only(receipts: Sequence[Receipt], event: Event) -> Receipt:
+def _get_single_receipt(receipts: Sequence[Receipt], event: LedgerEvent) -> Receipt:
     (found,) = (receipt for receipt in receipts if receipt.event == event)
     return found
 
 
-def _cited(receipt: Receipt) -> str | int | None:
+def _get_cited_entry(receipt: Receipt) -> str | int | None:
     facts = receipt.verified.leaf.facts
     return facts.get("relayed") if isinstance(facts, dict) else None

@@ -11,35 +11,35 @@ from typing import Final
 import msgspec
 
 from adapters.tools.country import ConnectedSystem
-from adapters.tools.demo.country import CENTRE, OFFICES, PROVINCE
-from adapters.tools.demo.installation import START_S, DemoAxis
-from axis.envelope.types.folder import files_of, folder_of
-from axis.envelope.types.registry import SYSTEM, State
-from axis.operations.embedded.ports import free_ports
-from axis.services.message_types.registry import add_type, change_state
-from axis.services.message_types.subscribers import declare_for
+from adapters.tools.demo.country import GOVERNMENT_OFFICE, OFFICES_CSV, PROVINCE
+from adapters.tools.demo.installation import START_TIMEOUT_S, DemoAxis
+from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
+from axis.envelope.types.registry import SYSTEM_SCOPE, TypeVersionState
+from axis.operations.embedded.ports import find_free_ports
+from axis.services.message_types.registry import add_message_type, change_type_state
+from axis.services.message_types.subscribers import set_subscription_as_operator
 from axis.settings import AmqpSettings, GatewaySettings, RelaySettings, Settings
 
-TYPES: Final = ("dossier", "report", "task")
-EXAMPLES: Final = Path(__file__).parents[4] / "examples"
+MESSAGE_TYPES: Final = ("dossier", "report", "task")
+EXAMPLES_FOLDER: Final = Path(__file__).parents[4] / "examples"
 
 #: An additional office, which the other demos do not need.
 PORTAL: Final = "000.00.00.G99"
 
 SYSTEMS: Final = (
-    ConnectedSystem(system_id="vpcp", name="Thu thập báo cáo", offices=(CENTRE,)),
+    ConnectedSystem(system_id="vpcp", name="Thu thập báo cáo", offices=(GOVERNMENT_OFFICE,)),
     ConnectedSystem(system_id="mot-cua", name="Hệ thống một cửa tỉnh Nghệ An", offices=(PROVINCE,)),
     ConnectedSystem(system_id="cong-dvc", name="Cổng dịch vụ công", offices=(PORTAL,)),
 )
 #: Each system's program, and the office that it acts for.
 PROGRAMS: Final = {
-    "report_collector": ("vpcp", CENTRE),
+    "report_collector": ("vpcp", GOVERNMENT_OFFICE),
     "procedure_system": ("mot-cua", PROVINCE),
     "portal": ("cong-dvc", PORTAL),
 }
 
 
-class Place(DemoAxis):
+class MessageTypesDemoAxis(DemoAxis):
     """A demo installation with the message types and a folder for each example system."""
 
     def __init__(self, home: Path, amqp_url: str) -> None:
@@ -48,41 +48,43 @@ class Place(DemoAxis):
                 home=str(home),
                 amqp=AmqpSettings(url=amqp_url),
                 relay=RelaySettings(workers=1, examiners=0),  # enough for a few messages
-                gateway=GatewaySettings(port=free_ports(1)[0]),
+                gateway=GatewaySettings(port=find_free_ports(1)[0]),
             ),
             SYSTEMS,
-            offices=f"{OFFICES}{PORTAL},Cổng Dịch vụ công quốc gia,central,,central-body\n",
+            offices=f"{OFFICES_CSV}{PORTAL},Cổng Dịch vụ công quốc gia,central,,central-body\n",
         )
         self.home = home
-        for name in TYPES:
+        for name in MESSAGE_TYPES:
             self._add_type(name)
         for program, (system_id, code) in PROGRAMS.items():
-            self._equip(program, system_id, code)
+            self._configure_example(program, system_id, code)
 
-    def run(self, program: str, *words: str) -> subprocess.CompletedProcess[str]:
+    def run_example(self, program: str, *words: str) -> subprocess.CompletedProcess[str]:
         """Run an example system and wait until it exits."""
         return subprocess.run(
             [
                 sys.executable,
-                str(EXAMPLES / f"{program}.py"),
+                str(EXAMPLES_FOLDER / f"{program}.py"),
                 str(self.home / f"{program}.toml"),
                 *words,
             ],
             capture_output=True,
             text=True,
-            timeout=START_S,
+            timeout=START_TIMEOUT_S,
             check=False,
         )
 
     def _add_type(self, name: str) -> None:
         """Add and activate a shipped type, and record that all systems accept it."""
-        now, files = today(), files_of(folder_of(name, "1"))
-        add_type(self.engine, self.settings, files, name=name, version="1", now=now)
-        type_id = change_state(self.engine, f"{name}/1", State.ACTIVE, now=now).id
+        now, files = get_current_time(), read_type_files(get_bundled_type_folder(name, "1"))
+        add_message_type(self.engine, self.settings, files, name=name, version="1", now=now)
+        type_id = change_type_state(self.engine, f"{name}/1", TypeVersionState.ACTIVE, now=now).id
         for system in SYSTEMS:
-            declare_for(self.engine, type_id, SYSTEM, system.system_id, takes=True, now=now)
+            set_subscription_as_operator(
+                self.engine, type_id, SYSTEM_SCOPE, system.system_id, takes=True, now=now
+            )
 
-    def _equip(self, program: str, system_id: str, code: str) -> None:
+    def _configure_example(self, program: str, system_id: str, code: str) -> None:
         """Write the token and the settings of an example system."""
         token = self.home / f"{program}.token"
         token.touch(mode=0o600)
@@ -100,6 +102,6 @@ class Place(DemoAxis):
         (self.home / f"{program}.toml").write_bytes(msgspec.toml.encode(values))
 
 
-def today() -> datetime:
+def get_current_time() -> datetime:
     """Return the current time in whole seconds."""
     return datetime.now(UTC).replace(microsecond=0)

@@ -8,11 +8,18 @@ from __future__ import annotations
 
 from typing import Final
 
-from adapters.tools.ready.scenarios.changes import CHANGES
-from adapters.tools.ready.scenarios.contents import CONTENTS
-from adapters.tools.ready.scenarios.interruptions import INTERRUPTIONS
-from adapters.tools.ready.scenarios.offices import OFFICES
-from adapters.tools.ready.scenarios.quantities import QUANTITIES
-from adapters.tools.ready.scenarios.sending import SENDING
+from adapters.tools.ready.scenarios.changes import CHANGE_SCENARIOS
+from adapters.tools.ready.scenarios.contents import CONTENT_SCENARIOS
+from adapters.tools.ready.scenarios.interruptions import INTERRUPTION_SCENARIOS
+from adapters.tools.ready.scenarios.offices import OFFICE_SCENARIOS
+from adapters.tools.ready.scenarios.quantities import VOLUME_SCENARIOS
+from adapters.tools.ready.scenarios.sending import SENDING_SCENARIOS
 
-SITUATIONS: Final = (*CONTENTS, *OFFICES, *CHANGES, *INTERRUPTIONS, *SENDING, *QUANTITIES)
+VENDOR_SCENARIOS: Final = (
+    *CONTENT_SCENARIOS,
+    *OFFICE_SCENARIOS,
+    *CHANGE_SCENARIOS,
+    *INTERRUPTION_SCENARIOS,
+    *SENDING_SCENARIOS,
+    *VOLUME_SCENARIOS,
+)

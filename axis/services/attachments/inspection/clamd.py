@@ -12,8 +12,8 @@ from axis.envelope.screening import AttachmentFinding, FindingCode
 from axis.errors import AxisError
 
 #: After a failure the daemon is skipped for this long, so that a hung daemon delays few packages.
-_PAUSE_S: Final = 4.0
-_MAX_REPLY: Final = 4096
+_FAILURE_PAUSE_S: Final = 4.0
+_MAX_REPLY_BYTES: Final = 4096
 
 
 class ClamdScanner:
@@ -40,9 +40,9 @@ class ClamdScanner:
                 connection.sendall(b"zVERSION\0")
                 reply = _read_reply(connection)
         except OSError as error:
-            raise self._fail(error.strerror or str(error)) from error
+            raise self._record_failure(error.strerror or str(error)) from error
         if not reply:
-            raise self._fail("the connection was closed without an answer")
+            raise self._record_failure("the connection was closed without an answer")
         return reply
 
     def scan(self, pieces: Iterable[bytes]) -> AttachmentFinding | None:
@@ -53,16 +53,16 @@ class ClamdScanner:
         Raises:
             AxisError: ``attachment.scanner-unavailable``: the daemon does not answer.
         """
-        if self._failure is not None and time.monotonic() < self._failure[0] + _PAUSE_S:
+        if self._failure is not None and time.monotonic() < self._failure[0] + _FAILURE_PAUSE_S:
             raise AxisError(
                 "attachment.scanner-unavailable", address=self._address, reason=self._failure[1]
             )
         try:
             connection = self._connect()
         except OSError as error:
-            raise self._fail(error.strerror or str(error)) from error
+            raise self._record_failure(error.strerror or str(error)) from error
         with connection:
-            reply = _stream(connection, pieces)
+            reply = _stream_file(connection, pieces)
         if reply == "stream: OK":
             return None
         if reply.endswith(" FOUND"):
@@ -86,12 +86,12 @@ class ClamdScanner:
             raise
         return connection
 
-    def _fail(self, reason: str) -> AxisError:
+    def _record_failure(self, reason: str) -> AxisError:
         self._failure = time.monotonic(), reason
         return AxisError("attachment.scanner-unavailable", address=self._address, reason=reason)
 
 
-def _stream(connection: socket.socket, pieces: Iterable[bytes]) -> str:
+def _stream_file(connection: socket.socket, pieces: Iterable[bytes]) -> str:
     """Send a file to the ClamAV daemon and return its reply, or an empty string."""
     try:
         try:
@@ -108,6 +108,6 @@ def _stream(connection: socket.socket, pieces: Iterable[bytes]) -> str:
 
 def _read_reply(connection: socket.socket) -> str:
     reply = b""
-    while b"\0" not in reply and len(reply) < _MAX_REPLY and (piece := connection.recv(1024)):
+    while b"\0" not in reply and len(reply) < _MAX_REPLY_BYTES and (piece := connection.recv(1024)):
         reply += piece
     return reply.partition(b"\0")[0].decode(errors="replace").strip()

@@ -7,9 +7,9 @@ from functools import cached_property
 
 from lxml import etree
 
-from axis.envelope.reader import attachment_bytes
+from axis.envelope.reader import iter_attachment_bytes
 from axis.envelope.tree import parse_tree
-from axis.store.bodies import Bodies
+from axis.store.bodies import BodyStore
 
 
 class AttachmentContents:
@@ -24,7 +24,7 @@ class AttachmentContents:
     """
 
     def __init__(
-        self, bodies: Bodies, read_package: Callable[[], bytes], detached: Collection[str]
+        self, bodies: BodyStore, read_package: Callable[[], bytes], detached: Collection[str]
     ) -> None:
         self._bodies = bodies
         self._read_package = read_package
@@ -39,7 +39,7 @@ class AttachmentContents:
         """
         if content_id in self._detached:
             return self._bodies.stream(sha256)
-        return attachment_bytes(self._tree, content_id)
+        return iter_attachment_bytes(self._tree, content_id)
 
     @cached_property
     def _tree(self) -> etree._Element:

@@ -8,9 +8,9 @@ from dataclasses import replace
 from functools import partial
 from typing import IO
 
-from axis.delivery.admission.admit import Admission, Part
+from axis.delivery.admission.admit import AdmissionResult, AdmittedAttachment
 from axis.delivery.quarantine import QuarantinePolicy
-from axis.envelope.executables import HEAD_BYTES
+from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.screening import AttachmentScreener, ScreenedAttachment
 from axis.envelope.values import Attachment
 from axis.errors import AxisError
@@ -36,8 +36,8 @@ class AttachmentGuard:
         return QuarantinePolicy(quarantines_executables=quarantines, blocked=blocked)
 
     def inspect(
-        self, admission: Admission, body: bytes, system_id: str, policy: QuarantinePolicy
-    ) -> Admission:
+        self, admission: AdmissionResult, body: bytes, system_id: str, policy: QuarantinePolicy
+    ) -> AdmissionResult:
         """Screen all attachments of an admitted package and return the updated admission.
 
         Raises:
@@ -60,25 +60,27 @@ class AttachmentGuard:
             return admission
         return replace(admission, attachments=screened_all)
 
-    def _needs_inspection(self, admission: Admission, policy: QuarantinePolicy) -> bool:
+    def _needs_inspection(self, admission: AdmissionResult, policy: QuarantinePolicy) -> bool:
         """Return whether a package's attachments need further screening, which is rare."""
         if admission.parts or self._scanner is not None or self._settings.reject:
             return True
         return any(policy.apply(item) is not item for item in admission.attachments)
 
-    def _screen_detached(self, part: Part) -> ScreenedAttachment:
+    def _screen_detached(self, part: AdmittedAttachment) -> ScreenedAttachment:
         head = b""
         for piece in self._bodies.stream(part.sha256):
-            head += piece[: HEAD_BYTES - len(head)]
-            if len(head) == HEAD_BYTES:
+            head += piece[: FILE_HEAD_BYTES - len(head)]
+            if len(head) == FILE_HEAD_BYTES:
                 break
         attachment = Attachment(
             content_id=part.content_id, sha256=part.sha256, size_bytes=part.size_bytes
         )
-        return AttachmentScreener().screen(attachment, part.name, head, partial(self._open, part))
+        return AttachmentScreener().screen(
+            attachment, part.name, head, partial(self._open_attachment, part)
+        )
 
     @contextmanager
-    def _open(self, part: Part) -> Iterator[IO[bytes]]:
+    def _open_attachment(self, part: AdmittedAttachment) -> Iterator[IO[bytes]]:
         with self._bodies.as_file(part.sha256) as path, path.open("rb") as file:
             yield file
 

@@ -21,22 +21,22 @@ from typing import IO, Final, Self
 import msgspec
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.unzip import ZipLimits, unwrap
+from axis.envelope.unzip import ZipLimits, unwrap_zip
 from axis.errors import AxisError
-from axis.structs import ready
+from axis.structs import prepare_struct_type
 from axis.trust.pdf.values import MAX_PDF_BYTES, PdfFacts, SignatureReason
 
-CPU_S: Final = 5.0  #: CPU time for one file
-MEMORY_BYTES: Final = 450 * 1024 * 1024  #: address space of the child
+CPU_LIMIT_S: Final = 5.0  #: CPU time for one file
+MEMORY_LIMIT_BYTES: Final = 450 * 1024 * 1024  #: address space of the child
 #: The child only computes, so this limit is reached only if the machine is overloaded.
-_WALL_S: Final = 120.0
-_LENGTH: Final = struct.Struct(">Q")
+_WALL_TIMEOUT_S: Final = 120.0
+_LENGTH_PREFIX: Final = struct.Struct(">Q")
 
 
 class PdfReaderProcess:
     """A child process that reads PDF files one at a time and is started on first use."""
 
-    def __init__(self, *, cpu_s: float = CPU_S) -> None:
+    def __init__(self, *, cpu_s: float = CPU_LIMIT_S) -> None:
         self._cpu_s = cpu_s
         self._child: subprocess.Popen[bytes] | None = None
         self._lock = threading.Lock()
@@ -59,13 +59,15 @@ class PdfReaderProcess:
             if self._child is not None and self._child.poll() is not None:
                 self._stop()
             child = self._child = self._child or self._start()
-            watchdog = threading.Timer(_WALL_S, child.kill)
+            watchdog = threading.Timer(_WALL_TIMEOUT_S, child.kill)
             watchdog.daemon = True
             watchdog.start()
             try:
                 assert child.stdin is not None and child.stdout is not None  # noqa: S101, PT018
-                _send(child.stdin, data)
-                return msgspec.msgpack.decode(_receive(child.stdout), type=ready(PdfFacts))
+                _send_message(child.stdin, data)
+                return msgspec.msgpack.decode(
+                    _receive_message(child.stdout), type=prepare_struct_type(PdfFacts)
+                )
             except (OSError, EOFError, msgspec.DecodeError):
                 self._stop()
                 return PdfFacts(reasons=(SignatureReason.RESOURCE_LIMIT,))
@@ -83,7 +85,7 @@ class PdfReaderProcess:
         try:
             self._child = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
             assert self._child.stdout is not None  # noqa: S101
-            _receive(self._child.stdout)
+            _receive_message(self._child.stdout)
         except (OSError, EOFError) as error:
             self._stop()
             raise AxisError("attachment.checker-unavailable") from error
@@ -97,15 +99,18 @@ class PdfReaderProcess:
                 pass
 
 
-def _send(pipe: IO[bytes], message: bytes) -> None:
-    pipe.write(_LENGTH.pack(len(message)))
+def _send_message(pipe: IO[bytes], message: bytes) -> None:
+    pipe.write(_LENGTH_PREFIX.pack(len(message)))
     pipe.write(message)
     pipe.flush()
 
 
-def _receive(pipe: IO[bytes]) -> bytes:
-    header = pipe.read(_LENGTH.size)
-    if len(header) < _LENGTH.size or (size := _LENGTH.unpack(header)[0]) > MAX_PDF_BYTES:
+def _receive_message(pipe: IO[bytes]) -> bytes:
+    header = pipe.read(_LENGTH_PREFIX.size)
+    if (
+        len(header) < _LENGTH_PREFIX.size
+        or (size := _LENGTH_PREFIX.unpack(header)[0]) > MAX_PDF_BYTES
+    ):
         raise EOFError
     message = pipe.read(size)
     if len(message) < size:
@@ -113,23 +118,23 @@ def _receive(pipe: IO[bytes]) -> bytes:
     return message
 
 
-def _serve(cpu_s: float) -> None:
+def _serve_requests(cpu_s: float) -> None:
     """Handle PDF read requests until the parent process closes the pipe."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent ends this process
     warnings.simplefilter("ignore")
     logging.disable()
-    from axis.trust.pdf.reading import read_pdf
+    from axis.trust.pdf.reading import read_pdf_signatures
 
     _limit_process()
-    _send(sys.stdout.buffer, b"")
+    _send_message(sys.stdout.buffer, b"")
     while True:
         try:
-            data = _receive(sys.stdin.buffer)
+            data = _receive_message(sys.stdin.buffer)
         except EOFError:
             return
         _limit_cpu(cpu_s)
         try:
-            facts = read_pdf(_unwrap(data))
+            facts = read_pdf_signatures(_unzip_pdf(data))
         except MemoryError:
             return
         except EnvelopeError as error:
@@ -140,7 +145,7 @@ def _serve(cpu_s: float) -> None:
             facts = PdfFacts(reasons=(SignatureReason.UNREADABLE,))
         _limit_cpu(0)
         del data
-        _send(sys.stdout.buffer, msgspec.msgpack.encode(facts))
+        _send_message(sys.stdout.buffer, msgspec.msgpack.encode(facts))
 
 
 def _limit_process() -> None:
@@ -154,7 +159,7 @@ def _limit_process() -> None:
         os.nice(10)  # deliveries come first
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core dump would contain the document
         with suppress(ValueError):  # macOS does not support this limit
-            resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES, MEMORY_BYTES))
+            resource.setrlimit(resource.RLIMIT_AS, (MEMORY_LIMIT_BYTES, MEMORY_LIMIT_BYTES))
 
 
 def _limit_cpu(seconds: float) -> None:
@@ -163,13 +168,13 @@ def _limit_cpu(seconds: float) -> None:
         signal.setitimer(signal.ITIMER_PROF, seconds)
 
 
-def _unwrap(data: bytes) -> bytes:
+def _unzip_pdf(data: bytes) -> bytes:
     if not data.startswith(b"PK"):
         return data
-    _, pieces = unwrap(io.BytesIO(data), ZipLimits(entry_bytes=MAX_PDF_BYTES))
+    _, pieces = unwrap_zip(io.BytesIO(data), ZipLimits(entry_bytes=MAX_PDF_BYTES))
     return b"".join(pieces)
 
 
 if __name__ == "__main__":
     with suppress(BrokenPipeError):
-        _serve(float(sys.argv[1]))
+        _serve_requests(float(sys.argv[1]))

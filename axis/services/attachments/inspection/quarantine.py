@@ -10,18 +10,18 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.quarantine import QUARANTINED, can_quarantine
-from axis.delivery.states import Event
-from axis.delivery.transitions import move
+from axis.delivery.quarantine import QUARANTINED_CAUSE, can_quarantine
+from axis.delivery.states import DeliveryEvent
+from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, Package
 from axis.errors import AxisError
-from axis.ledger.entry import Sealer
-from axis.store import attachments as store
-from axis.store.deliveries import deliveries_of, lock_deliveries, save_deliveries
-from axis.store.directory import names_of
-from axis.store.engine import reading, transaction
-from axis.store.ledger import append
-from axis.store.packages import packages_by_id
+from axis.ledger.entry import EntrySealer
+from axis.store import attachments
+from axis.store.deliveries import list_package_deliveries, lock_deliveries, save_deliveries
+from axis.store.directory import find_office_names
+from axis.store.engine import open_read_connection, transaction
+from axis.store.ledger import append_ledger_entries
+from axis.store.packages import find_packages
 
 #: A relay may still be recording packages that it screened before a file was blocked.
 _RELAY_DELAY: Final = timedelta(minutes=10)
@@ -39,7 +39,7 @@ class FileRecipient:
 def quarantine_deliveries(
     connection: sa.Connection,
     delivery_ids: Collection[UUID],
-    sealer: Sealer,
+    sealer: EntrySealer,
     *,
     now: datetime,
     who: str | None = None,
@@ -49,30 +49,40 @@ def quarantine_deliveries(
 
     Every transaction that creates or reopens deliveries calls this before it commits.
     """
-    affected = store.filter_quarantined(connection, delivery_ids) if delivery_ids else []
+    affected = attachments.filter_quarantined(connection, delivery_ids) if delivery_ids else []
     transitions = [
-        move(delivery, Event.PARK, sealer=sealer, now=now, reason=QUARANTINED, who=who, why=why)
+        apply_event(
+            delivery,
+            DeliveryEvent.PARK,
+            sealer=sealer,
+            now=now,
+            reason=QUARANTINED_CAUSE,
+            who=who,
+            why=why,
+        )
         for delivery in lock_deliveries(connection, affected).values()
         if can_quarantine(delivery)
     ]
-    append(connection, [step.entry for step in transitions if step.entry is not None])
+    append_ledger_entries(
+        connection, [step.entry for step in transitions if step.entry is not None]
+    )
     save_deliveries(connection, [step.delivery for step in transitions])
     return {step.delivery.id for step in transitions}
 
 
-def list_recipients(engine: sa.Engine, sha256: bytes, *, now: datetime) -> list[FileRecipient]:
+def list_file_recipients(engine: sa.Engine, sha256: bytes, *, now: datetime) -> list[FileRecipient]:
     """Return all deliveries that contain a file, as an attachment or inside a ZIP file.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    with reading(engine) as connection:
-        ids = store.find_packages_with(connection, sha256) | set(
-            store.find_older_packages_with(connection, sha256)
+    with open_read_connection(engine) as connection:
+        ids = attachments.find_packages_with_file(connection, sha256) | set(
+            attachments.find_legacy_packages_with_file(connection, sha256)
         )
-        packages = packages_by_id(connection, ids)
-        deliveries = deliveries_of(connection, ids)
-        names = names_of(connection, {delivery.address for delivery in deliveries}, at=now)
+        packages = find_packages(connection, ids)
+        deliveries = list_package_deliveries(connection, ids)
+        names = find_office_names(connection, {delivery.address for delivery in deliveries}, at=now)
     return [
         FileRecipient(
             package=packages[delivery.package_id],
@@ -84,7 +94,7 @@ def list_recipients(engine: sa.Engine, sha256: bytes, *, now: datetime) -> list[
 
 
 def block_file(
-    engine: sa.Engine, sealer: Sealer, sha256: bytes, *, who: str, why: str, now: datetime
+    engine: sa.Engine, sealer: EntrySealer, sha256: bytes, *, who: str, why: str, now: datetime
 ) -> set[UUID]:
     """Block a file, quarantine its open deliveries, and return their ids.
 
@@ -93,15 +103,15 @@ def block_file(
     Raises:
         DatabaseUnavailableError: the database cannot be reached; repeating the call is safe.
     """
-    block = store.FileBlock(sha256=sha256, at=now, who=who, why=why)
+    block = attachments.FileBlock(sha256=sha256, at=now, who=who, why=why)
     with transaction(engine) as connection:
-        store.add_block(connection, block)
+        attachments.save_file_block(connection, block)
         stopped = _apply_block(connection, block, sealer, now, again=True)
     # Searching the ledger is slow, so the deliveries that are indexed have been stopped first.
-    with reading(engine) as connection:
-        older = store.find_older_packages_with(connection, sha256)
+    with open_read_connection(engine) as connection:
+        older = attachments.find_legacy_packages_with_file(connection, sha256)
     with transaction(engine) as connection:
-        store.index_older_packages(connection, sha256, older)
+        attachments.index_legacy_packages(connection, sha256, older)
         return stopped | _apply_block(connection, block, sealer, now)
 
 
@@ -115,28 +125,28 @@ def unblock_file(engine: sa.Engine, sha256: bytes) -> None:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        if not store.remove_block(connection, sha256):
+        if not attachments.delete_file_block(connection, sha256):
             raise AxisError("attachment.not-blocked", sha256=sha256.hex())
 
 
-def list_blocks(engine: sa.Engine) -> Sequence[store.FileBlock]:
+def list_blocked_files(engine: sa.Engine) -> Sequence[attachments.FileBlock]:
     """Return the blocked files, the oldest block first.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    with reading(engine) as connection:
-        return store.list_blocks(connection)
+    with open_read_connection(engine) as connection:
+        return attachments.list_file_blocks(connection)
 
 
-def apply_recent_blocks(engine: sa.Engine, sealer: Sealer, *, now: datetime) -> None:
+def apply_recent_blocks(engine: sa.Engine, sealer: EntrySealer, *, now: datetime) -> None:
     """Quarantine packages that a relay recorded at the moment when their file was blocked.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    with reading(engine) as connection:
-        recent = store.list_blocks(connection, since=now - _RELAY_DELAY)
+    with open_read_connection(engine) as connection:
+        recent = attachments.list_file_blocks(connection, since=now - _RELAY_DELAY)
     for block in recent:
         with transaction(engine) as connection:
             _apply_block(connection, block, sealer, now)
@@ -144,12 +154,16 @@ def apply_recent_blocks(engine: sa.Engine, sealer: Sealer, *, now: datetime) -> 
 
 def _apply_block(
     connection: sa.Connection,
-    block: store.FileBlock,
-    sealer: Sealer,
+    block: attachments.FileBlock,
+    sealer: EntrySealer,
     now: datetime,
     *,
     again: bool = False,
 ) -> set[UUID]:
-    packages = store.mark_blocked(connection, block.sha256, again=again)
-    ids = [delivery.id for delivery in deliveries_of(connection, packages)] if packages else []
+    packages = attachments.mark_attachments_blocked(connection, block.sha256, again=again)
+    ids = (
+        [delivery.id for delivery in list_package_deliveries(connection, packages)]
+        if packages
+        else []
+    )
     return quarantine_deliveries(connection, ids, sealer, now=now, who=block.who, why=block.why)

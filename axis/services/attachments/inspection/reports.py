@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from uuid import UUID
 
-from axis.envelope.executables import HEAD_BYTES
+from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.screening import AttachmentScreener, FindingCode
 from axis.envelope.values import Attachment
 from axis.trust.attachments import AttachmentReport
@@ -31,11 +31,11 @@ def list_attachment_reports(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    from axis.store.attachments import list_attachments  # local files need no database
-    from axis.store.engine import reading
+    from axis.store.attachments import select_attachment_reports  # local files need no database
+    from axis.store.engine import open_read_connection
 
-    with reading(engine) as connection:
-        return list_attachments(connection, package_ids)
+    with open_read_connection(engine) as connection:
+        return select_attachment_reports(connection, package_ids)
 
 
 def check_local_file(
@@ -48,7 +48,7 @@ def check_local_file(
         AxisError: ``attachment.checker-unavailable``: the child process cannot be started.
     """
     with path.open("rb") as file:
-        head = file.read(HEAD_BYTES)
+        head = file.read(FILE_HEAD_BYTES)
         file.seek(0)
         digest = hashlib.file_digest(file, "sha256").digest()
         attachment = Attachment(content_id="", sha256=digest, size_bytes=file.tell())

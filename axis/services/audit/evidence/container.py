@@ -14,14 +14,14 @@ from axis.errors import AxisError
 from axis.formats.bounded import read_file
 
 MIMETYPE: Final = "application/vnd.etsi.asic-e+zip"
-SIGNATURES: Final = "META-INF/signatures0.xml"
-MANIFEST: Final = "META-INF/manifest.xml"
+SIGNATURES_PATH: Final = "META-INF/signatures0.xml"
+MANIFEST_PATH: Final = "META-INF/manifest.xml"
 
-_ODF: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
-_MOST_FILES: Final = 10_000
-_MOST_BYTES: Final = 1 << 30
-_DAMAGED: Final = "it is not a ZIP file, or it is damaged or incomplete"
-_TYPES: Final = {
+_ODF_NAMESPACE: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
+_MAX_FILES: Final = 10_000
+_MAX_BYTES: Final = 1 << 30
+_DAMAGED_REASON: Final = "it is not a ZIP file, or it is damaged or incomplete"
+_MEDIA_TYPES: Final = {
     "edxml": "application/xml",
     "xml": "application/xml",
     "json": "application/json",
@@ -34,20 +34,20 @@ _TYPES: Final = {
 }
 
 
-def media_type(name: str) -> str:
+def get_media_type(name: str) -> str:
     """Return the media type of a file in the container, by its extension."""
-    return _TYPES.get(name.rsplit(".", 1)[-1], "text/plain")
+    return _MEDIA_TYPES.get(name.rsplit(".", 1)[-1], "text/plain")
 
 
 def write_container(files: Mapping[str, bytes], signatures: bytes, at: datetime) -> bytes:
     """Build an ASiC-E container deterministically and return its bytes."""
     written = io.BytesIO()
     with zipfile.ZipFile(written, "w") as archive:
-        _add(archive, "mimetype", MIMETYPE.encode(), at, zipfile.ZIP_STORED)
+        _add_zip_entry(archive, "mimetype", MIMETYPE.encode(), at, zipfile.ZIP_STORED)
         for name, content in files.items():
-            _add(archive, name, content, at, zipfile.ZIP_DEFLATED)
-        _add(archive, MANIFEST, _manifest(files), at, zipfile.ZIP_DEFLATED)
-        _add(archive, SIGNATURES, signatures, at, zipfile.ZIP_DEFLATED)
+            _add_zip_entry(archive, name, content, at, zipfile.ZIP_DEFLATED)
+        _add_zip_entry(archive, MANIFEST_PATH, _build_manifest(files), at, zipfile.ZIP_DEFLATED)
+        _add_zip_entry(archive, SIGNATURES_PATH, signatures, at, zipfile.ZIP_DEFLATED)
     return written.getvalue()
 
 
@@ -59,8 +59,8 @@ def load_container(path: Path) -> bytes:
         OSError: it cannot be read.
     """
     if path.is_file() and not zipfile.is_zipfile(path):
-        raise AxisError("evidence.container-malformed", reason=_DAMAGED)
-    return read_file(path, _MOST_BYTES)
+        raise AxisError("evidence.container-malformed", reason=_DAMAGED_REASON)
+    return read_file(path, _MAX_BYTES)
 
 
 def read_container(content: bytes) -> dict[str, bytes]:
@@ -78,37 +78,39 @@ def read_container(content: bytes) -> dict[str, bytes]:
                 raise AxisError(
                     "evidence.container-malformed", reason="mimetype is not the first file, stored"
                 )
-            if len(set(names)) != len(names) or len(names) > _MOST_FILES:
+            if len(set(names)) != len(names) or len(names) > _MAX_FILES:
                 raise AxisError("evidence.container-malformed", reason="a file twice, or too many")
-            if sum(info.file_size for info in infos) > _MOST_BYTES:
+            if sum(info.file_size for info in infos) > _MAX_BYTES:
                 raise AxisError("evidence.container-malformed", reason="too large")
             if any(name.startswith("/") or ".." in name.split("/") for name in names):
                 raise AxisError("evidence.container-malformed", reason="a name leads out of it")
             files = {name: archive.read(name) for name in names}
     except (zipfile.BadZipFile, NotImplementedError, RuntimeError, EOFError, ValueError) as error:
-        raise AxisError("evidence.container-malformed", reason=_DAMAGED) from error
+        raise AxisError("evidence.container-malformed", reason=_DAMAGED_REASON) from error
     if files.pop("mimetype") != MIMETYPE.encode():
         raise AxisError("evidence.container-malformed", reason=f"the mimetype is not {MIMETYPE}")
     return files
 
 
-def _add(archive: zipfile.ZipFile, name: str, content: bytes, at: datetime, method: int) -> None:
+def _add_zip_entry(
+    archive: zipfile.ZipFile, name: str, content: bytes, at: datetime, method: int
+) -> None:
     info = zipfile.ZipInfo(name, at.timetuple()[:6])
     info.compress_type = method
     info.external_attr = 0o644 << 16
     archive.writestr(info, content)
 
 
-def _manifest(files: Mapping[str, bytes]) -> bytes:
+def _build_manifest(files: Mapping[str, bytes]) -> bytes:
     """Return the manifest in the OpenDocument format, which ASiC requires with XAdES."""
     lines = [
         '<?xml version="1.0" encoding="UTF-8"?>',
-        f'<manifest:manifest xmlns:manifest="{_ODF}" manifest:version="1.2">',
+        f'<manifest:manifest xmlns:manifest="{_ODF_NAMESPACE}" manifest:version="1.2">',
         f'<manifest:file-entry manifest:full-path="/" manifest:media-type="{MIMETYPE}"/>',
     ]
     lines += [
         f"<manifest:file-entry manifest:full-path={quoteattr(name)}"
-        f' manifest:media-type="{media_type(name)}"/>'
+        f' manifest:media-type="{get_media_type(name)}"/>'
         for name in files
     ]
     return "\n".join([*lines, "</manifest:manifest>", ""]).encode()

@@ -16,35 +16,35 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.ledger.entry import parse_leaf
-from axis.ledger.events import Event
-from axis.ledger.timestamp import token_of
-from axis.services.audit.evidence.container import media_type, write_container
+from axis.ledger.events import LedgerEvent
+from axis.ledger.timestamp import extract_timestamp_token
+from axis.services.audit.evidence.container import get_media_type, write_container
 from axis.services.audit.evidence.readme import README
 from axis.services.audit.evidence.xades import sign_files
 from axis.services.certificates.trust_source import open_trust_source
-from axis.services.certificates.trust_statement import collect_responses
+from axis.services.certificates.trust_statement import collect_ocsp_responses
 from axis.services.ledger.cosigning import parse_witness
-from axis.services.ledger.receipts import Receipt, ReceiptSource
-from axis.services.ledger.signing import signer_of as log_signer
-from axis.services.ledger.timestamping import ask_authority, roots_of
-from axis.services.search.trace.history import DocumentHistory, gather_one
+from axis.services.ledger.receipts import LedgerReceipt, ReceiptSource
+from axis.services.ledger.signing import load_log_signer
+from axis.services.ledger.timestamping import load_timestamp_roots, request_timestamp
+from axis.services.search.trace.history import DocumentHistory, load_unambiguous_history
 from axis.settings import Settings
 from axis.store.attachments import read_report_files
-from axis.store.bodies import Bodies, open_bodies
-from axis.store.checkpoints import last_checkpoint, timestamp_covering
+from axis.store.bodies import BodyStore, open_configured_body_store
+from axis.store.checkpoints import find_covering_timestamp, find_last_checkpoint
 from axis.store.engine import transaction
 from axis.store.revocation import find_crl, list_crl_versions
-from axis.store.trust import find_certificate
-from axis.trust.certificates import read_der, read_one
+from axis.store.trust import find_certificate_by_prefix
+from axis.trust.certificates import parse_der_certificate, parse_leaf_certificate
 from axis.trust.keys import load_key
-from axis.trust.path import judge_of
-from axis.trust.sign import Signer, signer_of
+from axis.trust.path import get_path_validator
+from axis.trust.sign import Signer, create_signer
 
 #: The maximum total size of the detached attachments in one container.
-PARTS_BYTES: Final = 128 * 1024 * 1024
+MAX_ATTACHMENT_BYTES: Final = 128 * 1024 * 1024
 
 
-def make_evidence(
+def create_evidence_package(
     engine: sa.Engine, settings: Settings, document: str, *, now: Callable[[], datetime]
 ) -> bytes:
     """Return the evidence package for a DocumentId, a number/notation or a package id.
@@ -55,20 +55,20 @@ def make_evidence(
         AxisError: ``evidence.no-seal``: no seal certificate is configured.
         AxisError: a body, a key or the tiles cannot be read.
     """
-    seal = load_seal(settings)
-    history = gather_one(engine, document)
+    seal = load_evidence_signer(settings)
+    history = load_unambiguous_history(engine, document)
     at = now()
     files = {"README.txt": README.format(document=document, at=at.isoformat()).encode()}
     # 1. The packages themselves, each read by its digest.
-    bodies = open_bodies(settings)
+    bodies = open_configured_body_store(settings)
     for package in history.packages:
         if bodies.has(package.digest):
             files[f"packages/{package.id}.edxml"] = bodies.read(package.digest)
-    files |= _parts(bodies, history)
+    files |= _collect_attachments(bodies, history)
     # 2. The receipt of each ledger entry that a checkpoint covers.
     receipts = [
         receipt
-        for receipt in ReceiptSource(engine, settings).receipts(history.entries, stamped=True)
+        for receipt in ReceiptSource(engine, settings).iter_receipts(history.entries, stamped=True)
         if receipt.proof is not None
     ]
     for receipt in receipts:
@@ -76,16 +76,18 @@ def make_evidence(
         files[f"evidence/{name}.json"] = receipt.entry.leaf
         files[f"evidence/{name}.tlog-proof"] = str(receipt.proof).encode()
     # 3. The time stamps, and the certificates and keys needed for verification.
-    files |= _timestamps(engine, receipts)
+    files |= _collect_timestamps(engine, receipts)
     files |= _collect_signature_reports(engine, history)
-    files |= _trust(engine, settings, history, receipts)
+    files |= _collect_trust_material(engine, settings, history, receipts)
     # 4. The seal (signature) over all files.
-    media_types = {name: media_type(name) for name in files}
-    signatures = sign_files(files, media_types, seal, at, lambda data: _stamp(settings, data))
+    media_types = {name: get_media_type(name) for name in files}
+    signatures = sign_files(
+        files, media_types, seal, at, lambda data: _try_timestamp(settings, data)
+    )
     return write_container(files, signatures, at)
 
 
-def load_seal(settings: Settings) -> Signer:
+def load_evidence_signer(settings: Settings) -> Signer:
     """Return the signer of evidence packages.
 
     Raises:
@@ -97,13 +99,13 @@ def load_seal(settings: Settings) -> Signer:
         raise AxisError("evidence.no-seal")
     path = settings.path(evidence.certificate)
     try:
-        certificate = read_one(read_file(path), source=str(path))
+        certificate = parse_leaf_certificate(read_file(path), source=str(path))
     except OSError as error:
         raise AxisError("evidence.no-seal") from error
-    return signer_of(load_key(settings.path(evidence.key)), certificate)
+    return create_signer(load_key(settings.path(evidence.key)), certificate)
 
 
-def _parts(bodies: Bodies, history: DocumentHistory) -> dict[str, bytes]:
+def _collect_attachments(bodies: BodyStore, history: DocumentHistory) -> dict[str, bytes]:
     """Return an index of the detached attachments, and the files that fit the size limit.
 
     Larger attachments must be handed over separately. Their digests are in the index, in the
@@ -111,7 +113,7 @@ def _parts(bodies: Bodies, history: DocumentHistory) -> dict[str, bytes]:
     """
     files: dict[str, bytes] = {}
     listed = []
-    remaining_bytes = PARTS_BYTES
+    remaining_bytes = MAX_ATTACHMENT_BYTES
     for package_id, attachments in history.parts.items():
         for attachment in attachments:
             is_included = attachment.size_bytes <= remaining_bytes and bodies.has(attachment.digest)
@@ -144,7 +146,7 @@ def _collect_signature_reports(engine: sa.Engine, history: DocumentHistory) -> d
     ids = {
         bytes.fromhex(str(leaf.facts["report"]))
         for leaf in leaves
-        if leaf.event == Event.ATTACHMENT_CHECK and leaf.facts
+        if leaf.event == LedgerEvent.ATTACHMENT_CHECK and leaf.facts
     }
     with transaction(engine) as connection:
         files = read_report_files(connection, ids)
@@ -153,17 +155,17 @@ def _collect_signature_reports(engine: sa.Engine, history: DocumentHistory) -> d
     return {f"signatures/{name}": content for name, content in files.items()}
 
 
-def _timestamps(engine: sa.Engine, receipts: Iterable[Receipt]) -> dict[str, bytes]:
+def _collect_timestamps(engine: sa.Engine, receipts: Iterable[LedgerReceipt]) -> dict[str, bytes]:
     files = {}
     with transaction(engine) as connection:
         for receipt in receipts:
             log, index = receipt.entry.log, receipt.entry.leaf_index
             if log is None or index is None:
                 continue
-            timestamp = timestamp_covering(connection, log, index)
+            timestamp = find_covering_timestamp(connection, log, index)
             if timestamp is None or timestamp.token is None:
                 continue
-            checkpoint = last_checkpoint(connection, log, below=timestamp.size)
+            checkpoint = find_last_checkpoint(connection, log, below=timestamp.size)
             if checkpoint is not None:
                 name = f"timestamps/{log}-{checkpoint.size}"
                 files[f"{name}.tsr"] = timestamp.token
@@ -171,27 +173,32 @@ def _timestamps(engine: sa.Engine, receipts: Iterable[Receipt]) -> dict[str, byt
     return files
 
 
-def _trust(
-    engine: sa.Engine, settings: Settings, history: DocumentHistory, receipts: Iterable[Receipt]
+def _collect_trust_material(
+    engine: sa.Engine,
+    settings: Settings,
+    history: DocumentHistory,
+    receipts: Iterable[LedgerReceipt],
 ) -> dict[str, bytes]:
     logs = sorted({receipt.entry.log for receipt in receipts if receipt.entry.log is not None})
-    keys = "".join(f"{log_signer(settings, log).verifier}\n" for log in logs)
+    keys = "".join(f"{load_log_signer(settings, log).verifier}\n" for log in logs)
     files = {"trust/axis.vkey": keys.encode()}
     if settings.notary.witnesses:
         witnesses = [str(parse_witness(text).key) for text in settings.notary.witnesses]
         files["trust/witnesses.vkey"] = "".join(f"{key}\n" for key in witnesses).encode()
     if settings.notary.tsa_url:
-        roots = b"".join(root.public_bytes(Encoding.PEM) for root in roots_of(settings))
+        roots = b"".join(root.public_bytes(Encoding.PEM) for root in load_timestamp_roots(settings))
         files["trust/tsa-roots.pem"] = roots
-    validator = judge_of(open_trust_source(engine, settings).current(skip_unreadable=True))
+    validator = get_path_validator(
+        open_trust_source(engine, settings).get_material(skip_unreadable=True)
+    )
     with transaction(engine) as connection:
         for digest in sorted({p.certificate for p in history.packages if p.certificate}):
             try:
-                der = find_certificate(connection, digest.hex()).der
+                der = find_certificate_by_prefix(connection, digest.hex()).der
             except AxisError:
                 continue  # the package itself contains the certificate
-            certificate = read_der(der).x509
-            for about, response in collect_responses(validator, certificate).items():
+            certificate = parse_der_certificate(der).x509
+            for about, response in collect_ocsp_responses(validator, certificate).items():
                 files[f"trust/crls/{about[:16]}.ors"] = response
             pem = certificate.public_bytes(Encoding.PEM)
             files[f"trust/certificates/{digest.hex()[:16]}.pem"] = pem
@@ -206,11 +213,11 @@ def _trust(
     return files
 
 
-def _stamp(settings: Settings, data: bytes) -> bytes | None:
+def _try_timestamp(settings: Settings, data: bytes) -> bytes | None:
     """Return a timestamp token for the seal, or None if the authority is unavailable."""
     if not settings.notary.tsa_url:
         return None
     try:
-        return token_of(ask_authority(settings, data))
+        return extract_timestamp_token(request_timestamp(settings, data))
     except (AxisError, OSError, ValueError):
         return None

@@ -21,15 +21,15 @@ from signxml.xades import XAdESVerifier  # type: ignore[attr-defined]
 from axis.errors import AxisError
 from axis.ledger.note import VerifierKey
 from axis.ledger.receipt import VerifiedReceipt, verify_receipt
-from axis.ledger.timestamp import verify_token
-from axis.services.audit.evidence.container import MANIFEST, SIGNATURES, read_container
-from axis.services.audit.evidence.xades import DS
-from axis.trust.certificates import subject_of
+from axis.ledger.timestamp import verify_timestamp_response
+from axis.services.audit.evidence.container import MANIFEST_PATH, SIGNATURES_PATH, read_container
+from axis.services.audit.evidence.xades import XMLDSIG_NAMESPACE
+from axis.trust.certificates import format_subject
 from axis.trust.extensions import strip_malformed_extensions
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Evidence:
+class EvidenceVerification:
     """A completely verified evidence package."""
 
     seal_sha256: str  #: fingerprint of the certificate that sealed it
@@ -46,7 +46,7 @@ def verify_evidence(
     witnesses: Iterable[VerifierKey] = (),
     seal_sha256: str | None = None,
     tsa_roots: Iterable[x509.Certificate] = (),
-) -> Evidence:
+) -> EvidenceVerification:
     """Verify the seal, receipts and contents of an evidence package.
 
     Args:
@@ -87,7 +87,9 @@ def verify_evidence(
         if f"sha256:{digest}" not in named:
             raise AxisError("evidence.container-malformed", reason=f"no receipt is about {name}")
     # 4. Each separate attachment, whose digest must be in a receipt and match its file name.
-    signed_for = {part for receipt in receipts.values() for part in _parts_of(receipt)}
+    signed_for = {
+        part for receipt in receipts.values() for part in _list_attachment_digests(receipt)
+    }
     for name, file in files.items():
         if name.startswith("attachments/") and name.endswith(".bin"):
             digest = hashlib.sha256(file).hexdigest()
@@ -104,13 +106,15 @@ def verify_evidence(
     # 6. Each time stamp, with its checkpoint.
     roots = list(tsa_roots)
     stamped = {
-        name: verify_token(file, _beside(files, name), roots, repair=strip_malformed_extensions)
+        name: verify_timestamp_response(
+            file, _get_stamped_checkpoint(files, name), roots, repair=strip_malformed_extensions
+        )
         for name, file in files.items()
         if roots and name.endswith(".tsr")
     }
-    return Evidence(
+    return EvidenceVerification(
         seal_sha256=fingerprint,
-        seal_subject=subject_of(certificate),
+        seal_subject=format_subject(certificate),
         receipts=receipts,
         packages=packages,
         stamped=stamped,
@@ -118,9 +122,9 @@ def verify_evidence(
 
 
 def _verify_seal(files: Mapping[str, bytes]) -> x509.Certificate:
-    signatures = files.get(SIGNATURES)
+    signatures = files.get(SIGNATURES_PATH)
     if signatures is None:
-        raise AxisError("evidence.container-malformed", reason=f"{SIGNATURES} is missing")
+        raise AxisError("evidence.container-malformed", reason=f"{SIGNATURES_PATH} is missing")
     parser = etree.XMLParser(resolve_entities=False, no_network=True, load_dtd=False)
     try:
         root = etree.fromstring(signatures, parser)
@@ -128,10 +132,12 @@ def _verify_seal(files: Mapping[str, bytes]) -> x509.Certificate:
         raise AxisError("evidence.signature", reason="not XML") from error
     if b"<!DOCTYPE" in signatures:
         raise AxisError("evidence.signature", reason="a document type")
-    certificates = root.findall(f".//{{{DS}}}X509Certificate")
-    references = root.findall(f".//{{{DS}}}Reference")
+    certificates = root.findall(f".//{{{XMLDSIG_NAMESPACE}}}X509Certificate")
+    references = root.findall(f".//{{{XMLDSIG_NAMESPACE}}}Reference")
     names = [unquote(r.get("URI", "")) for r in references if r.get("Type") is None]
-    if len(certificates) != 1 or sorted(names) != sorted(files.keys() - {SIGNATURES, MANIFEST}):
+    if len(certificates) != 1 or sorted(names) != sorted(
+        files.keys() - {SIGNATURES_PATH, MANIFEST_PATH}
+    ):
         raise AxisError("evidence.signature", reason="it does not cover exactly the files")
     pem = f"-----BEGIN CERTIFICATE-----\n{certificates[0].text}\n-----END CERTIFICATE-----\n"
     try:
@@ -159,11 +165,11 @@ def _verify_receipt(
     raise refusal or AxisError("evidence.container-malformed", reason="no key of a log was given")
 
 
-def _parts_of(receipt: VerifiedReceipt) -> list[str]:
+def _list_attachment_digests(receipt: VerifiedReceipt) -> list[str]:
     return str(receipt.values.get("parts") or "").split(",")
 
 
-def _beside(files: Mapping[str, bytes], name: str) -> bytes:
+def _get_stamped_checkpoint(files: Mapping[str, bytes], name: str) -> bytes:
     checkpoint = files.get(name.removesuffix(".tsr") + ".checkpoint")
     if checkpoint is None:
         raise AxisError("evidence.container-malformed", reason=f"no checkpoint beside {name}")

@@ -14,16 +14,16 @@ from lxml.builder import ElementMaker  # type: ignore[import-not-found]
 
 from axis.trust.sign import Signer
 
-DS: Final = "http://www.w3.org/2000/09/xmldsig#"
-XADES: Final = "http://uri.etsi.org/01903/v1.3.2#"
-ASIC: Final = "http://uri.etsi.org/02918/v1.2.1#"
-EXCLUSIVE: Final = "http://www.w3.org/2001/10/xml-exc-c14n#"
+XMLDSIG_NAMESPACE: Final = "http://www.w3.org/2000/09/xmldsig#"
+XADES_NAMESPACE: Final = "http://uri.etsi.org/01903/v1.3.2#"
+ASIC_NAMESPACE: Final = "http://uri.etsi.org/02918/v1.2.1#"
+EXCLUSIVE_C14N: Final = "http://www.w3.org/2001/10/xml-exc-c14n#"
 SHA256: Final = "http://www.w3.org/2001/04/xmlenc#sha256"
 SIGNED_PROPERTIES: Final = "http://uri.etsi.org/01903#SignedProperties"
 
-_D = ElementMaker(namespace=DS, nsmap={"ds": DS})
-_X = ElementMaker(namespace=XADES, nsmap={"xades": XADES})
-_A = ElementMaker(namespace=ASIC, nsmap={"asic": ASIC})
+_DSIG = ElementMaker(namespace=XMLDSIG_NAMESPACE, nsmap={"ds": XMLDSIG_NAMESPACE})
+_XADES = ElementMaker(namespace=XADES_NAMESPACE, nsmap={"xades": XADES_NAMESPACE})
+_ASIC = ElementMaker(namespace=ASIC_NAMESPACE, nsmap={"asic": ASIC_NAMESPACE})
 
 
 def sign_files(
@@ -42,49 +42,51 @@ def sign_files(
         at: the claimed time of signing.
         stamp: returns a time stamp token (DER) over bytes, or None if unavailable.
     """
-    properties = _properties(files, media_types, signer, at)
-    qualifying = _X.QualifyingProperties(properties, Target="#signature")
-    info = _D.SignedInfo(
-        _D.CanonicalizationMethod(Algorithm=EXCLUSIVE),
-        _D.SignatureMethod(Algorithm=signer.algorithm),
+    properties = _build_signed_properties(files, media_types, signer, at)
+    qualifying = _XADES.QualifyingProperties(properties, Target="#signature")
+    info = _DSIG.SignedInfo(
+        _DSIG.CanonicalizationMethod(Algorithm=EXCLUSIVE_C14N),
+        _DSIG.SignatureMethod(Algorithm=signer.algorithm),
     )
     for index, (name, content) in enumerate(files.items()):
         info.append(
-            _D.Reference(
-                _D.DigestMethod(Algorithm=SHA256),
-                _D.DigestValue(_digest(content)),
+            _DSIG.Reference(
+                _DSIG.DigestMethod(Algorithm=SHA256),
+                _DSIG.DigestValue(_hash_to_base64(content)),
                 Id=f"r{index}",
                 URI=quote(name),
             )
         )
-    signature = _D.Signature(
+    signature = _DSIG.Signature(
         info,
-        _D.SignatureValue(Id="value"),
-        _D.KeyInfo(_D.X509Data(_D.X509Certificate(b64encode(signer.certificate.der).decode()))),
-        _D.Object(qualifying),
+        _DSIG.SignatureValue(Id="value"),
+        _DSIG.KeyInfo(
+            _DSIG.X509Data(_DSIG.X509Certificate(b64encode(signer.certificate.der).decode()))
+        ),
+        _DSIG.Object(qualifying),
         Id="signature",
     )
-    root = _A.XAdESSignatures(signature)
+    root = _ASIC.XAdESSignatures(signature)
     # Canonicalise only after insertion into the final document, because namespaces depend on it.
     info.append(
-        _D.Reference(
-            _D.Transforms(_D.Transform(Algorithm=EXCLUSIVE)),
-            _D.DigestMethod(Algorithm=SHA256),
-            _D.DigestValue(_digest(_canonical(properties))),
+        _DSIG.Reference(
+            _DSIG.Transforms(_DSIG.Transform(Algorithm=EXCLUSIVE_C14N)),
+            _DSIG.DigestMethod(Algorithm=SHA256),
+            _DSIG.DigestValue(_hash_to_base64(_canonicalize(properties))),
             URI="#properties",
             Type=SIGNED_PROPERTIES,
         )
     )
     value = signature[1]
-    value.text = b64encode(signer.sign_bytes(_canonical(info))).decode()
-    token = stamp(_canonical(value))
+    value.text = b64encode(signer.sign_bytes(_canonicalize(info))).decode()
+    token = stamp(_canonicalize(value))
     if token is not None:
         qualifying.append(
-            _X.UnsignedProperties(
-                _X.UnsignedSignatureProperties(
-                    _X.SignatureTimeStamp(
-                        _D.CanonicalizationMethod(Algorithm=EXCLUSIVE),
-                        _X.EncapsulatedTimeStamp(b64encode(token).decode()),
+            _XADES.UnsignedProperties(
+                _XADES.UnsignedSignatureProperties(
+                    _XADES.SignatureTimeStamp(
+                        _DSIG.CanonicalizationMethod(Algorithm=EXCLUSIVE_C14N),
+                        _XADES.EncapsulatedTimeStamp(b64encode(token).decode()),
                     )
                 )
             )
@@ -93,35 +95,35 @@ def sign_files(
     return signatures
 
 
-def _properties(
+def _build_signed_properties(
     files: Mapping[str, bytes], media_types: Mapping[str, str], signer: Signer, at: datetime
 ) -> etree._Element:
     formats = [
-        _X.DataObjectFormat(_X.MimeType(media_types[name]), ObjectReference=f"#r{index}")
+        _XADES.DataObjectFormat(_XADES.MimeType(media_types[name]), ObjectReference=f"#r{index}")
         for index, name in enumerate(files)
     ]
-    properties: etree._Element = _X.SignedProperties(
-        _X.SignedSignatureProperties(
-            _X.SigningTime(at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")),
-            _X.SigningCertificateV2(
-                _X.Cert(
-                    _X.CertDigest(
-                        _D.DigestMethod(Algorithm=SHA256),
-                        _D.DigestValue(b64encode(signer.certificate.sha256).decode()),
+    properties: etree._Element = _XADES.SignedProperties(
+        _XADES.SignedSignatureProperties(
+            _XADES.SigningTime(at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")),
+            _XADES.SigningCertificateV2(
+                _XADES.Cert(
+                    _XADES.CertDigest(
+                        _DSIG.DigestMethod(Algorithm=SHA256),
+                        _DSIG.DigestValue(b64encode(signer.certificate.sha256).decode()),
                     )
                 )
             ),
         ),
-        _X.SignedDataObjectProperties(*formats),
+        _XADES.SignedDataObjectProperties(*formats),
         Id="properties",
     )
     return properties
 
 
-def _canonical(element: etree._Element) -> bytes:
+def _canonicalize(element: etree._Element) -> bytes:
     content: bytes = etree.tostring(element, method="c14n", exclusive=True, with_comments=False)
     return content
 
 
-def _digest(content: bytes) -> str:
+def _hash_to_base64(content: bytes) -> str:
     return b64encode(hashlib.sha256(content).digest()).decode()

@@ -11,15 +11,15 @@ from starlette.routing import Route
 from axis.errors import AxisError
 from axis.ledger.note import VerifierKey
 from axis.services.ledger.witness.errors import (
-    OldSizeError,
+    OldSizeMismatchError,
     SameSizeContradictionError,
     WitnessError,
 )
 from axis.services.ledger.witness.validation import MAX_REQUEST_BYTES
-from axis.services.ledger.witness.witness import Witness
+from axis.services.ledger.witness.witness import CheckpointWitness
 
 
-def make_app(witness: Witness, key: VerifierKey) -> Starlette:
+def create_witness_app(witness: CheckpointWitness, key: VerifierKey) -> Starlette:
     """Return the ASGI application of a witness."""
 
     async def add_checkpoint(request: Request) -> Response:
@@ -30,7 +30,7 @@ def make_app(witness: Witness, key: VerifierKey) -> Starlette:
                 return PlainTextResponse("too long\n", 413)
         try:
             line = await run_in_threadpool(witness.add_checkpoint, body)
-        except (OldSizeError, SameSizeContradictionError) as error:
+        except (OldSizeMismatchError, SameSizeContradictionError) as error:
             size = error.facts.get("expected", error.facts.get("size"))
             return Response(f"{size}\n", error.status, media_type="text/x.tlog.size")
         except WitnessError as error:

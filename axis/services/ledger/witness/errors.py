@@ -34,21 +34,21 @@ class LogSignatureError(WitnessError):
     status = 403
 
 
-class OldSizeError(WitnessError):
+class OldSizeMismatchError(WitnessError):
     """The request's old size differs from the size of the last cosigned checkpoint."""
 
     code = "witness.old-size"
     status = 409
 
 
-class ContradictionError(WitnessError):
+class InconsistentCheckpointError(WitnessError):
     """The checkpoint is inconsistent with the last cosigned checkpoint."""
 
     code = "witness.contradiction"
     status = 422
 
 
-class SameSizeContradictionError(ContradictionError):
+class SameSizeContradictionError(InconsistentCheckpointError):
     """Two checkpoints have the same size but different roots, which is a split view."""
 
     code = "witness.split-view"

@@ -10,19 +10,19 @@ import sqlalchemy as sa
 from axis.ledger.checkpoint import parse_checkpoint
 from axis.ledger.note import parse_note
 from axis.store.engine import open_engine, transaction
-from axis.store.tables.base import Instant
+from axis.store.tables.base import UtcTimestamp
 
 _METADATA: Final = sa.MetaData()
 
-_LAST = sa.Table(
+_LAST_CHECKPOINT_TABLE = sa.Table(
     "witness_last",
     _METADATA,
     sa.Column("origin", sa.Text, primary_key=True),
     sa.Column("note", sa.Text, nullable=False),
-    sa.Column("at", Instant, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),
 )
 
-_SUSPECT = sa.Table(
+_CONTRADICTION_TABLE = sa.Table(
     "witness_suspect",
     _METADATA,
     sa.Column("id", sa.Integer, primary_key=True),
@@ -30,11 +30,11 @@ _SUSPECT = sa.Table(
     sa.Column("last", sa.Text, nullable=False),
     sa.Column("note", sa.Text, nullable=False),
     sa.Column("code", sa.Text, nullable=False),
-    sa.Column("at", Instant, nullable=False),
+    sa.Column("at", UtcTimestamp, nullable=False),
 )
 
 
-class FollowedLog(NamedTuple):
+class WitnessedLog(NamedTuple):
     """A log that a witness follows, with the size and time of its last cosignature."""
 
     origin: str
@@ -42,7 +42,7 @@ class FollowedLog(NamedTuple):
     at: datetime
 
 
-class Contradiction(NamedTuple):
+class CheckpointContradiction(NamedTuple):
     """A signed checkpoint that contradicts the last cosigned checkpoint of its log."""
 
     code: str  #: the error code that was returned to the log
@@ -50,54 +50,64 @@ class Contradiction(NamedTuple):
     note: str
 
 
-def open_records(path: str) -> sa.Engine:
+def open_witness_database(path: str) -> sa.Engine:
     """Open the witness's SQLite file, and create it if necessary."""
     engine = open_engine(f"sqlite:///{path}")
     _METADATA.create_all(engine)
     return engine
 
 
-def last_note(connection: sa.Connection, origin: str) -> str | None:
+def get_last_cosigned_note(connection: sa.Connection, origin: str) -> str | None:
     """Return the last checkpoint that was cosigned for a log, as its signed note."""
-    note: str | None = connection.scalar(sa.select(_LAST.c.note).where(_LAST.c.origin == origin))
+    note: str | None = connection.scalar(
+        sa.select(_LAST_CHECKPOINT_TABLE.c.note).where(_LAST_CHECKPOINT_TABLE.c.origin == origin)
+    )
     return note
 
 
-def keep_last(connection: sa.Connection, origin: str, note: str, at: datetime) -> None:
+def save_last_checkpoint(connection: sa.Connection, origin: str, note: str, at: datetime) -> None:
     """Store a checkpoint as the last cosigned checkpoint of its log."""
-    connection.execute(sa.delete(_LAST).where(_LAST.c.origin == origin))
-    connection.execute(sa.insert(_LAST).values(origin=origin, note=note, at=at))
+    connection.execute(
+        sa.delete(_LAST_CHECKPOINT_TABLE).where(_LAST_CHECKPOINT_TABLE.c.origin == origin)
+    )
+    connection.execute(sa.insert(_LAST_CHECKPOINT_TABLE).values(origin=origin, note=note, at=at))
 
 
-def keep_suspect(
+def save_contradiction(
     connection: sa.Connection, origin: str, last: str, note: str, code: str, at: datetime
 ) -> None:
     """Store a signed checkpoint that contradicts the last cosigned checkpoint."""
     connection.execute(
-        sa.insert(_SUSPECT).values(origin=origin, last=last, note=note, code=code, at=at)
+        sa.insert(_CONTRADICTION_TABLE).values(
+            origin=origin, last=last, note=note, code=code, at=at
+        )
     )
 
 
-def list_contradictions(records: sa.Engine) -> list[Contradiction]:
+def list_contradictions(records: sa.Engine) -> list[CheckpointContradiction]:
     """Return every recorded contradiction, oldest first.
 
     Raises:
         DatabaseUnavailableError: the file cannot be read.
     """
-    query = sa.select(_SUSPECT.c.code, _SUSPECT.c.last, _SUSPECT.c.note).order_by(_SUSPECT.c.id)
+    query = sa.select(
+        _CONTRADICTION_TABLE.c.code, _CONTRADICTION_TABLE.c.last, _CONTRADICTION_TABLE.c.note
+    ).order_by(_CONTRADICTION_TABLE.c.id)
     with transaction(records) as connection:
-        return [Contradiction(*row) for row in connection.execute(query)]
+        return [CheckpointContradiction(*row) for row in connection.execute(query)]
 
 
-def list_followed(records: sa.Engine) -> list[FollowedLog]:
+def list_witnessed_logs(records: sa.Engine) -> list[WitnessedLog]:
     """Return the logs that this witness has cosigned, ordered by origin.
 
     Raises:
         DatabaseUnavailableError: the file cannot be read.
     """
     with transaction(records) as connection:
-        rows = connection.execute(sa.select(_LAST).order_by(_LAST.c.origin)).all()
+        rows = connection.execute(
+            sa.select(_LAST_CHECKPOINT_TABLE).order_by(_LAST_CHECKPOINT_TABLE.c.origin)
+        ).all()
     return [
-        FollowedLog(row.origin, parse_checkpoint(parse_note(row.note).text).size, row.at)
+        WitnessedLog(row.origin, parse_checkpoint(parse_note(row.note).text).size, row.at)
         for row in rows
     ]

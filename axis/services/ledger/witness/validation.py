@@ -13,20 +13,20 @@ from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoi
 from axis.ledger.merkle import HASH_BYTES, verify_consistency
 from axis.ledger.note import VerifierKey, parse_note
 from axis.services.ledger.witness.errors import (
-    ContradictionError,
+    InconsistentCheckpointError,
     LogSignatureError,
     LogUnknownError,
-    OldSizeError,
+    OldSizeMismatchError,
     RequestMalformedError,
     SameSizeContradictionError,
 )
 
 MAX_REQUEST_BYTES: Final = 100_000
-_MAX_PROOF: Final = 63
+_MAX_PROOF_HASHES: Final = 63
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Request:
+class AddCheckpointRequest:
     """A parsed but not yet verified add-checkpoint request."""
 
     old_size: int
@@ -34,7 +34,7 @@ class Request:
     note: str
 
 
-def parse_request(body: bytes) -> Request:
+def parse_checkpoint_request(body: bytes) -> AddCheckpointRequest:
     """Parse the body of an add-checkpoint request.
 
     Raises:
@@ -52,18 +52,18 @@ def parse_request(body: bytes) -> Request:
         raise RequestMalformedError(reason="the first line says the old size")
     if old[0] == "0" and old != "0":
         raise RequestMalformedError(reason="the old size has a leading zero")
-    if len(lines) > _MAX_PROOF:
+    if len(lines) > _MAX_PROOF_HASHES:
         raise RequestMalformedError(reason="the proof is too long")
-    return Request(old_size=int(old), proof=tuple(map(_hash, lines)), note=note)
+    return AddCheckpointRequest(old_size=int(old), proof=tuple(map(_decode_hash, lines)), note=note)
 
 
-def encode_request(old_size: int, proof: Sequence[bytes], note: str) -> bytes:
+def encode_checkpoint_request(old_size: int, proof: Sequence[bytes], note: str) -> bytes:
     """Return the body of an add-checkpoint request."""
     lines = "".join(f"{base64.b64encode(value).decode()}\n" for value in proof)
     return f"old {old_size}\n{lines}\n{note}".encode()
 
 
-def log_of(request: Request, logs: Mapping[str, VerifierKey]) -> VerifierKey:
+def get_log_key(request: AddCheckpointRequest, logs: Mapping[str, VerifierKey]) -> VerifierKey:
     """Return the key of the log that a request refers to.
 
     Raises:
@@ -79,7 +79,9 @@ def log_of(request: Request, logs: Mapping[str, VerifierKey]) -> VerifierKey:
     return logs[origin]
 
 
-def judge(request: Request, log_key: VerifierKey, last: Checkpoint | None) -> Checkpoint:
+def validate_checkpoint_request(
+    request: AddCheckpointRequest, log_key: VerifierKey, last: Checkpoint | None
+) -> Checkpoint:
     """Validate an add-checkpoint request and return the checkpoint to cosign.
 
     The caller must store it as the last checkpoint of its log before responding, in the same
@@ -88,8 +90,9 @@ def judge(request: Request, log_key: VerifierKey, last: Checkpoint | None) -> Ch
     Raises:
         LogSignatureError: the log's signature is missing or invalid.
         RequestMalformedError: the old size is larger than the new one.
-        OldSizeError: the old size is not that of the last checkpoint.
-        SameSizeContradictionError, ContradictionError: the checkpoint does not extend the last one.
+        OldSizeMismatchError: the old size is not that of the last checkpoint.
+        SameSizeContradictionError, InconsistentCheckpointError: the checkpoint does not extend the
+        last one.
     """
     try:
         new = verify_checkpoint(request.note, log_key).checkpoint
@@ -99,27 +102,27 @@ def judge(request: Request, log_key: VerifierKey, last: Checkpoint | None) -> Ch
         raise RequestMalformedError(reason="the old size is larger than the new one")
     known = last.size if last else 0
     if request.old_size != known:
-        raise OldSizeError(expected=known, got=request.old_size)
+        raise OldSizeMismatchError(expected=known, got=request.old_size)
     if last is not None and new.size == last.size:
         if new.root != last.root:
             raise SameSizeContradictionError(origin=new.origin, size=new.size)
         if request.proof:
-            raise ContradictionError(origin=new.origin, size=new.size)
+            raise InconsistentCheckpointError(origin=new.origin, size=new.size)
         return new
     try:
         if last is None or last.size == 0:
             if request.proof:
-                raise ContradictionError(origin=new.origin, size=new.size)
+                raise InconsistentCheckpointError(origin=new.origin, size=new.size)
         else:
             verify_consistency(last.size, new.size, request.proof, last.root, new.root)
-    except ContradictionError:
+    except InconsistentCheckpointError:
         raise
     except AxisError as error:
-        raise ContradictionError(origin=new.origin, size=new.size) from error
+        raise InconsistentCheckpointError(origin=new.origin, size=new.size) from error
     return new
 
 
-def _hash(line: str) -> bytes:
+def _decode_hash(line: str) -> bytes:
     try:
         value = base64.b64decode(line, validate=True)
     except (binascii.Error, ValueError) as error:

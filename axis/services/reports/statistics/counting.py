@@ -15,44 +15,44 @@ import sqlalchemy as sa
 from axis.store.engine import transaction
 from axis.store.statistics import (
     HOUR,
-    backlog_of_now,
-    count_hour,
-    counted_hours,
-    first_judged,
-    forget_backlog,
-    has_backlog,
-    last_counted,
+    count_current_backlog,
+    delete_old_backlog,
+    find_first_verdict_since,
+    find_last_counted_hour,
+    has_backlog_sample,
+    list_counted_hours,
     save_backlog,
+    save_hourly_traffic,
 )
 
 #: Age after which counts no longer change significantly.
-GROWS_FOR: Final = timedelta(days=60)
-LEAST: Final = timedelta(minutes=1)
+MAX_RECOUNT_AGE: Final = timedelta(days=60)
+MIN_RECOUNT_INTERVAL: Final = timedelta(minutes=1)
 #: Maximum number of offices whose backlog is recorded each hour.
-OFFICES: Final = 200
-KEPT: Final = timedelta(days=92)
+MAX_BACKLOG_OFFICES: Final = 200
+BACKLOG_RETENTION: Final = timedelta(days=92)
 
 
-def hour_of(at: datetime) -> datetime:
+def truncate_to_hour(at: datetime) -> datetime:
     """Return the start of the hour that contains a timestamp."""
     return at.replace(minute=0, second=0, microsecond=0)
 
 
-def is_due(hour: datetime, counted_at: datetime, now: datetime) -> bool:
+def is_recount_due(hour: datetime, counted_at: datetime, now: datetime) -> bool:
     """Return whether a counted hour is due for recounting."""
     age = counted_at - (hour + HOUR)
-    if age >= GROWS_FOR:
+    if age >= MAX_RECOUNT_AGE:
         return False
-    return now - counted_at >= max(LEAST, age / 4)
+    return now - counted_at >= max(MIN_RECOUNT_INTERVAL, age / 4)
 
 
-class Counter:
+class HourlyAggregator:
     """A job that computes the hourly delivery statistics and refreshes them when due."""
 
     def __init__(self, engine: sa.Engine) -> None:
         self._engine = engine
 
-    def round(self, now: datetime, *, most: int = 12) -> int:
+    def run_round(self, now: datetime, *, most: int = 12) -> int:
         """Aggregate the due hours, record the current backlog, and return the number of hours.
 
         At most ``most`` hours are aggregated in one call.
@@ -60,18 +60,22 @@ class Counter:
         Raises:
             DatabaseUnavailableError: the remaining hours are counted in the next round.
         """
-        current_hour = hour_of(now)
+        current_hour = truncate_to_hour(now)
         with transaction(self._engine) as connection:
-            if not has_backlog(connection, current_hour):
-                total, offices = backlog_of_now(connection, limit=OFFICES)
+            if not has_backlog_sample(connection, current_hour):
+                total, offices = count_current_backlog(connection, limit=MAX_BACKLOG_OFFICES)
                 save_backlog(connection, current_hour, total, offices)
-                forget_backlog(connection, before=now - KEPT)
-            known = counted_hours(connection, since=now - GROWS_FOR - HOUR)
-        due = [hour for hour, at in sorted(known.items(), reverse=True) if is_due(hour, at, now)]
+                delete_old_backlog(connection, before=now - BACKLOG_RETENTION)
+            known = list_counted_hours(connection, since=now - MAX_RECOUNT_AGE - HOUR)
+        due = [
+            hour
+            for hour, at in sorted(known.items(), reverse=True)
+            if is_recount_due(hour, at, now)
+        ]
         done = 0
         for hour in due[:most]:
             with transaction(self._engine) as connection:
-                count_hour(connection, hour, now=now)
+                save_hourly_traffic(connection, hour, now=now)
             done += 1
         while done < most and self._count_next(current_hour, now):
             done += 1
@@ -80,10 +84,10 @@ class Counter:
     def _count_next(self, current_hour: datetime, now: datetime) -> bool:
         """Aggregate the next hour that has no statistics yet, skipping hours without packages."""
         with transaction(self._engine) as connection:
-            last = last_counted(connection)
+            last = find_last_counted_hour(connection)
             if last is not None and last >= current_hour:
                 return False
-            first = first_judged(connection, since=last + HOUR if last else None)
-            hour = current_hour if first is None else min(hour_of(first), current_hour)
-            count_hour(connection, hour, now=now)
+            first = find_first_verdict_since(connection, since=last + HOUR if last else None)
+            hour = current_hour if first is None else min(truncate_to_hour(first), current_hour)
+            save_hourly_traffic(connection, hour, now=now)
         return True

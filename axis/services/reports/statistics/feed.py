@@ -18,12 +18,19 @@ from axis.errors import AxisError
 from axis.formats.writing import write_csv
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.statistics import LONGEST, LONGEST_OF_ALL, Count, Span, counts, counts_by_level
+from axis.store.statistics import (
+    MAX_PERIOD,
+    MAX_PERIOD_ALL_OFFICES,
+    HourlyCount,
+    TimeSpan,
+    count_hourly_by_level,
+    count_hourly_by_office,
+)
 
 HOUR: Final = timedelta(hours=1)
 
 
-class By(StrEnum):
+class StatisticsGrouping(StrEnum):
     """The attribute that groups rows of the statistics feed, besides hour and message type."""
 
     OFFICE = "office"
@@ -48,17 +55,17 @@ class Row:
     waiting: int
 
 
-_NUMBERS: Final = ("sent", "refused", "came", "express", "confirmed", "ended", "waiting")
-COLUMNS: Final = ("hour", "level", "office", "name", "type", *_NUMBERS)
+_COUNT_FIELDS: Final = ("sent", "refused", "came", "express", "confirmed", "ended", "waiting")
+FEED_COLUMNS: Final = ("hour", "level", "office", "name", "type", *_COUNT_FIELDS)
 
 
-def statistics(
+def load_hourly_statistics(
     engine: sa.Engine,
     directory: Directory | None,
     *,
     since: datetime,
     until: datetime,
-    by: By,
+    by: StatisticsGrouping,
     kind: str | None = None,
     code: str | None = None,
     at: datetime | None = None,
@@ -85,17 +92,17 @@ def statistics(
         with transaction(engine) as connection:
             directory = load_directory(connection)
     at = at or until
-    office = directory.office_with(code, at) if code else None
-    is_summed = by is By.LEVEL or office is not None
-    longest = LONGEST if is_summed else LONGEST_OF_ALL
+    office = directory.require_office(code, at) if code else None
+    is_summed = by is StatisticsGrouping.LEVEL or office is not None
+    longest = MAX_PERIOD if is_summed else MAX_PERIOD_ALL_OFFICES
     if not timedelta(0) < until - since <= longest + HOUR:
         raise AxisError("statistics.period", days=longest.days)
     with transaction(engine) as connection:
-        if by is By.LEVEL and office is None:
-            spans = _spans(directory, since, until)
-            hourly_counts = counts_by_level(connection, spans=spans, kind=kind)
+        if by is StatisticsGrouping.LEVEL and office is None:
+            spans = _split_by_directory_changes(directory, since, until)
+            hourly_counts = count_hourly_by_level(connection, spans=spans, kind=kind)
         else:
-            hourly_counts = counts(
+            hourly_counts = count_hourly_by_office(
                 connection,
                 since=since,
                 until=until,
@@ -103,13 +110,15 @@ def statistics(
                 office_id=office.office_id if office else None,
                 code=code,  # refused packages are stored with the code only
             )
-    return rows_of(hourly_counts, directory, by=by)
+    return build_statistics_rows(hourly_counts, directory, by=by)
 
 
-def _spans(directory: Directory, since: datetime, until: datetime) -> list[Span]:
+def _split_by_directory_changes(
+    directory: Directory, since: datetime, until: datetime
+) -> list[TimeSpan]:
     """Split the hours into spans without changes in the directory."""
     hours = int((until - since) / HOUR)
-    periods = [directory.period(since + HOUR * (n + 1)) for n in range(hours)]
+    periods = [directory.get_period_index(since + HOUR * (n + 1)) for n in range(hours)]
     spans, begin = [], 0
     for n in range(1, hours + 1):
         if n == hours or periods[n] != periods[begin]:
@@ -118,7 +127,9 @@ def _spans(directory: Directory, since: datetime, until: datetime) -> list[Span]
     return spans
 
 
-def rows_of(counts: Iterable[Count], directory: Directory, *, by: By) -> list[Row]:
+def build_statistics_rows(
+    counts: Iterable[HourlyCount], directory: Directory, *, by: StatisticsGrouping
+) -> list[Row]:
     """Convert counts to rows, with the code, name and level that each office had in that hour."""
     sums: dict[tuple[str, str, str, str, str], dict[str, int]] = {}
     offices: dict[tuple[str, int], Office | None] = {}  # cached while the directory does not change
@@ -127,23 +138,23 @@ def rows_of(counts: Iterable[Count], directory: Directory, *, by: By) -> list[Ro
         at = count.hour + HOUR
         if count.hour not in hours:
             text = f"{count.hour.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
-            hours[count.hour] = (text, directory.period(at))
+            hours[count.hour] = (text, directory.get_period_index(at))
         hour, period = hours[count.hour]
         known = (count.office_id, period)
         if count.level is None and known not in offices:
             # A refused package is stored without office, only with the code in it.
-            office_found = directory.office(count.office_id, at) or directory.find(
+            office_found = directory.get_office(count.office_id, at) or directory.find(
                 count.office_id, at
             )
             offices[known] = office_found
         office = offices.get(known)
         level = count.level if count.level is not None else (office.level.value if office else "")
         code, name = (office.code, office.name) if office else (count.office_id, "")
-        if by is By.LEVEL:
+        if by is StatisticsGrouping.LEVEL:
             code = name = ""
         key = (hour, level, code, name, count.type)
-        numbers = sums.setdefault(key, dict.fromkeys(_NUMBERS, 0))
-        for number in _NUMBERS:
+        numbers = sums.setdefault(key, dict.fromkeys(_COUNT_FIELDS, 0))
+        for number in _COUNT_FIELDS:
             numbers[number] += getattr(count, number)
     return [
         Row(hour=hour, level=level, office=code, name=name, type=kind, **numbers)
@@ -151,14 +162,16 @@ def rows_of(counts: Iterable[Count], directory: Directory, *, by: By) -> list[Ro
     ]
 
 
-def as_csv(rows: Iterable[Row]) -> bytes:
+def format_statistics_csv(rows: Iterable[Row]) -> bytes:
     """Return statistics rows as UTF-8 CSV with a header line."""
     file = io.StringIO()
-    write_csv(file, chain([COLUMNS], ([getattr(row, name) for name in COLUMNS] for row in rows)))
+    write_csv(
+        file, chain([FEED_COLUMNS], ([getattr(row, name) for name in FEED_COLUMNS] for row in rows))
+    )
     return file.getvalue().encode()
 
 
-def whole_hours(since: datetime, until: datetime) -> tuple[datetime, datetime]:
+def extend_to_whole_hours(since: datetime, until: datetime) -> tuple[datetime, datetime]:
     """Extend a period to whole hours."""
     begin = since.replace(minute=0, second=0, microsecond=0)
     end = until.replace(minute=0, second=0, microsecond=0)

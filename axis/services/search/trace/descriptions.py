@@ -8,28 +8,28 @@ from datetime import datetime
 from typing import Final
 
 from axis.delivery.values import Package
-from axis.delivery.workdays import VIETNAM
+from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.envelope.errors import TypeUnknownError
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.types.rules import Rules, Words
+from axis.envelope.types.rules import BilingualLabel, MessageTypeRules
 from axis.errors import Lang
 from axis.store.messages import MessageRecord
 
 #: Default labels, for types that do not define their own.
-USUAL: Final = {
-    "id": Words(en="Id", vi="Mã định danh"),
-    "number": Words(en="Number", vi="Số hiệu"),
-    "revision": Words(en="Revision", vi="Lần"),
-    "subject": Words(en="Subject", vi="Trích yếu"),
-    "step": Words(en="Step", vi="Bước"),
-    "due": Words(en="Due", vi="Thời hạn"),
-    "reply_to": Words(en="Replies to", vi="Trả lời"),
-    "story": Words(en="Belongs to", vi="Thuộc về"),
+DEFAULT_FIELD_LABELS: Final = {
+    "id": BilingualLabel(en="Id", vi="Mã định danh"),
+    "number": BilingualLabel(en="Number", vi="Số hiệu"),
+    "revision": BilingualLabel(en="Revision", vi="Lần"),
+    "subject": BilingualLabel(en="Subject", vi="Trích yếu"),
+    "step": BilingualLabel(en="Step", vi="Bước"),
+    "due": BilingualLabel(en="Due", vi="Thời hạn"),
+    "reply_to": BilingualLabel(en="Replies to", vi="Trả lời"),
+    "story": BilingualLabel(en="Belongs to", vi="Thuộc về"),
 }
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Field:
+class MessageField:
     """A field of a message, with label and value."""
 
     key: str  #: its key in the rules of the type
@@ -37,30 +37,30 @@ class Field:
     value: str
 
 
-def in_lang(words: Words, lang: Lang) -> str:
+def select_translation(words: BilingualLabel, lang: Lang) -> str:
     """Return the Vietnamese or English version of a bilingual text."""
     return words.vi if lang == "vi" else words.en
 
 
-def message_title(message: MessageRecord, types: TypeRegistry, lang: Lang) -> str:
+def format_message_title(message: MessageRecord, types: TypeRegistry, lang: Lang) -> str:
     """Return the title of a message, such as ``Dossier: result (3)``."""
-    rules = rules_of(message, types)
+    rules = find_message_rules(message, types)
     if rules is None:
         return message.step or message.type
     step = rules.steps.get(message.step or "")
-    title = in_lang(rules.name, lang)
+    title = select_translation(rules.name, lang)
     if step is not None:
-        title += f": {in_lang(step, lang)}"
+        title += f": {select_translation(step, lang)}"
     return title + (f" ({message.revision})" if message.revision is not None else "")
 
 
-def kind_title(kind: str, types: TypeRegistry, lang: Lang) -> str:
+def get_type_title(kind: str, types: TypeRegistry, lang: Lang) -> str:
     """Return the name of a message type."""
     known = types.named(kind)
-    return in_lang(known[0].name, lang) if known else kind
+    return select_translation(known[0].name, lang) if known else kind
 
 
-def fields_of(
+def list_message_fields(
     package: Package,
     message: MessageRecord,
     types: TypeRegistry,
@@ -68,7 +68,7 @@ def fields_of(
     *,
     answers: tuple[str, ...] = (),
     stories: tuple[tuple[str, str], ...] = (),
-) -> list[Field]:
+) -> list[MessageField]:
     """Return the fields of a message that its type defines, in the order of the rule file.
 
     Args:
@@ -79,18 +79,20 @@ def fields_of(
         answers: the ids of the documents that it answers.
         stories: (type, key) of the business cases that it belongs to.
     """
-    rules = rules_of(message, types)
+    rules = find_message_rules(message, types)
     if rules is None:
         return []
-    values = _found(rules, package, message, lang, answers, stories, types)
+    values = _iter_field_values(rules, package, message, lang, answers, stories, types)
     return [
-        Field(key=key, label=in_lang(_label(rules, key), lang), value=value)
+        MessageField(
+            key=key, label=select_translation(_get_field_label(rules, key), lang), value=value
+        )
         for key, value in values
         if value
     ]
 
 
-def rules_of(message: MessageRecord, types: TypeRegistry) -> Rules | None:
+def find_message_rules(message: MessageRecord, types: TypeRegistry) -> MessageTypeRules | None:
     """Return the rules of a message's type version; None if they are not available."""
     try:
         return types.rules(message.type, message.version)
@@ -98,8 +100,8 @@ def rules_of(message: MessageRecord, types: TypeRegistry) -> Rules | None:
         return None
 
 
-def _found(
-    rules: Rules,
+def _iter_field_values(
+    rules: MessageTypeRules,
     package: Package,
     message: MessageRecord,
     lang: Lang,
@@ -118,19 +120,19 @@ def _found(
         yield "subject", package.subject or ""
     if read.step is not None and message.step is not None:
         step = rules.steps.get(message.step)
-        yield "step", in_lang(step, lang) if step is not None else message.step
+        yield "step", select_translation(step, lang) if step is not None else message.step
     if read.due is not None and message.due_at is not None:
-        yield "due", _instant(message.due_at)
+        yield "due", _format_local_time(message.due_at)
     yield "reply_to", ", ".join(answers)
     for name in read.facts:
         value = (message.facts or {}).get(name)
         yield name, "" if value is None else str(value)
-    yield "story", ", ".join(f"{kind_title(kind, types, lang)} {key}" for kind, key in stories)
+    yield "story", ", ".join(f"{get_type_title(kind, types, lang)} {key}" for kind, key in stories)
 
 
-def _label(rules: Rules, key: str) -> Words:
-    return rules.labels.get(key) or USUAL.get(key) or Words(en=key, vi=key)
+def _get_field_label(rules: MessageTypeRules, key: str) -> BilingualLabel:
+    return rules.labels.get(key) or DEFAULT_FIELD_LABELS.get(key) or BilingualLabel(en=key, vi=key)
 
 
-def _instant(at: datetime) -> str:
-    return f"{at.astimezone(VIETNAM):%H:%M %d/%m/%Y}"
+def _format_local_time(at: datetime) -> str:
+    return f"{at.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"

@@ -10,42 +10,42 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import State
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
-from axis.formats.spelling import number_spellings
-from axis.ledger.entry import LoggedEntry, parse_leaf
-from axis.ledger.events import Event
-from axis.ledger.opening import open_entry
-from axis.store.attachments import list_attachments
-from axis.store.deliveries import deliveries_of
-from axis.store.detached_attachments import PackagePart, parts_of_packages
-from axis.store.directory import names_of
+from axis.formats.spelling import list_number_spellings
+from axis.ledger.entry import StoredLedgerEntry, parse_leaf
+from axis.ledger.events import LedgerEvent
+from axis.ledger.opening import verify_entry_opening
+from axis.store.attachments import select_attachment_reports
+from axis.store.deliveries import list_package_deliveries
+from axis.store.detached_attachments import PackageAttachmentRecord, select_detached_attachments
+from axis.store.directory import find_office_names
 from axis.store.engine import transaction
-from axis.store.ledger import entries_of
+from axis.store.ledger import list_package_entries
 from axis.store.messages import (
     MessageRecord,
-    messages_by_id,
-    packages_in,
-    stories_named,
-    stories_of,
+    find_cases_by_key,
+    find_messages,
+    list_case_packages,
+    list_package_cases,
 )
 from axis.store.packages import (
-    answers_of,
-    package_by_id,
-    packages_by_id,
-    packages_named,
-    packages_of_document,
+    find_answered_documents,
+    find_package,
+    find_packages,
+    find_packages_by_reference,
+    list_document_packages,
 )
-from axis.store.requests import requests_among
-from axis.store.types import load_types
+from axis.store.requests import list_change_requests
+from axis.store.types import load_type_registry
 from axis.trust.attachments import AttachmentReport
 
 #: Maximum number of packages in a history; longer chains of replacements are truncated.
-MOST_PACKAGES: Final = 1000
+MAX_HISTORY_PACKAGES: Final = 1000
 #: Maximum number of documents listed in an error about an ambiguous number.
-MOST_NAMED: Final = 20
+MAX_LISTED_CANDIDATES: Final = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -54,9 +54,9 @@ class DocumentHistory:
 
     packages: tuple[Package, ...]
     deliveries: tuple[Delivery, ...]
-    entries: tuple[LoggedEntry, ...]
+    entries: tuple[StoredLedgerEntry, ...]
     #: attachments that were uploaded separately
-    parts: Mapping[UUID, list[PackagePart]] = field(default_factory=dict)
+    parts: Mapping[UUID, list[PackageAttachmentRecord]] = field(default_factory=dict)
     #: all attachments, with the results of their inspection
     attachments: Mapping[UUID, list[AttachmentReport]] = field(default_factory=dict)
     #: messages of types other than edXML's own
@@ -70,7 +70,7 @@ class DocumentHistory:
     )  #: message types of these packages and cases
 
 
-def gather(
+def load_document_history(
     engine: sa.Engine, name: str, *, party: str | None = None, stories: bool = False
 ) -> DocumentHistory:
     """Return the history of a document by package id, DocumentId or number/notation.
@@ -85,33 +85,35 @@ def gather(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        named = packages_called(connection, name.strip(), party) or packages_called(
-            connection, name.strip()
-        )
+        named = find_packages_by_id_or_name(
+            connection, name.strip(), party
+        ) or find_packages_by_id_or_name(connection, name.strip())
         if stories:
-            named += _belonging(connection, name.strip(), named)
+            named += _load_case_packages(connection, name.strip(), named)
         if not named:
             raise AxisError("document.unknown", name=name)
-        family = _family(connection, named, stories=stories)
+        family = _load_related_packages(connection, named, stories=stories)
         packages = sorted(family.values(), key=lambda p: (p.decided_at, p.received_at, str(p.id)))
         ids = [package.id for package in packages]
-        cases = stories_of(connection, ids)
+        cases = list_package_cases(connection, ids)
         kinds = {package.kind for package in packages if package.kind}
         kinds |= {kind for package_cases in cases.values() for kind, _ in package_cases}
         return DocumentHistory(
             packages=tuple(packages),
-            deliveries=tuple(deliveries_of(connection, ids)),
-            entries=tuple(entries_of(connection, ids)),
-            parts=parts_of_packages(connection, ids),
-            attachments=list_attachments(connection, ids),
-            messages=messages_by_id(connection, ids),
+            deliveries=tuple(list_package_deliveries(connection, ids)),
+            entries=tuple(list_package_entries(connection, ids)),
+            parts=select_detached_attachments(connection, ids),
+            attachments=select_attachment_reports(connection, ids),
+            messages=find_messages(connection, ids),
             stories=cases,
-            answers=answers_of(connection, ids),
-            types=load_types(connection, only=kinds),
+            answers=find_answered_documents(connection, ids),
+            types=load_type_registry(connection, only=kinds),
         )
 
 
-def gather_one(engine: sa.Engine, name: str, *, party: str | None = None) -> DocumentHistory:
+def load_unambiguous_history(
+    engine: sa.Engine, name: str, *, party: str | None = None
+) -> DocumentHistory:
     """Return the history of the single document that ``name`` identifies, for use as evidence.
 
     Args:
@@ -124,13 +126,13 @@ def gather_one(engine: sa.Engine, name: str, *, party: str | None = None) -> Doc
         AxisError: ``document.ambiguous``: several documents have this number.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    matches = candidates(engine, name, party=party)
+    matches = find_candidate_documents(engine, name, party=party)
     if len(matches) > 1:
-        raise ambiguous(name, matches)
-    return gather(engine, name, party=party)
+        raise build_ambiguity_error(name, matches)
+    return load_document_history(engine, name, party=party)
 
 
-def gather_package(
+def load_package_history(
     engine: sa.Engine, package: Package, deliveries: Sequence[Delivery]
 ) -> DocumentHistory:
     """Return the history of one package as its sender may see it, without related packages.
@@ -139,7 +141,7 @@ def gather_package(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        entries = entries_of(connection, [package.id])
+        entries = list_package_entries(connection, [package.id])
     return DocumentHistory(
         packages=(package,),
         deliveries=tuple(deliveries),
@@ -155,31 +157,35 @@ def find_failure_reasons(engine: sa.Engine, deliveries: Sequence[Delivery]) -> d
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    events = {each.id: _FAILURES[each.state] for each in deliveries if each.state in _FAILURES}
+    events = {
+        each.id: _FAILURE_EVENTS[each.state] for each in deliveries if each.state in _FAILURE_EVENTS
+    }
     if not events:
         return {}
     with transaction(engine) as connection:
-        entries = entries_of(connection, {delivery.package_id for delivery in deliveries})
+        entries = list_package_entries(connection, {delivery.package_id for delivery in deliveries})
     reasons = {}
     for entry in entries:  # in order, so the last failure of a delivery counts
         if (
             entry.delivery_id in events
             and parse_leaf(entry.leaf).event == events[entry.delivery_id]
         ):
-            reasons[entry.delivery_id] = open_entry(entry.leaf, entry.salt, entry.opening).get(
-                "why"
-            )
+            reasons[entry.delivery_id] = verify_entry_opening(
+                entry.leaf, entry.salt, entry.opening
+            ).get("why")
     return {delivery_id: why for delivery_id, why in reasons.items() if why}
 
 
 #: The ledger event that ends a delivery in a state.
-_FAILURES: Final = {
-    State.REFUSED: Event.CONTENT_HANDOVER_FAILURE,
-    State.UNDELIVERABLE: Event.CONTENT_CONSIGNMENT_FAILURE,
+_FAILURE_EVENTS: Final = {
+    DeliveryState.REFUSED: LedgerEvent.CONTENT_HANDOVER_FAILURE,
+    DeliveryState.UNDELIVERABLE: LedgerEvent.CONTENT_CONSIGNMENT_FAILURE,
 }
 
 
-def visible_to(office_id: str | None, history: DocumentHistory, *, name: str) -> DocumentHistory:
+def filter_history_for_office(
+    office_id: str | None, history: DocumentHistory, *, name: str
+) -> DocumentHistory:
     """Return the part of a document's history that an office may see.
 
     An office sees everything except legal holds for the packages that it sent. For packages that it
@@ -213,60 +219,62 @@ def visible_to(office_id: str | None, history: DocumentHistory, *, name: str) ->
     )
 
 
-def office_names(engine: sa.Engine, codes: Collection[str], *, at: datetime) -> Mapping[str, str]:
+def load_office_names(
+    engine: sa.Engine, codes: Collection[str], *, at: datetime
+) -> Mapping[str, str]:
     """Return the names of offices at the time ``at``, by code, omitting unknown codes.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        return names_of(connection, codes, at=at)
+        return find_office_names(connection, codes, at=at)
 
 
-def ambiguous(name: str, matches: Sequence[Package]) -> AxisError:
+def build_ambiguity_error(name: str, matches: Sequence[Package]) -> AxisError:
     """Return the error for an ambiguous document number, listing the newest matches."""
-    ids = "; ".join(str(package.document_id) for package in matches[-MOST_NAMED:])
+    ids = "; ".join(str(package.document_id) for package in matches[-MAX_LISTED_CANDIDATES:])
     return AxisError("document.ambiguous", name=name, count=len(matches), candidates=ids)
 
 
-def candidates(
+def find_candidate_documents(
     engine: sa.Engine, name: str, *, party: str | None = None, stories: bool = False
 ) -> list[Package]:
     """Return the accepted documents that match a number/notation.
 
     Documents that replace or change one another count as one. A DocumentId or package id is never
-    ambiguous, so the result for it is empty. See :func:`gather_one` for ``party`` and
-    :func:`gather` for ``stories``.
+    ambiguous, so the result for it is empty. See :func:`load_unambiguous_history` for ``party`` and
+    :func:`load_document_history` for ``stories``.
     """
-    signs = number_spellings(name)
+    signs = list_number_spellings(name)
     with transaction(engine) as connection:
         documents: dict[str, Package] = {}
-        for package in packages_called(connection, name.strip(), party):
+        for package in find_packages_by_id_or_name(connection, name.strip(), party):
             if package.accepted and package.document_id and package.sign in signs:
                 documents.setdefault(package.document_id, package)
         if len(documents) > 1:
             first = next(iter(documents.values()))
             family = {
                 package.document_id
-                for package in _family(connection, [first], stories=stories).values()
+                for package in _load_related_packages(connection, [first], stories=stories).values()
             }
             if documents.keys() <= family:
                 return [first]
         return list(documents.values())
 
 
-def shown_with(connection: sa.Connection, name: str) -> list[Package]:
+def list_history_packages(connection: sa.Connection, name: str) -> list[Package]:
     """Return all packages in the history of a document, including its business cases.
 
-    These are the packages that :func:`gather` shows for the name. The list is empty if the name is
-    unknown.
+    These are the packages that :func:`load_document_history` shows for the name. The list is empty
+    if the name is unknown.
     """
-    named = packages_called(connection, name.strip())
-    named += _belonging(connection, name.strip(), named)
-    return list(_family(connection, named, stories=True).values())
+    named = find_packages_by_id_or_name(connection, name.strip())
+    named += _load_case_packages(connection, name.strip(), named)
+    return list(_load_related_packages(connection, named, stories=True).values())
 
 
-def _family(
+def _load_related_packages(
     connection: sa.Connection, named: Iterable[Package], *, stories: bool = False
 ) -> dict[UUID, Package]:
     """Return all packages of the given documents and of documents linked to them by changes."""
@@ -274,45 +282,53 @@ def _family(
     known_documents: set[str] = set()
     known_cases: set[tuple[str, str]] = set()
     fresh = {package.id: package for package in named}
-    while fresh and len(family) < MOST_PACKAGES:
+    while fresh and len(family) < MAX_HISTORY_PACKAGES:
         family |= fresh
         documents = {package.document_id for package in fresh.values() if package.document_id}
         for document_id in sorted(documents - known_documents):
-            for package in packages_of_document(connection, document_id):
+            for package in list_document_packages(connection, document_id):
                 family[package.id] = package
         known_documents |= documents
         related = {
             package_id
-            for request in requests_among(connection, list(family))
+            for request in list_change_requests(connection, list(family))
             for package_id in (request.package_id, request.target_package_id)
         }
         if stories:
             found = {
                 case
-                for package_cases in stories_of(connection, list(family)).values()
+                for package_cases in list_package_cases(connection, list(family)).values()
                 for case in package_cases
             }
-            related |= set(packages_in(connection, found - known_cases, limit=MOST_PACKAGES))
+            related |= set(
+                list_case_packages(connection, found - known_cases, limit=MAX_HISTORY_PACKAGES)
+            )
             known_cases |= found
         records = [
-            package_by_id(connection, package_id) for package_id in sorted(related - family.keys())
+            find_package(connection, package_id) for package_id in sorted(related - family.keys())
         ]
         fresh = {package.id: package for package in records if package is not None}
     return family
 
 
-def _belonging(connection: sa.Connection, key: str, named: Iterable[Package]) -> list[Package]:
+def _load_case_packages(
+    connection: sa.Connection, key: str, named: Iterable[Package]
+) -> list[Package]:
     """Return the packages of the cases with a given key, except those already found by name."""
-    ids = set(packages_in(connection, stories_named(connection, key), limit=MOST_PACKAGES))
-    return list(packages_by_id(connection, ids - {package.id for package in named}).values())
+    ids = set(
+        list_case_packages(
+            connection, find_cases_by_key(connection, key), limit=MAX_HISTORY_PACKAGES
+        )
+    )
+    return list(find_packages(connection, ids - {package.id for package in named}).values())
 
 
-def packages_called(
+def find_packages_by_id_or_name(
     connection: sa.Connection, name: str, party: str | None = None
 ) -> list[Package]:
     """Return the packages that match a package id, DocumentId or number/notation."""
     try:
-        package = package_by_id(connection, UUID(name))
+        package = find_package(connection, UUID(name))
     except ValueError:
         package = None
-    return [package] if package else packages_named(connection, name, party=party)
+    return [package] if package else find_packages_by_reference(connection, name, party=party)

@@ -9,42 +9,42 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import FINAL
+from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery
-from axis.delivery.workdays import Workdays, due_at
+from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline
 from axis.errors import Lang
-from axis.services.search.trace.waiting import Why, why
+from axis.services.search.trace.waiting import DeliveryExplanation, explain_delivery
 from axis.settings import Settings
 from axis.store.engine import transaction
-from axis.store.peers import refused_there
-from axis.store.systems import healths, last_calls, systems_named
+from axis.store.peers import find_peer_refusals
+from axis.store.systems import find_systems, list_last_requests, list_queue_health
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Lateness:
+class DeliveryLateness:
     """The number of overdue deliveries and the earliest confirmation deadline."""
 
     late: int
     due_at: datetime
 
 
-def lateness(
+def compute_lateness(
     deliveries: Iterable[Delivery], settings: Settings, *, now: datetime
-) -> Lateness | None:
+) -> DeliveryLateness | None:
     """Return the overdue count and earliest deadline of open deliveries, or None if none exist."""
     express = timedelta(minutes=settings.clock.late_express_minutes)
-    days = Workdays.of(settings.workdays)
+    days = WorkdayCalendar.from_settings(settings.workdays)
     due = [
-        due_at(delivery.lane, delivery.routed_at, express=express, days=days)
+        compute_delivery_deadline(delivery.lane, delivery.routed_at, express=express, days=days)
         for delivery in deliveries
-        if delivery.state not in FINAL
+        if delivery.state not in FINAL_STATES
     ]
-    return Lateness(late=sum(at < now for at in due), due_at=min(due)) if due else None
+    return DeliveryLateness(late=sum(at < now for at in due), due_at=min(due)) if due else None
 
 
-def reasons(
+def explain_unconfirmed_deliveries(
     engine: sa.Engine, deliveries: Sequence[Delivery], *, now: datetime, lang: Lang
-) -> Mapping[UUID, Why]:
+) -> Mapping[UUID, DeliveryExplanation]:
     """Return the reason for each unconfirmed delivery, by delivery id.
 
     Raises:
@@ -52,11 +52,11 @@ def reasons(
     """
     names = {delivery.system_id for delivery in deliveries if delivery.system_id}
     with transaction(engine) as connection:
-        systems = systems_named(connection, names)
-        health, calls = healths(connection), last_calls(connection)
-        refused = refused_there(connection, deliveries)
+        systems = find_systems(connection, names)
+        health, calls = list_queue_health(connection), list_last_requests(connection)
+        refused = find_peer_refusals(connection, deliveries)
     reason_by_id = {
-        delivery.id: why(
+        delivery.id: explain_delivery(
             delivery,
             system=systems.get(delivery.system_id or ""),
             health=health.get(delivery.system_id or ""),

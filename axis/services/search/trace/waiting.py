@@ -10,36 +10,36 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.backoff import Health
-from axis.delivery.causes import CAUSES, Owner
-from axis.delivery.reach import LastCall
-from axis.delivery.states import State
+from axis.delivery.backoff import NotificationHealth
+from axis.delivery.causes import DELIVERY_CAUSES, ResponsibleParty
+from axis.delivery.reach import LastSystemActivity
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
-from axis.delivery.workdays import VIETNAM
-from axis.directory.values import QUEUED, System
+from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis.directory.values import QUEUED_RECEIVE_METHODS, System
 from axis.errors import Lang
-from axis.store.peers import RefusedThere
+from axis.store.peers import PeerRefusalRecord
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Why:
+class DeliveryExplanation:
     """The explanation of a delivery's state."""
 
     text: str
-    owner: Owner  #: the party that must act
+    owner: ResponsibleParty  #: the party that must act
     next: str  #: what happens automatically, or what the owner can do
 
 
-def why(
+def explain_delivery(
     delivery: Delivery,
     *,
     system: System | None,
-    health: Health | None,
-    called: LastCall | None,
-    refused: RefusedThere | None = None,
+    health: NotificationHealth | None,
+    called: LastSystemActivity | None,
+    refused: PeerRefusalRecord | None = None,
     now: datetime,
     lang: Lang,
-) -> Why | None:
+) -> DeliveryExplanation | None:
     """Return why a receiver has not confirmed a document; None if it has.
 
     Args:
@@ -51,34 +51,36 @@ def why(
         now: the current time.
         lang: the language of the texts.
     """
-    if delivery.state is State.CONFIRMED:
+    if delivery.state is DeliveryState.CONFIRMED:
         return None
-    cause = CAUSES.get(delivery.held_reason or "")
+    cause = DELIVERY_CAUSES.get(delivery.held_reason or "")
     if cause is not None:
         text, hint = ("vi", "next_vi") if lang == "vi" else ("en", "next_en")
-        return Why(text=getattr(cause, text), owner=cause.owner, next=getattr(cause, hint))
+        return DeliveryExplanation(
+            text=getattr(cause, text), owner=cause.owner, next=getattr(cause, hint)
+        )
     name = (system.name or system.system_id) if system else (delivery.system_id or "–")
     if refused is not None:
-        return _refused_there(refused, name, lang)
-    known = _under_way(delivery, system, health)
+        return _explain_peer_refusal(refused, name, lang)
+    known = _select_template(delivery, system, health)
     language = 1 if lang == "vi" else 0
     text = known.text[language].format(name=name, times=health.failures if health else 0)
-    if known.owner is Owner.RECEIVER:
-        text += _last_call(called, now, lang)
-    return Why(text=text, owner=known.owner, next=known.next[language])
+    if known.owner is ResponsibleParty.RECEIVER:
+        text += _describe_last_request(called, now, lang)
+    return DeliveryExplanation(text=text, owner=known.owner, next=known.next[language])
 
 
 @dataclass(frozen=True, slots=True)
-class _Known:
+class _ExplanationTemplate:
     """The explanation for a delivery in progress, in English and Vietnamese."""
 
-    owner: Owner
+    owner: ResponsibleParty
     text: tuple[str, str]
     next: tuple[str, str]
 
 
-_TAKEN: Final = _Known(
-    Owner.RECEIVER,
+_FETCHED_TEMPLATE: Final = _ExplanationTemplate(
+    ResponsibleParty.RECEIVER,
     (
         "the system {name} has taken it and not confirmed that it keeps it",
         "hệ thống {name} đã tải về nhưng chưa xác nhận đã lưu",
@@ -88,8 +90,8 @@ _TAKEN: Final = _Known(
         "nơi nhận kiểm tra hệ thống của mình; trục tự báo lại sau vài giờ",
     ),
 )
-_DEAF: Final = _Known(
-    Owner.AXIS,
+_QUEUE_FAILING_TEMPLATE: Final = _ExplanationTemplate(
+    ResponsibleParty.AXIS,
     (
         "the queue of the system {name} takes no notice ({times} times in a row)",
         "hàng đợi của hệ thống {name} không nhận thông báo ({times} lần liên tiếp)",
@@ -99,8 +101,8 @@ _DEAF: Final = _Known(
         "trục tự thử lại; kiểm tra RabbitMQ và tài khoản của hệ thống đó",
     ),
 )
-_TOLD: Final = _Known(
-    Owner.RECEIVER,
+_NOTIFIED_TEMPLATE: Final = _ExplanationTemplate(
+    ResponsibleParty.RECEIVER,
     (
         "the system {name} was told, and has not taken it",
         "đã báo cho hệ thống {name}, hệ thống chưa tải về",
@@ -110,8 +112,8 @@ _TOLD: Final = _Known(
         "nơi nhận kiểm tra hệ thống của mình; “báo lại” gửi thêm một thông báo",
     ),
 )
-_IN_MAILBOX: Final = _Known(
-    Owner.RECEIVER,
+_IN_MAILBOX_TEMPLATE: Final = _ExplanationTemplate(
+    ResponsibleParty.RECEIVER,
     (
         "it is in the mailbox until the system {name} fetches it",
         "nằm trong hộp thư, chờ hệ thống {name} đến lấy",
@@ -121,8 +123,8 @@ _IN_MAILBOX: Final = _Known(
         "văn bản an toàn, không cần gửi lại; hỏi nơi nhận xem hệ thống có chạy và kết nối không",
     ),
 )
-_BEING_TOLD: Final = _Known(
-    Owner.AXIS,
+_NOTIFYING_TEMPLATE: Final = _ExplanationTemplate(
+    ResponsibleParty.AXIS,
     (
         "routed; the axis is telling the system {name}",
         "đã chuyển, trục đang báo cho hệ thống {name}",
@@ -134,38 +136,44 @@ _BEING_TOLD: Final = _Known(
 )
 
 
-def _under_way(delivery: Delivery, system: System | None, health: Health | None) -> _Known:
-    if delivery.state is State.FETCHED:
-        return _TAKEN
+def _select_template(
+    delivery: Delivery, system: System | None, health: NotificationHealth | None
+) -> _ExplanationTemplate:
+    if delivery.state is DeliveryState.FETCHED:
+        return _FETCHED_TEMPLATE
     if health is not None:
-        return _DEAF
-    if delivery.state is State.OFFERED:
-        return _TOLD
-    polls = system is not None and system.receives_by not in QUEUED
-    return _IN_MAILBOX if polls else _BEING_TOLD
+        return _QUEUE_FAILING_TEMPLATE
+    if delivery.state is DeliveryState.OFFERED:
+        return _NOTIFIED_TEMPLATE
+    polls = system is not None and system.receives_by not in QUEUED_RECEIVE_METHODS
+    return _IN_MAILBOX_TEMPLATE if polls else _NOTIFYING_TEMPLATE
 
 
-def _refused_there(refused: RefusedThere, name: str, lang: Lang) -> Why:
+def _explain_peer_refusal(refused: PeerRefusalRecord, name: str, lang: Lang) -> DeliveryExplanation:
     """Explain that a peer axis refused a package, which it may accept after a correction."""
     reason = f"{refused.title} ({refused.code})"
     if lang == "vi":
-        return Why(
+        return DeliveryExplanation(
             text=f"trục {name} chưa nhận: {reason}",
-            owner=Owner.OPERATOR,
+            owner=ResponsibleParty.OPERATOR,
             next=f"{refused.hint}; trục tự gửi lại cùng gói tin",
         )
-    return Why(
+    return DeliveryExplanation(
         text=f"the axis {name} has not taken it: {reason}",
-        owner=Owner.OPERATOR,
+        owner=ResponsibleParty.OPERATOR,
         next=f"{refused.hint}; the same package is sent again by itself",
     )
 
 
-def _last_call(called: LastCall | None, now: datetime, lang: Lang) -> str:
+def _describe_last_request(called: LastSystemActivity | None, now: datetime, lang: Lang) -> str:
     """Return a clause about a system's last API call, to append to an explanation."""
     vi = lang == "vi"
     if called is None:
         return "; hệ thống này chưa gọi trục lần nào" if vi else "; it has never called the axis"
-    at = called.at.astimezone(VIETNAM)
-    clock = f"{at:%H:%M}" if at.date() == now.astimezone(VIETNAM).date() else f"{at:%H:%M %d/%m/%Y}"
+    at = called.at.astimezone(VIETNAM_TIMEZONE)
+    clock = (
+        f"{at:%H:%M}"
+        if at.date() == now.astimezone(VIETNAM_TIMEZONE).date()
+        else f"{at:%H:%M %d/%m/%Y}"
+    )
     return f"; gọi trục lần cuối lúc {clock}" if vi else f"; it called the axis last at {clock}"

@@ -17,41 +17,45 @@ import sqlalchemy as sa
 
 from axis.directory.values import SystemState
 from axis.errors import AxisError
-from axis.services.systems.enrollment.request import ValidRequest
+from axis.services.systems.enrollment.request import VerifiedEnrollmentRequest
 from axis.services.systems.enrollment.steps import add_agent_token
-from axis.store.access import find_token, revoke_token
+from axis.store.access import find_token, mark_token_revoked
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.enrollment import Enrollment, enrollment_of_token, save_enrollment
-from axis.store.systems import system_states
-from axis.store.trust import bind_certificate, list_certificates, register_certificate
-from axis.trust.access.tokens import id_of, parse_token
-from axis.trust.access.values import Term, Token
-from axis.trust.certificates import Certificate, read_der
+from axis.store.enrollment import EnrollmentRecord, lock_enrollment_by_token, save_enrollment
+from axis.store.systems import list_system_states
+from axis.store.trust import (
+    insert_certificate,
+    insert_certificate_binding,
+    select_registered_certificates,
+)
+from axis.trust.access.tokens import derive_token_id, parse_token
+from axis.trust.access.values import CredentialValidity, StoredToken
+from axis.trust.certificates import Certificate, parse_der_certificate
 from axis.trust.registry import CertificateState
 
 #: How long the former token stays valid alongside the new token.
-OVERLAP: Final = timedelta(hours=1)
+TOKEN_OVERLAP: Final = timedelta(hours=1)
 #: A credential is renewed when less than its lifetime divided by this number remains.
-_SHARE: Final = 3
+_RENEWAL_LIFETIME_DIVISOR: Final = 3
 
 
-class Renewed(NamedTuple):
+class RenewedCredentials(NamedTuple):
     """The credentials that an office uses after a renewal."""
 
     is_new: bool  #: True if the new token is valid; False if the current token stays in use
     certificate: Certificate
 
 
-def renew(
+def renew_credentials(
     engine: sa.Engine,
     text: str,
-    read: Callable[[], ValidRequest],
+    read: Callable[[], VerifiedEnrollmentRequest],
     *,
     now: datetime,
     token_days: int,
     certify: Callable[[Certificate, str], Certificate | None],
-) -> Renewed:
+) -> RenewedCredentials:
     """Renew the token and signing certificate of an office's agent if they expire soon.
 
     Args:
@@ -77,7 +81,7 @@ def renew(
         if not hmac.compare_digest(expected, presented.digest) or token is None:
             raise AxisError("access.denied")
         token.term.demand(now, token.id)
-        state = system_states(connection).get(token.system_id)
+        state = list_system_states(connection).get(token.system_id)
         if state != SystemState.ACTIVE.value:
             raise AxisError(
                 "access.system-stopped", system_id=token.system_id, state=state or "closed"
@@ -85,7 +89,7 @@ def renew(
         request = read()
         if request.token_digest is None:
             raise AxisError("enrollment.request", reason="it names no token")
-        enrollment = enrollment_of_token(connection, token.id)
+        enrollment = lock_enrollment_by_token(connection, token.id)
         if enrollment is None or enrollment.certificate_der is None:
             raise AxisError("enrollment.unknown")
         if enrollment.spki != request.spki:
@@ -94,47 +98,49 @@ def renew(
             connection, enrollment, token, request.token_digest, now=now, days=token_days
         )
         certificate = _renew_certificate(connection, enrollment, certify, now=now)
-    return Renewed(is_new, certificate)
+    return RenewedCredentials(is_new, certificate)
 
 
 def _renew_token(
     connection: sa.Connection,
-    enrollment: Enrollment,
-    token: Token,
+    enrollment: EnrollmentRecord,
+    token: StoredToken,
     digest: bytes,
     *,
     now: datetime,
     days: int,
 ) -> bool:
-    if enrollment.token_id == id_of(digest):
+    if enrollment.token_id == derive_token_id(digest):
         return True  # an earlier request already renewed the token
     if enrollment.token_id != token.id:
         raise AxisError("enrollment.used")  # it was renewed with another secret
     if token.term.revoked_at is not None:
         raise AxisError("enrollment.ended")  # the token is being revoked so that it can be replaced
-    if not _ends_soon(token.term.created_at, token.term.until, now):
+    if not _is_expiring_soon(token.term.created_at, token.term.until, now):
         return False
-    term = Term(created_at=now, expires_at=now + timedelta(days=days))
-    add_agent_token(connection, replace(token, id=id_of(digest), digest=digest, term=term))
-    revoke_token(connection, token.id, at=now + OVERLAP)
-    new = replace(enrollment, token_id=id_of(digest), former_token_id=token.id)
+    term = CredentialValidity(created_at=now, expires_at=now + timedelta(days=days))
+    add_agent_token(
+        connection, replace(token, id=derive_token_id(digest), digest=digest, term=term)
+    )
+    mark_token_revoked(connection, token.id, at=now + TOKEN_OVERLAP)
+    new = replace(enrollment, token_id=derive_token_id(digest), former_token_id=token.id)
     save_enrollment(connection, new)
     return True
 
 
 def _renew_certificate(
     connection: sa.Connection,
-    enrollment: Enrollment,
+    enrollment: EnrollmentRecord,
     certify: Callable[[Certificate, str], Certificate | None],
     *,
     now: datetime,
 ) -> Certificate:
     """Return the longest-valid certificate for an office's key, issuing a new one if needed."""
-    first = read_der(enrollment.certificate_der or b"")
-    office_id = enrollment.office_id or _office_id(connection, enrollment.office_code, now)
+    first = parse_der_certificate(enrollment.certificate_der or b"")
+    office_id = enrollment.office_id or _find_office_id(connection, enrollment.office_code, now)
     known = [
         certificate
-        for certificate in list_certificates(connection, office_id=office_id)
+        for certificate in select_registered_certificates(connection, office_id=office_id)
         if certificate.spki_sha256 == first.spki_sha256
     ]
     active = [
@@ -145,22 +151,22 @@ def _renew_certificate(
     ]
     if not active:
         return first
-    newest = read_der(max(active, key=lambda certificate: certificate.not_after).der)
+    newest = parse_der_certificate(max(active, key=lambda certificate: certificate.not_after).der)
     is_key_revoked = any(certificate.revoked_at is not None for certificate in known)
-    if is_key_revoked or not _ends_soon(newest.not_before, newest.not_after, now):
+    if is_key_revoked or not _is_expiring_soon(newest.not_before, newest.not_after, now):
         return newest
     issued = certify(newest, enrollment.office_code)
     if issued is None:
         return newest
-    register_certificate(connection, issued, at=now)
-    bind_certificate(connection, issued.sha256, office_id, valid_from=now)
+    insert_certificate(connection, issued, at=now)
+    insert_certificate_binding(connection, issued.sha256, office_id, valid_from=now)
     return issued
 
 
-def _office_id(connection: sa.Connection, code: str, now: datetime) -> str:
+def _find_office_id(connection: sa.Connection, code: str, now: datetime) -> str:
     office = load_directory(connection).find(code, now)
     return office.office_id if office is not None else ""
 
 
-def _ends_soon(since: datetime, until: datetime | None, now: datetime) -> bool:
-    return until is not None and (until - now) * _SHARE < until - since
+def _is_expiring_soon(since: datetime, until: datetime | None, now: datetime) -> bool:
+    return until is not None and (until - now) * _RENEWAL_LIFETIME_DIVISOR < until - since

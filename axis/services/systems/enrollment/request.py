@@ -21,17 +21,24 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from axis.errors import AxisError
-from axis.trust.access.tokens import Minted, Presented
-from axis.trust.algorithms import METHODS, PublicKey, describe_key, fits, is_signature, is_strong
-from axis.trust.certificates import Certificate, read_one
+from axis.trust.access.tokens import GeneratedToken, PresentedToken
+from axis.trust.algorithms import (
+    SIGNATURE_METHODS,
+    PublicKey,
+    describe_key,
+    is_key_compatible,
+    is_strong_key,
+    is_valid_signature,
+)
+from axis.trust.certificates import Certificate, parse_leaf_certificate
 
-_CODE: Final = re.compile(r"axe_([0-9a-f]{12})_([A-Za-z0-9_-]{32})", re.ASCII)
+_CODE_PATTERN: Final = re.compile(r"axe_([0-9a-f]{12})_([A-Za-z0-9_-]{32})", re.ASCII)
 #: The largest accepted difference between the clocks of office and axis.
-SKEW: Final = timedelta(minutes=10)
+MAX_ENROLLMENT_CLOCK_SKEW: Final = timedelta(minutes=10)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ValidRequest:
+class VerifiedEnrollmentRequest:
     """An enrollment request whose sender has proved that it holds the private key."""
 
     spki: bytes  #: the public key, DER
@@ -40,35 +47,37 @@ class ValidRequest:
     request_pem: str | None
 
 
-def mint_code() -> Minted:
+def generate_enrollment_code() -> GeneratedToken:
     """Generate a one-time enrollment code with 192 random bits.
 
     The text of the code is kept only in the enrollment bundle.
     """
     code_id = secrets.token_hex(6)
     secret = secrets.token_urlsafe(24)
-    return Minted(code_id, f"axe_{code_id}_{secret}", hashlib.sha256(secret.encode()).digest())
+    return GeneratedToken(
+        code_id, f"axe_{code_id}_{secret}", hashlib.sha256(secret.encode()).digest()
+    )
 
 
-def parse_code(text: str) -> Presented:
+def parse_enrollment_code(text: str) -> PresentedToken:
     """Parse a one-time enrollment code into its id and the digest of its secret.
 
     Raises:
         AxisError: ``enrollment.unknown``: the code is malformed.
     """
-    found = _CODE.fullmatch(text)
+    found = _CODE_PATTERN.fullmatch(text)
     if found is None:
         raise AxisError("enrollment.unknown")
-    return Presented(found[1], hashlib.sha256(found[2].encode()).digest())
+    return PresentedToken(found[1], hashlib.sha256(found[2].encode()).digest())
 
 
-def fingerprint_of(spki: bytes) -> str:
+def compute_key_fingerprint(spki: bytes) -> str:
     """Return a key fingerprint of 20 SHA-256 hex digits, for comparison over the telephone."""
     digits = hashlib.sha256(spki).hexdigest()[:20]
     return "-".join(digits[at : at + 4] for at in range(0, 20, 4))
 
 
-def statement(code: str, at: str, token_sha256: str = "") -> bytes:
+def build_proof_payload(code: str, at: str, token_sha256: str = "") -> bytes:
     """Return the bytes that the proof in an enrollment request signs.
 
     Without a token digest, the format is that of older agents.
@@ -78,7 +87,7 @@ def statement(code: str, at: str, token_sha256: str = "") -> bytes:
     return f"axis enrolment v1\n{code}\n{at}\n".encode()
 
 
-def read_request(
+def verify_enrollment_request(
     *,
     code: str,
     at: str,
@@ -88,13 +97,13 @@ def read_request(
     certificate: str | None,
     token_sha256: str = "",
     now: datetime,
-) -> ValidRequest:
+) -> VerifiedEnrollmentRequest:
     """Parse an enrollment request and verify that its sender holds the private key.
 
     Args:
         code: the one-time code, or the token to renew.
         at: when the proof was made, ISO 8601.
-        proof: Base64 of the signature over :func:`statement`.
+        proof: Base64 of the signature over :func:`build_proof_payload`.
         algorithm: the XML Signature URI of the signature method.
         request: a certificate request (PEM), or None with a certificate.
         certificate: a certificate (PEM), or None with a request.
@@ -109,28 +118,30 @@ def read_request(
     try:
         signed_at = datetime.fromisoformat(at)
         value = base64.b64decode(proof, validate=True)
-        token_digest = _digest(token_sha256) if token_sha256 else None
+        token_digest = _parse_digest(token_sha256) if token_sha256 else None
     except (ValueError, binascii.Error) as error:
         raise AxisError(
             "enrollment.request", reason="time, proof or digest cannot be read"
         ) from error
-    if signed_at.tzinfo is None or abs(signed_at - now) > SKEW:
+    if signed_at.tzinfo is None or abs(signed_at - now) > MAX_ENROLLMENT_CLOCK_SKEW:
         raise AxisError(
             "enrollment.request", reason=f"it was made at {at}, and now it is {now.isoformat()}"
         )
-    known = read_one(certificate.encode(), source="certificate") if certificate else None
-    key: object = known.key if known else _key_of(request)
-    if not is_strong(key):
+    known = (
+        parse_leaf_certificate(certificate.encode(), source="certificate") if certificate else None
+    )
+    key: object = known.key if known else _read_csr_public_key(request)
+    if not is_strong_key(key):
         raise AxisError("enrollment.request", reason=f"{describe_key(key)} is not allowed")
     public = cast("PublicKey", key)
-    method = METHODS.get(algorithm)
-    if method is None or not fits(method, public):
+    method = SIGNATURE_METHODS.get(algorithm)
+    if method is None or not is_key_compatible(method, public):
         raise AxisError(
             "enrollment.request", reason="the method of the proof is not one of the key's"
         )
-    if not is_signature(method, public, value, statement(code, at, token_sha256)):
+    if not is_valid_signature(method, public, value, build_proof_payload(code, at, token_sha256)):
         raise AxisError("enrollment.request", reason="the proof is not by the key")
-    return ValidRequest(
+    return VerifiedEnrollmentRequest(
         spki=public.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo),
         token_digest=token_digest,
         certificate=known,
@@ -138,14 +149,14 @@ def read_request(
     )
 
 
-def _digest(text: str) -> bytes:
+def _parse_digest(text: str) -> bytes:
     digest = bytes.fromhex(text)
     if len(digest) != hashlib.sha256().digest_size or digest.hex() != text:
         raise ValueError(text)
     return digest
 
 
-def _key_of(request: str | None) -> object:
+def _read_csr_public_key(request: str | None) -> object:
     try:
         read = x509.load_pem_x509_csr((request or "").encode())
         if not read.is_signature_valid:

@@ -18,37 +18,42 @@ import sqlalchemy as sa
 
 from axis.directory.errors import OfficeUnknownError
 from axis.directory.snapshot import Directory
-from axis.directory.values import Office, ReceivesBy, State
+from axis.directory.values import Office, OfficeState, ReceiveMethod
 from axis.errors import AxisError
 from axis.services.systems.enrollment.request import (
-    ValidRequest,
-    fingerprint_of,
-    mint_code,
-    parse_code,
+    VerifiedEnrollmentRequest,
+    compute_key_fingerprint,
+    generate_enrollment_code,
+    parse_enrollment_code,
 )
 from axis.services.systems.registry import assign_offices
-from axis.store.access import add_token, find_token, revoke_token
+from axis.store.access import find_token, insert_token, mark_token_revoked
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.enrollment import Enrollment, add_enrollment, enrollment_by_id, save_enrollment
-from axis.store.enrollment import list_enrollments as all_enrollments
-from axis.store.systems import connect_system, has_system
-from axis.store.trust import bind_certificate, register_certificate
-from axis.trust.access.tokens import Minted, id_of, mint
-from axis.trust.access.values import ALL_SCOPES, Term, Token
-from axis.trust.certificates import Certificate, read_der
-from axis.trust.links import link_of
-from axis.trust.path import check_usage
+from axis.store.enrollment import (
+    EnrollmentRecord,
+    insert_enrollment,
+    lock_enrollment,
+    save_enrollment,
+    select_enrollments,
+)
+from axis.store.systems import has_system, insert_connected_system
+from axis.store.trust import insert_certificate, insert_certificate_binding
+from axis.trust.access.tokens import GeneratedToken, derive_token_id, generate_token
+from axis.trust.access.values import DEFAULT_SCOPES, CredentialValidity, StoredToken
+from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.trust.links import parse_path_certificate
+from axis.trust.path import check_key_usage
 
 
-class Collected(NamedTuple):
+class IssuedCredentials(NamedTuple):
     """The certificate and token that an office receives after its enrollment is approved."""
 
     certificate_der: bytes
     token: str  #: shown only once; empty if the office generated the token
 
 
-def offer(
+def offer_enrollment(
     engine: sa.Engine,
     *,
     office_code: str,
@@ -56,21 +61,21 @@ def offer(
     by: str,
     now: datetime,
     days: int,
-) -> Minted:
+) -> GeneratedToken:
     """Create a one-time enrollment code for an office, valid for a number of days.
 
     Raises:
         OfficeUnknownError: there is no such office now.
         AxisError: ``enrollment.system``: the system acts for another office.
     """
-    code = mint_code()
+    code = generate_enrollment_code()
     with transaction(engine) as connection:
         directory = load_directory(connection)
-        office = directory.office_with(office_code, now)
-        _demand_no_other(directory, system_id, office, now)
-        add_enrollment(
+        office = directory.require_office(office_code, now)
+        _require_no_other_office(directory, system_id, office, now)
+        insert_enrollment(
             connection,
-            Enrollment(
+            EnrollmentRecord(
                 id=code.id,
                 digest=code.digest,
                 office_code=office_code,
@@ -85,20 +90,20 @@ def offer(
     return code
 
 
-def list_enrollments(engine: sa.Engine) -> list[Enrollment]:
+def list_enrollments(engine: sa.Engine) -> list[EnrollmentRecord]:
     """Return all enrollments, newest first."""
     with transaction(engine) as connection:
-        return all_enrollments(connection)
+        return select_enrollments(connection)
 
 
-def submit_request(
+def submit_enrollment_request(
     engine: sa.Engine,
     code: str,
-    read: Callable[[], ValidRequest],
+    read: Callable[[], VerifiedEnrollmentRequest],
     *,
     now: datetime,
     token_days: int,
-) -> Enrollment | Collected:
+) -> EnrollmentRecord | IssuedCredentials:
     """Store an office's enrollment request, or return its credentials if it was approved.
 
     ``read`` parses the request; it is called only if the one-time code is correct.
@@ -110,13 +115,13 @@ def submit_request(
         AxisError: ``enrollment.rejected``: the request was rejected.
         AxisError: ``enrollment.ended``: the token of the enrollment was revoked.
     """
-    presented = parse_code(code)
+    presented = parse_enrollment_code(code)
     with transaction(engine) as connection:
-        found = enrollment_by_id(connection, presented.id)
+        found = lock_enrollment(connection, presented.id)
         # Compare even if there is no such enrollment, so that the response time does not reveal it.
         expected = found.digest if found is not None else bytes(32)
         is_right = hmac.compare_digest(expected, presented.digest)
-        if not is_right or found is None or now >= _ends_at(found):
+        if not is_right or found is None or now >= _get_code_expiry(found):
             raise AxisError("enrollment.unknown")
         request = read()
         if found.state == "offered":
@@ -140,12 +145,12 @@ def submit_request(
         token = _record_token(
             connection, found, request.token_digest, now=now, lasts=timedelta(days=token_days)
         )
-        return Collected(found.certificate_der, token)
+        return IssuedCredentials(found.certificate_der, token)
 
 
 def _record_token(
     connection: sa.Connection,
-    enrollment: Enrollment,
+    enrollment: EnrollmentRecord,
     digest: bytes | None,
     *,
     now: datetime,
@@ -162,14 +167,14 @@ def _record_token(
     if before is not None and before.digest == digest:
         return ""
     if before is not None:
-        revoke_token(connection, before.id, at=now)
-    minted = mint() if digest is None else None
-    token = Token(
-        id=minted.id if minted else id_of(digest or b""),
+        mark_token_revoked(connection, before.id, at=now)
+    minted = generate_token() if digest is None else None
+    token = StoredToken(
+        id=minted.id if minted else derive_token_id(digest or b""),
         system_id=enrollment.system_id,
         digest=minted.digest if minted else digest or b"",
-        scopes=ALL_SCOPES,
-        term=Term(created_at=now, expires_at=now + lasts),
+        scopes=DEFAULT_SCOPES,
+        term=CredentialValidity(created_at=now, expires_at=now + lasts),
         note=f"agent of {enrollment.office_code}",
         created_by=enrollment.decided_by or enrollment.created_by,
     )
@@ -178,7 +183,7 @@ def _record_token(
     return minted.text if minted else ""
 
 
-def add_agent_token(connection: sa.Connection, token: Token) -> None:
+def add_agent_token(connection: sa.Connection, token: StoredToken) -> None:
     """Store the access token of an office's agent.
 
     Raises:
@@ -186,18 +191,18 @@ def add_agent_token(connection: sa.Connection, token: Token) -> None:
     """
     if find_token(connection, token.id) is not None:
         raise AxisError("enrollment.request", reason="make another token")
-    add_token(connection, token)
+    insert_token(connection, token)
 
 
-def approve(
+def approve_enrollment(
     engine: sa.Engine,
     enrollment_id: str,
     *,
     fingerprint: str,
-    certify: Callable[[Enrollment], Certificate],
+    certify: Callable[[EnrollmentRecord], Certificate],
     by: str,
     now: datetime,
-) -> Enrollment:
+) -> EnrollmentRecord:
     """Approve an enrollment, register and bind the office's certificate, and connect its system.
 
     ``fingerprint`` is the key fingerprint that the office has read out. ``certify`` issues a
@@ -212,30 +217,32 @@ def approve(
     """
     # 1. Approve. From here the agent can collect its certificate and token.
     with transaction(engine) as connection:
-        enrollment = enrollment_by_id(connection, enrollment_id)
+        enrollment = lock_enrollment(connection, enrollment_id)
         if enrollment is None:
             raise AxisError("enrollment.unknown")
         if enrollment.state != "requested" or enrollment.spki is None:
             raise AxisError(
                 "enrollment.state", id=enrollment.id, got=enrollment.state, expected="requested"
             )
-        expected = fingerprint_of(enrollment.spki)
+        expected = compute_key_fingerprint(enrollment.spki)
         if not hmac.compare_digest(expected, fingerprint.strip().lower()):
             raise AxisError("enrollment.fingerprint", expected=expected, got=fingerprint)
         own_certificate = enrollment.certificate_der
         certificate = (
-            read_der(own_certificate) if own_certificate is not None else certify(enrollment)
+            parse_der_certificate(own_certificate)
+            if own_certificate is not None
+            else certify(enrollment)
         )
-        if _spki(certificate) != enrollment.spki:
+        if _get_public_key_der(certificate) != enrollment.spki:
             raise AxisError("enrollment.certificate", reason="it is for another key")
-        check_usage(link_of(certificate.x509))
+        check_key_usage(parse_path_certificate(certificate.x509))
         directory = load_directory(connection)
         office = directory.find(enrollment.office_code, now)
         if office is None or enrollment.office_id not in (None, office.office_id):
             raise OfficeUnknownError(code=enrollment.office_code, at=now.isoformat())
-        acts_for = _demand_no_other(directory, enrollment.system_id, office, now)
-        register_certificate(connection, certificate, at=now)
-        bind_certificate(connection, certificate.sha256, office.office_id, valid_from=now)
+        acts_for = _require_no_other_office(directory, enrollment.system_id, office, now)
+        insert_certificate(connection, certificate, at=now)
+        insert_certificate_binding(connection, certificate.sha256, office.office_id, valid_from=now)
         enrollment = replace(
             enrollment,
             state="approved",
@@ -248,12 +255,12 @@ def approve(
     # 2. Connect its system. Until then its deliveries are held; after a crash here, an operator
     # connects it (axis system add, axis system assign).
     if is_new:
-        connect_system(
+        insert_connected_system(
             engine,
             enrollment.system_id,
             [enrollment.office_code],
             name=f"agent of {enrollment.office_code}",
-            receives_by=ReceivesBy.POLL,
+            receives_by=ReceiveMethod.POLL,
             by=by,
             at=now,
         )
@@ -269,7 +276,7 @@ def approve(
     return enrollment
 
 
-def reject(
+def reject_enrollment(
     engine: sa.Engine, enrollment_id: str, *, why: str, by: str, now: datetime
 ) -> Certificate | None:
     """Reject an enrollment in any state, and revoke its tokens.
@@ -280,26 +287,32 @@ def reject(
         AxisError: ``enrollment.unknown``: there is no such enrollment.
     """
     with transaction(engine) as connection:
-        found = enrollment_by_id(connection, enrollment_id)
+        found = lock_enrollment(connection, enrollment_id)
         if found is None:
             raise AxisError("enrollment.unknown")
         for token_id in (found.token_id, found.former_token_id):
             if token_id is not None:
-                revoke_token(connection, token_id, at=now)
+                mark_token_revoked(connection, token_id, at=now)
         save_enrollment(
             connection,
             replace(found, state="rejected", why=why, decided_at=now, decided_by=by),
         )
     was_approved = found.state in {"approved", "collected"} and found.certificate_der is not None
-    return read_der(found.certificate_der) if was_approved and found.certificate_der else None
+    return (
+        parse_der_certificate(found.certificate_der)
+        if was_approved and found.certificate_der
+        else None
+    )
 
 
-def earlier_agents(engine: sa.Engine, approved: Enrollment, *, now: datetime) -> list[Enrollment]:
+def list_other_active_enrollments(
+    engine: sa.Engine, approved: EnrollmentRecord, *, now: datetime
+) -> list[EnrollmentRecord]:
     """Return the other enrollments of the same system that still have a valid token."""
     with transaction(engine) as connection:
         return [
             enrollment
-            for enrollment in all_enrollments(connection)
+            for enrollment in select_enrollments(connection)
             if enrollment.system_id == approved.system_id
             and enrollment.id != approved.id
             and enrollment.token_id is not None
@@ -308,7 +321,7 @@ def earlier_agents(engine: sa.Engine, approved: Enrollment, *, now: datetime) ->
         ]
 
 
-def _ends_at(enrollment: Enrollment) -> datetime:
+def _get_code_expiry(enrollment: EnrollmentRecord) -> datetime:
     """Return when an enrollment code expires; an approval restarts its validity period."""
     if enrollment.state not in {"approved", "collected"} or enrollment.decided_at is None:
         return enrollment.expires_at
@@ -316,7 +329,7 @@ def _ends_at(enrollment: Enrollment) -> datetime:
     return max(enrollment.expires_at, enrollment.decided_at + lifetime)
 
 
-def _demand_no_other(
+def _require_no_other_office(
     directory: Directory, system_id: str, office: Office, now: datetime
 ) -> list[Office]:
     """Check that a system acts for no other office, and return the offices it acts for.
@@ -327,19 +340,21 @@ def _demand_no_other(
             documents.
     """
     acts_for = [
-        found for found in directory.offices_of(system_id, now) if found.state is not State.CLOSED
+        found
+        for found in directory.list_system_offices(system_id, now)
+        if found.state is not OfficeState.CLOSED
     ]
     for other in acts_for:
         if other.office_id != office.office_id:
             raise AxisError("enrollment.system", system_id=system_id, office=other.code)
-    for record in directory.every_office_of(system_id) if not acts_for else ():
+    for record in directory.list_all_system_offices(system_id) if not acts_for else ():
         if record.office_id != office.office_id:
             code = record.codes[-1].code if record.codes else record.office_id
             raise AxisError("enrollment.system", system_id=system_id, office=code)
     return acts_for
 
 
-def _spki(certificate: Certificate) -> bytes:
+def _get_public_key_der(certificate: Certificate) -> bytes:
     from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
     return certificate.key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)

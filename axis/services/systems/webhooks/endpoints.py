@@ -8,22 +8,22 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import Health
-from axis.directory.values import ReceivesBy
+from axis.delivery.backoff import NotificationHealth
+from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
-from axis.services.systems.webhooks.transport import demand_url
+from axis.services.systems.webhooks.transport import validate_webhook_url
 from axis.store import webhooks
 from axis.store.engine import transaction
-from axis.store.notifications import way_of_system
-from axis.store.webhooks import Pushes, Webhook
+from axis.store.notifications import find_delivery_method
+from axis.store.webhooks import WebhookPushSummary, WebhookRecord
 
 __all__ = [
-    "Webhook",
+    "WebhookRecord",
     "find_webhook",
+    "get_webhook_status",
     "remove_webhook",
     "repeat_notifications",
     "set_webhook",
-    "show_webhook",
 ]
 
 
@@ -36,17 +36,19 @@ def set_webhook(engine: sa.Engine, system_id: str, url: str, *, by: str, now: da
         AxisError: ``webhook.way``: the system receives deliveries in another way.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    webhook = Webhook(system_id=system_id, url=demand_url(url), set_at=now, set_by=by)
+    webhook = WebhookRecord(
+        system_id=system_id, url=validate_webhook_url(url), set_at=now, set_by=by
+    )
     with transaction(engine) as connection:
-        way = way_of_system(connection, system_id)
+        way = find_delivery_method(connection, system_id)
         if way is None:
             raise AxisError("system.unknown", system_id=system_id)
-        if way is not ReceivesBy.WEBHOOK:
+        if way is not ReceiveMethod.WEBHOOK:
             raise AxisError("webhook.way", system_id=system_id, got=way.value)
-        webhooks.set_webhook(connection, webhook)
+        webhooks.save_webhook(connection, webhook)
 
 
-def find_webhook(engine: sa.Engine, system_id: str) -> Webhook:
+def find_webhook(engine: sa.Engine, system_id: str) -> WebhookRecord:
     """Return the webhook of a system.
 
     Raises:
@@ -54,10 +56,12 @@ def find_webhook(engine: sa.Engine, system_id: str) -> Webhook:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        return _find(connection, system_id)
+        return _require_webhook(connection, system_id)
 
 
-def show_webhook(engine: sa.Engine, system_id: str) -> tuple[Webhook, Pushes, Health | None]:
+def get_webhook_status(
+    engine: sa.Engine, system_id: str
+) -> tuple[WebhookRecord, WebhookPushSummary, NotificationHealth | None]:
     """Return the webhook of a system, its notifications, and its health after a failure.
 
     Raises:
@@ -66,9 +70,9 @@ def show_webhook(engine: sa.Engine, system_id: str) -> tuple[Webhook, Pushes, He
     """
     with transaction(engine) as connection:
         return (
-            _find(connection, system_id),
-            webhooks.pushes_of(connection, system_id),
-            webhooks.webhook_healths(connection).get(system_id),
+            _require_webhook(connection, system_id),
+            webhooks.select_push_summary(connection, system_id),
+            webhooks.list_webhook_health(connection).get(system_id),
         )
 
 
@@ -90,12 +94,12 @@ def repeat_notifications(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        _find(connection, system_id)
-        count = webhooks.replay_pushes(
+        _require_webhook(connection, system_id)
+        count = webhooks.requeue_webhook_pushes(
             connection, system_id, at=now, since=since, delivery_ids=delivery_ids
         )
         # A request to repeat implies that the endpoint works again, so end its back-off.
-        webhooks.recover_webhook(connection, system_id)
+        webhooks.delete_webhook_health(connection, system_id)
     return count
 
 
@@ -106,10 +110,10 @@ def remove_webhook(engine: sa.Engine, system_id: str) -> bool:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        return webhooks.remove_webhook(connection, system_id)
+        return webhooks.delete_webhook(connection, system_id)
 
 
-def _find(connection: sa.Connection, system_id: str) -> Webhook:
+def _require_webhook(connection: sa.Connection, system_id: str) -> WebhookRecord:
     for webhook in webhooks.list_webhooks(connection):
         if webhook.system_id == system_id:
             return webhook

@@ -18,7 +18,7 @@ from axis.errors import AxisError
 from axis.services.installation.key_files import read_key_file, write_key_file
 
 
-def make_courier_key(path: Path) -> None:
+def create_webhook_key(path: Path) -> None:
     """Create the Ed25519 webhook signing key as a PEM file that only its owner can read.
 
     Raises:
@@ -30,7 +30,7 @@ def make_courier_key(path: Path) -> None:
     write_key_file(path, pem)
 
 
-def read_courier_key(path: Path) -> Ed25519PrivateKey:
+def read_webhook_key(path: Path) -> Ed25519PrivateKey:
     """Read the private key that signs webhook notifications.
 
     Raises:
@@ -47,6 +47,6 @@ def read_courier_key(path: Path) -> Ed25519PrivateKey:
     return key
 
 
-def public_pem(key: Ed25519PublicKey) -> str:
+def encode_public_key_pem(key: Ed25519PublicKey) -> str:
     """Return a public key as PEM, with which receivers verify webhook notifications."""
     return key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()

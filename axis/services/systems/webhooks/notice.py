@@ -22,13 +22,13 @@ from axis.delivery.values import ListedDelivery
 
 #: The ``tag`` that receivers must check, so that no other signature by the same key is mistaken for
 #: a notification.
-TAG: Final = "axis-notice"
-COVERED: Final = ("@method", "@target-uri", "content-digest", "content-type")
-VALID: Final = timedelta(minutes=5)
+WEBHOOK_SIGNATURE_TAG: Final = "axis-notice"
+SIGNED_COMPONENTS: Final = ("@method", "@target-uri", "content-digest", "content-type")
+SIGNATURE_LIFETIME: Final = timedelta(minutes=5)
 MEDIA_TYPE: Final = "application/json"
 
 
-class Named(msgspec.Struct, frozen=True, kw_only=True):
+class WebhookDeliverySummary(msgspec.Struct, frozen=True, kw_only=True):
     """A summary of a pending delivery in a webhook notification.
 
     It has no content, but enough data for the receiver to decide what to fetch first.
@@ -45,18 +45,18 @@ class Named(msgspec.Struct, frozen=True, kw_only=True):
     routed_at: datetime
 
 
-class Notice(msgspec.Struct, frozen=True, kw_only=True):
+class WebhookNotification(msgspec.Struct, frozen=True, kw_only=True):
     """The body of a webhook request; notifications may be repeated and arrive in any order."""
 
     notice_id: UUID
     type: str  #: ``deliveries.waiting``, or ``test``
     system_id: str
     sent_at: datetime
-    deliveries: list[Named]
+    deliveries: list[WebhookDeliverySummary]
 
 
 @dataclass(slots=True)
-class Signed:
+class SignedWebhookRequest:
     """A signed HTTP request."""
 
     url: str
@@ -65,15 +65,15 @@ class Signed:
     headers: dict[str, str] = field(default_factory=dict)
 
 
-def key_id_of(public: bytes) -> str:
+def compute_webhook_key_id(public: bytes) -> str:
     """Return the key id for signatures: 16 hex digits of the SHA-256 of the 32-byte public key."""
     return hashlib.sha256(public).hexdigest()[:16]
 
 
-def name_delivery(waiting: ListedDelivery) -> Named:
+def build_delivery_summary(waiting: ListedDelivery) -> WebhookDeliverySummary:
     """Convert a pending delivery to its summary in a webhook notification."""
     delivery = waiting.delivery
-    return Named(
+    return WebhookDeliverySummary(
         delivery_id=delivery.id,
         package_id=delivery.package_id,
         address=delivery.address,
@@ -86,35 +86,39 @@ def name_delivery(waiting: ListedDelivery) -> Named:
     )
 
 
-def sign_notice(notice: Notice, url: str, key: Ed25519PrivateKey, *, now: datetime) -> Signed:
+def sign_notification(
+    notice: WebhookNotification, url: str, key: Ed25519PrivateKey, *, now: datetime
+) -> SignedWebhookRequest:
     """Return the HTTP request that sends a webhook notification, signed at ``now``."""
-    return sign_request(msgspec.json.encode(notice), url, key, now=now, nonce=notice.notice_id)
+    return sign_webhook_request(
+        msgspec.json.encode(notice), url, key, now=now, nonce=notice.notice_id
+    )
 
 
-def sign_request(
+def sign_webhook_request(
     body: bytes,
     url: str,
     key: Ed25519PrivateKey,
     *,
     now: datetime,
     nonce: UUID,
-    tag: str = TAG,
-) -> Signed:
+    tag: str = WEBHOOK_SIGNATURE_TAG,
+) -> SignedWebhookRequest:
     """Return a signed request that posts JSON to an endpoint; ``tag`` names the payload type."""
-    request = Signed(url=url, body=body)
+    request = SignedWebhookRequest(url=url, body=body)
     request.headers = {"Content-Type": MEDIA_TYPE, "User-Agent": "axis-courier"}
-    key_id = key_id_of(key.public_key().public_bytes_raw())
+    key_id = compute_webhook_key_id(key.public_key().public_bytes_raw())
     keys = MappingKeyResolver(public_keys={}, private_keys={key_id: key})
     signer = HTTPMessageSigner(signature_algorithm=ED25519, key_resolver=keys)
     signer.sign(
         request,
         key_id=key_id,
         created=now,
-        expires=now + VALID,
+        expires=now + SIGNATURE_LIFETIME,
         nonce=nonce.hex,
         label="axis",
         tag=tag,
-        covered_component_ids=COVERED,
+        covered_component_ids=SIGNED_COMPONENTS,
         body=request.body,
     )
     return request

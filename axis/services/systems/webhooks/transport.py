@@ -18,17 +18,17 @@ from urllib.parse import urlsplit
 import httpcore
 
 from axis.errors import AxisError
-from axis.services.systems.webhooks.notice import Signed
+from axis.services.systems.webhooks.notice import SignedWebhookRequest
 
-Network = ipaddress.IPv4Network | ipaddress.IPv6Network
+IPNetwork = ipaddress.IPv4Network | ipaddress.IPv6Network
 
-CONNECT_S: Final = 5.0
+CONNECT_TIMEOUT_S: Final = 5.0
 #: Maximum number of response bytes that are read; only the status matters.
-ANSWER_BYTES: Final = 64 * 1024
-URL_MOST: Final = 2000
+MAX_RESPONSE_BYTES: Final = 64 * 1024
+MAX_URL_LENGTH: Final = 2000
 
 
-def demand_url(url: str) -> str:
+def validate_webhook_url(url: str) -> str:
     """Check the syntax of a webhook URL and return it, without resolving its host name.
 
     Raises:
@@ -43,12 +43,12 @@ def demand_url(url: str) -> str:
         raise AxisError("webhook.url", url=url[:200], reason="it is not https")
     if parts.username or parts.password or parts.fragment or not parts.hostname or port == 0:
         raise AxisError("webhook.url", url=url[:200], reason="user, password, fragment or no host")
-    if not url.isascii() or not url.isprintable() or " " in url or len(url) > URL_MOST:
+    if not url.isascii() or not url.isprintable() or " " in url or len(url) > MAX_URL_LENGTH:
         raise AxisError("webhook.url", url=url[:200], reason="letters that an address has not")
     return url
 
 
-def is_allowed(address: str, allow: Sequence[Network]) -> bool:
+def is_address_allowed(address: str, allow: Sequence[IPNetwork]) -> bool:
     """Return whether an IP address is public or belongs to an allowed network."""
     parsed = ipaddress.ip_address(address)
     mapped = getattr(parsed, "ipv4_mapped", None)
@@ -57,15 +57,15 @@ def is_allowed(address: str, allow: Sequence[Network]) -> bool:
         return True
     # Addresses that embed an IPv4 address (6to4, Teredo, NAT64) could lead to an internal one.
     carries = getattr(ip, "sixtofour", None) or getattr(ip, "teredo", None)
-    if carries or (ip.version == 6 and ip in _NAT64):
+    if carries or (ip.version == 6 and ip in _NAT64_NETWORK):
         return False
     return ip.is_global and not ip.is_multicast
 
 
-_NAT64: Final = ipaddress.ip_network("64:ff9b::/96")
+_NAT64_NETWORK: Final = ipaddress.ip_network("64:ff9b::/96")
 
 
-def networks_of(words: Iterable[str]) -> Sequence[Network]:
+def parse_networks(words: Iterable[str]) -> Sequence[IPNetwork]:
     """Parse the networks in the settings.
 
     Raises:
@@ -74,10 +74,10 @@ def networks_of(words: Iterable[str]) -> Sequence[Network]:
     return [ipaddress.ip_network(word, strict=False) for word in words]
 
 
-class _Backend(httpcore.AsyncNetworkBackend):
+class _RestrictedNetworkBackend(httpcore.AsyncNetworkBackend):
     """A network backend that connects only to allowed IP addresses."""
 
-    def __init__(self, allow: Sequence[Network]) -> None:
+    def __init__(self, allow: Sequence[IPNetwork]) -> None:
         self._inner = httpcore.AnyIOBackend()
         self._allow = allow
 
@@ -103,7 +103,7 @@ class _Backend(httpcore.AsyncNetworkBackend):
             raise httpcore.ConnectError(f"the name {host} leads nowhere") from error
         addresses = list(dict.fromkeys(str(info[4][0]) for info in infos))
         for address in addresses:
-            if not is_allowed(address, self._allow):
+            if not is_address_allowed(address, self._allow):
                 raise AxisError("webhook.address", host=host, got=address)
         failure: Exception = httpcore.ConnectError(f"the name {host} leads nowhere")
         for address in addresses:
@@ -130,7 +130,7 @@ class _Backend(httpcore.AsyncNetworkBackend):
         await asyncio.sleep(seconds)
 
 
-class Reach:
+class WebhookClient:
     """An HTTPS client that sends signed requests to webhook endpoints over a connection pool."""
 
     def __init__(self, *, allow: Iterable[str], timeout_s: float, ca: Path | None = None) -> None:
@@ -150,14 +150,14 @@ class Reach:
             max_connections=64,
             max_keepalive_connections=16,
             keepalive_expiry=30.0,
-            network_backend=_Backend(networks_of(allow)),
+            network_backend=_RestrictedNetworkBackend(parse_networks(allow)),
         )
 
     async def close(self) -> None:
         """Close all connections."""
         await self._pool.aclose()
 
-    async def push(self, request: Signed) -> int:
+    async def push(self, request: SignedWebhookRequest) -> int:
         """Send a signed request and return the HTTP status, which is always 2xx.
 
         Raises:
@@ -165,7 +165,7 @@ class Reach:
                 followed.
             AxisError: ``webhook.address``: the endpoint has an address that is not allowed.
         """
-        bounds = {"connect": CONNECT_S, "read": self._timeout_s, "write": self._timeout_s}
+        bounds = {"connect": CONNECT_TIMEOUT_S, "read": self._timeout_s, "write": self._timeout_s}
         try:
             async with (
                 asyncio.timeout(self._timeout_s),
@@ -181,20 +181,20 @@ class Reach:
                 read = 0
                 async for chunk in response.aiter_stream():
                     read += len(chunk)
-                    if read > ANSWER_BYTES:
+                    if read > MAX_RESPONSE_BYTES:
                         break
         except TimeoutError as error:
-            raise self._failed(request, "no answer in time") from error
+            raise self._build_failure(request, "no answer in time") from error
         except (httpcore.NetworkError, httpcore.TimeoutException, httpcore.ProtocolError) as error:
             reason = f"{type(error).__name__} {error}".strip()[:200]
-            raise self._failed(request, reason) from error
+            raise self._build_failure(request, reason) from error
         except (OSError, ssl.SSLError) as error:
-            raise self._failed(request, str(error)[:200]) from error
+            raise self._build_failure(request, str(error)[:200]) from error
         if not 200 <= status < 300:
-            raise self._failed(request, f"HTTP {status}")
+            raise self._build_failure(request, f"HTTP {status}")
         return status
 
-    def _failed(self, request: Signed, reason: str) -> AxisError:
+    def _build_failure(self, request: SignedWebhookRequest, reason: str) -> AxisError:
         return AxisError(
             "webhook.failed", url=request.url, reason=reason, timeout_s=int(self._timeout_s)
         )

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from adapters.client import Client, Signer
-from adapters.client.errors import words
+from adapters.client.errors import get_message_and_hint
 from axis.errors import AxisError
 
 for page_program in ("first_document.py", "all_calls.py", "sent_packages.py"):
@@ -23,7 +23,10 @@ def code(call: Callable[[], object]) -> None:
     try:
         print("no error:", call())
     except AxisError as error:
-        print(f"error {error.code}{' with a next step' if words(error, 'vi')[1] else ''}")
+        print(
+            f"error {error.code}"
+            f"{' with a next step' if get_message_and_hint(error, 'vi')[1] else ''}"
+        )
 
 
 signed = sender.sign((files / "third.edxml").read_bytes())

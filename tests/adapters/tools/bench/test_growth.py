@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from adapters.tools.bench.growth import GrowthBench, run
-from adapters.tools.bench.servers import Servers
+from adapters.tools.bench.growth import GrowthBenchOptions, run_growth_bench
+from adapters.tools.bench.servers import BenchServers
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 
 
 def test_the_same_load_goes_to_two_databases(
     tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL
 ) -> None:
-    where = Servers(amqp=amqp_url, pg=postgresql.url)
-    bench = GrowthBench(history=400, few=100, docs=30, workers=1, pairs=1, asked=2)
-    figures = run(bench, where, tmp_path, lambda *_, **__: None)
+    where = BenchServers(amqp=amqp_url, pg=postgresql.url)
+    bench = GrowthBenchOptions(history=400, few=100, docs=30, workers=1, pairs=1, asked=2)
+    figures = run_growth_bench(bench, where, tmp_path, lambda *_, **__: None)
     assert figures["wrong"] == []
     assert figures["lost"] == figures["duplicated"] == figures["refused"] == 0
     for name in ("few", "many"):

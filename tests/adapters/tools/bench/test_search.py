@@ -5,15 +5,15 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from adapters.tools.bench.search import SearchBench, run
+from adapters.tools.bench.search import SearchBenchOptions, run_search_bench
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 
 
 def test_every_query_runs_on_generated_documents(
     postgresql: PrivatePostgreSQL, tmp_path: Path
 ) -> None:
-    figures = run(
-        SearchBench(docs=500, asked=3, offices=200),
+    figures = run_search_bench(
+        SearchBenchOptions(docs=500, asked=3, offices=200),
         postgresql.url,
         tmp_path,
         lambda *_, **__: None,

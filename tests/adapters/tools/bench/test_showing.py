@@ -45,7 +45,9 @@ def test_a_run_is_shown_kept_and_compared(call: Any, tmp_path: Path) -> None:
 def test_invalid_figures_are_reported_first_and_exit_1(
     call: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(directory, "run", lambda _: {"offices": 1, "wrong": ["lost: 3"]})
+    monkeypatch.setattr(
+        directory, "run_directory_bench", lambda _: {"offices": 1, "wrong": ["lost: 3"]}
+    )
     result = call("--table")
     assert result.exit_code == 1
     assert result.stderr.splitlines()[0] == "lost: 3"
@@ -57,7 +59,7 @@ def test_invalid_figures_are_reported_first_and_exit_1(
 def test_an_unusable_file_to_compare_with_is_refused_before_measuring(
     call: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(directory, "run", lambda _: pytest.fail("it was measured"))
+    monkeypatch.setattr(directory, "run_directory_bench", lambda _: pytest.fail("it was measured"))
     old = tmp_path / "old.json"
     old.write_text('{"bench": "relay"}')
     result = call("--compare", str(old))

@@ -9,8 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from adapters.tools.bench.servers import Servers
-from adapters.tools.bench.submissions import SubmissionsBench, Target, run
+from adapters.tools.bench.servers import BenchServers
+from adapters.tools.bench.submissions import (
+    BenchTarget,
+    SubmissionBenchOptions,
+    run_submission_bench,
+)
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.errors import AxisError
 
@@ -33,34 +37,38 @@ class Echo(BaseHTTPRequestHandler):
 
 
 @pytest.fixture
-def other() -> Iterator[Target]:
+def other() -> Iterator[BenchTarget]:
     server = HTTPServer(("127.0.0.1", 0), Echo)
     thread = threading.Thread(target=server.serve_forever)
     thread.start()
-    yield Target(host="127.0.0.1", port=server.server_port, path="/")
+    yield BenchTarget(host="127.0.0.1", port=server.server_port, path="/")
     server.shutdown()
     thread.join()
     server.server_close()
 
 
-def bench(requests: Path, other: Target) -> SubmissionsBench:
-    return SubmissionsBench(
+def bench(requests: Path, other: BenchTarget) -> SubmissionBenchOptions:
+    return SubmissionBenchOptions(
         docs=3, size_bytes=2000, connections=[1], receipts=True, beside=other, requests=requests
     )
 
 
 def test_submissions_and_receipts_are_measured_beside_another_server(
-    tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL, other: Target
+    tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL, other: BenchTarget
 ) -> None:
-    where = Servers(amqp=amqp_url, pg=postgresql.url)
+    where = BenchServers(amqp=amqp_url, pg=postgresql.url)
     requests = tmp_path / "requests"
     requests.write_bytes(b"".join(b"%s\ttext/plain\t3\n%s" % (w, w) for w in (b"one", b"two")))
     with pytest.raises(AxisError) as caught:
-        run(bench(requests, other), where, tmp_path / "short", lambda *_, **__: None)
+        run_submission_bench(
+            bench(requests, other), where, tmp_path / "short", lambda *_, **__: None
+        )
     assert caught.value.code == "bench.requests"
     with requests.open("ab") as file:
         file.write(b"six\ttext/plain\t3\nsix")
-    figures = run(bench(requests, other), where, tmp_path / "run", lambda *_, **__: None)
+    figures = run_submission_bench(
+        bench(requests, other), where, tmp_path / "run", lambda *_, **__: None
+    )
     assert (figures["lost"], figures["duplicated"], figures["refused"]) == (0, 0, 0)
     (row,) = figures["submissions"]
     assert (row["wrong"], row["receipts"]["wrong"], row["beside"]["wrong"]) == (0, 0, 1)

@@ -4,19 +4,19 @@ import logging
 
 import pytest
 
-from adapters.tools.chaos.model.running import RunningWorld
-from adapters.tools.chaos.model.world import World
+from adapters.tools.chaos.model.running import QueuedSimulation
+from adapters.tools.chaos.model.world import ModelSimulation
 
 
 @pytest.fixture(scope="package")
 def world():
-    with World() as built:
+    with ModelSimulation() as built:
         yield built
 
 
 @pytest.fixture(scope="package")
 def running():
-    with RunningWorld() as built:
+    with QueuedSimulation() as built:
         yield built
 
 

@@ -4,26 +4,26 @@ import asyncio
 
 import pytest
 
-from adapters.tools.chaos.model.country import NATION
-from adapters.tools.chaos.model.events import EVENTS
+from adapters.tools.chaos.model.country import NATIONAL_AXIS
+from adapters.tools.chaos.model.events import EVENTS_BY_NAME
 from adapters.tools.chaos.model.loop import SimulatedLoop
-from adapters.tools.chaos.model.shrinking import shorten
-from adapters.tools.chaos.model.steps import happen
+from adapters.tools.chaos.model.shrinking import shrink_sequence
+from adapters.tools.chaos.model.steps import execute_event
 
 
 def test_what_happened_after_a_mark_is_undone(world):
     before = world.state()
     world.mark()
-    assert not happen(world, EVENTS["send the circular"])
+    assert not execute_event(world, EVENTS_BY_NAME["send the circular"])
     world.mark()
-    assert not happen(world, EVENTS["the town's system fetches"])
+    assert not execute_event(world, EVENTS_BY_NAME["the town's system fetches"])
     assert len(world.situation.given) == 1
     world.undo()
     assert not world.situation.given
-    assert len(world.records(NATION).deliveries) == 2
+    assert len(world.records(NATIONAL_AXIS).deliveries) == 2
     world.undo()
     assert world.state() == before
-    assert not world.records(NATION).packages
+    assert not world.records(NATIONAL_AXIS).packages
 
 
 def test_orders_with_the_same_result_are_one_state(world):
@@ -32,7 +32,7 @@ def test_orders_with_the_same_result_are_one_state(world):
     for order in (takes, takes[::-1]):
         world.mark()
         for name in ["send the circular", *order]:
-            happen(world, EVENTS[name])
+            execute_event(world, EVENTS_BY_NAME[name])
         states.append(world.state())
         world.undo()
     assert states[0] == states[1]
@@ -54,4 +54,4 @@ def test_sleeping_on_a_simulated_loop_takes_no_time():
 
 def test_a_history_is_shortened_to_the_events_that_cause_the_failure():
     history = list(range(40))
-    assert shorten(history, lambda part: {3, 17, 31} <= set(part)) == [3, 17, 31]
+    assert shrink_sequence(history, lambda part: {3, 17, 31} <= set(part)) == [3, 17, 31]

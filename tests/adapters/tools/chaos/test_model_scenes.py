@@ -2,12 +2,12 @@
 
 import pytest
 
-from adapters.tools.chaos.model.permutations import walk
-from adapters.tools.chaos.model.scenarios import SCENES
+from adapters.tools.chaos.model.permutations import explore_scenario
+from adapters.tools.chaos.model.scenarios import SCENARIOS
 
 
-@pytest.mark.parametrize("name", SCENES)
+@pytest.mark.parametrize("name", SCENARIOS)
 def test_every_order_keeps_every_promise(world, name):
-    walked = walk(world, SCENES[name])
+    walked = explore_scenario(world, SCENARIOS[name])
     assert walked.events
     assert [(finding.broken, finding.history) for finding in walked.findings.values()] == []

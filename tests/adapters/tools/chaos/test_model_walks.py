@@ -2,8 +2,13 @@
 
 import pytest
 
-from adapters.tools.chaos.model.fault_injection import Fault, InjectedFault
-from adapters.tools.chaos.model.walks import Step, replay, shortest, walk_at_random
+from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
+from adapters.tools.chaos.model.walks import (
+    RandomWalkStep,
+    replay_walk,
+    run_random_walk,
+    shrink_walk,
+)
 from axis.services.packages import commit
 
 SEEDS = range(1, 7)
@@ -12,22 +17,28 @@ SEEDS = range(1, 7)
 def test_accepted_documents_arrive_despite_faults(running):
     fault_count = 0
     for seed in SEEDS:
-        walk = walk_at_random(running, seed, length=12)
+        walk = run_random_walk(running, seed, length=12)
         assert walk.broken == [], f"axis chaos model --seed {seed} --length 12"
         fault_count += walk.fault_count
     assert fault_count
 
 
 def test_a_seed_repeats_a_walk(running):
-    first, second = (walk_at_random(running, 7, length=12) for _ in range(2))
+    first, second = (run_random_walk(running, 7, length=12) for _ in range(2))
     assert first == second
 
 
-@pytest.mark.parametrize("fault", [Fault.DIES, Fault.UNANSWERED, Fault.REFUSES, Fault.AWAY])
+@pytest.mark.parametrize(
+    "fault",
+    [ModelFaultKind.DIES, ModelFaultKind.UNANSWERED, ModelFaultKind.REFUSES, ModelFaultKind.AWAY],
+)
 def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
     for at in range(1, 6):
-        steps = [Step("hand over the circular"), Step("the relay works", InjectedFault(fault, at))]
-        assert replay(running, steps) == [], f"{fault} at step {at}"
+        steps = [
+            RandomWalkStep("hand over the circular"),
+            RandomWalkStep("the relay works", InjectedFault(fault, at)),
+        ]
+        assert replay_walk(running, steps) == [], f"{fault} at step {at}"
 
 
 @pytest.mark.parametrize(
@@ -36,7 +47,7 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         [
             "send the circular",
             "the town's system fetches",
-            Step("send status 01 of the town", InjectedFault(Fault.BEHIND, 1)),
+            RandomWalkStep("send status 01 of the town", InjectedFault(ModelFaultKind.BEHIND, 1)),
         ],
         [
             "send the circular",
@@ -112,12 +123,12 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):
-    steps = [step if isinstance(step, Step) else Step(step) for step in history]
-    assert replay(running, steps) == []
+    steps = [step if isinstance(step, RandomWalkStep) else RandomWalkStep(step) for step in history]
+    assert replay_walk(running, steps) == []
 
 
 def test_a_walk_that_fails_is_shortened(running, monkeypatch):
-    monkeypatch.setattr(commit, "send_again", lambda *_a, **_words: [])
+    monkeypatch.setattr(commit, "reopen_resent_deliveries", lambda *_a, **_words: [])
     steps = [
         "send the letter",
         "send the circular",
@@ -128,7 +139,7 @@ def test_a_walk_that_fails_is_shortened(running, monkeypatch):
         "the link works",
     ]
     promise = "a second sending is not in vain"
-    left = shortest(running, [Step(name) for name in steps], promise)
+    left = shrink_walk(running, [RandomWalkStep(name) for name in steps], promise)
     assert [step.event for step in left] == [
         "send the circular",
         "the town's system refuses",

@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from adapters.tools.demo.axes.run import run_two_axes
-from adapters.tools.demo.run import DOORS, run_demo
-from adapters.tools.demo.sample_packages import SamplePackages
-from adapters.tools.demo.steps import Teller
-from axis.envelope.package import parse
+from adapters.tools.demo.axes.run import run_two_axes_demo
+from adapters.tools.demo.run import CHANNELS, run_demo
+from adapters.tools.demo.sample_packages import SamplePackageBuilder
+from adapters.tools.demo.steps import DemoReporter
+from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope
 from cli import axis
 
@@ -32,7 +32,7 @@ def test_every_step_of_the_demo_is_as_it_should_be(tmp_path: Path) -> None:
     assert not processes_below(tmp_path)
 
 
-@pytest.mark.parametrize("door", DOORS)
+@pytest.mark.parametrize("door", CHANNELS)
 def test_the_same_documents_go_through_each_door(door: str, tmp_path: Path, amqp_url: str) -> None:
     lines: list[str] = []
     wrong = run_demo(
@@ -41,7 +41,7 @@ def test_the_same_documents_go_through_each_door(door: str, tmp_path: Path, amqp
         lang="vi",
         echo=lines.append,
         door=door,
-        broker_url=None if DOORS[door].by_amqp else amqp_url,  # the hub makes hosts and users
+        broker_url=None if CHANNELS[door].by_amqp else amqp_url,  # the hub makes hosts and users
     )
     assert wrong == [], "\n".join(lines)
     assert "axis trace 7816/VPCP-TTĐT" in "\n".join(lines)
@@ -50,7 +50,7 @@ def test_the_same_documents_go_through_each_door(door: str, tmp_path: Path, amqp
 
 def test_two_axes_carry_documents_over_a_line_that_breaks(tmp_path: Path) -> None:
     lines: list[str] = []
-    wrong = run_two_axes(tmp_path / "demo", None, lang="vi", echo=lines.append)
+    wrong = run_two_axes_demo(tmp_path / "demo", None, lang="vi", echo=lines.append)
     told = "\n".join(lines)
     assert wrong == [], told
     # The data that the demo's checks use really existed.
@@ -67,7 +67,7 @@ def test_two_axes_and_a_door_are_not_asked_for_at_once() -> None:
 
 def test_a_step_that_went_wrong_is_kept_and_told() -> None:
     lines: list[str] = []
-    teller = Teller("en", lines.append)
+    teller = DemoReporter("en", lines.append)
     teller.check(True, "right", "đúng")
     teller.check(False, "broken", "hỏng")
     assert teller.wrong == ["broken"]
@@ -75,13 +75,13 @@ def test_a_step_that_went_wrong_is_kept_and_told() -> None:
 
 
 def test_papers_made_from_the_samples_keep_their_texts_and_attachments(shared: Path, now) -> None:
-    papers = SamplePackages(shared / "data" / "edxml", now=now)
-    paper = papers.directive("000.00.00.G22", ("000.00.00.H41",))
-    envelope = parse(paper.package).envelope
+    papers = SamplePackageBuilder(shared / "data" / "edxml", now=now)
+    paper = papers.build_directive("000.00.00.G22", ("000.00.00.H41",))
+    envelope = parse_package(paper.package).envelope
     assert isinstance(envelope, DocumentEnvelope)
     assert envelope.code.sign == "7816/VPCP-TTĐT"
     assert envelope.priority == 1
-    original = parse((shared / "data" / "edxml" / "edoc_new.edxml").read_bytes()).envelope
+    original = parse_package((shared / "data" / "edxml" / "edoc_new.edxml").read_bytes()).envelope
     assert isinstance(original, DocumentEnvelope)
     assert [attachment.sha256 for attachment in envelope.attachments] == [
         attachment.sha256 for attachment in original.attachments

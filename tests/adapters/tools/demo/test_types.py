@@ -8,14 +8,16 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from adapters.tools.demo.types.run import reporting_day, run_types
+from adapters.tools.demo.types.run import choose_reporting_day, run_message_types_demo
 from cli import axis
 
 
 @pytest.mark.timeout(600)  # just before 17:00 in Vietnam it waits for the next day
 def test_three_example_systems_carry_all_four_types(tmp_path: Path, amqp_url: str) -> None:
     lines: list[str] = []
-    wrong = run_types(tmp_path / "demo", lang="vi", echo=lines.append, broker_url=amqp_url)
+    wrong = run_message_types_demo(
+        tmp_path / "demo", lang="vi", echo=lines.append, broker_url=amqp_url
+    )
     told = "\n".join(lines)
     assert wrong == [], told
     # The data that the demo's checks use really existed.
@@ -34,7 +36,7 @@ def test_three_example_systems_carry_all_four_types(tmp_path: Path, amqp_url: st
     ],
 )
 def test_all_steps_fall_into_one_daily_report(now, day):
-    assert reporting_day(datetime.fromisoformat(now)).key == day
+    assert choose_reporting_day(datetime.fromisoformat(now)).key == day
 
 
 def test_types_and_a_door_are_not_asked_for_at_once() -> None:

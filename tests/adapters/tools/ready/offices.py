@@ -15,15 +15,15 @@ from typing import Any
 import httpx
 
 from adapters.client import Delivery, ProblemError, Received
-from adapters.client.statuses import status_package
-from adapters.tools.demo.country import CENTRE, PROVINCE
-from adapters.tools.documents import document, status
-from adapters.tools.ready.practice import COMMUNE, MERGED, SYSTEM, PracticeAxis
-from adapters.vxp.signature import PREFIX, sign_text
-from axis.envelope.package import parse
+from adapters.client.statuses import build_status_package
+from adapters.tools.demo.country import GOVERNMENT_OFFICE, PROVINCE
+from adapters.tools.documents import build_document_envelope, build_status_envelope
+from adapters.tools.ready.practice import COMMUNE, MERGED_OFFICE, VENDOR_SYSTEM, PracticeAxis
+from adapters.vxp.signature import HEADER_PREFIX, compute_header_hmac
+from axis.envelope.package import parse_package
 from axis.envelope.values import BusinessType, DocumentEnvelope, StatusCode
-from axis.envelope.writer import encode
-from axis.trust.sign import sign
+from axis.envelope.writer import encode_package
+from axis.trust.sign import sign_package
 from tests.adapters.tools.ready.vendor import Vendor
 
 
@@ -58,18 +58,22 @@ class PythonOffice(Vendor):
 
     def report(self, received: Received, envelope: DocumentEnvelope) -> None:
         is_new = envelope.business.doc_type is BusinessType.NEW
-        if "old-code" in self.faults and received.delivery.address == MERGED:
+        if "old-code" in self.faults and received.delivery.address == MERGED_OFFICE:
             now = datetime.now(UTC)
             self.client.submit(
-                status_package(envelope, "01", reporter=MERGED, signer=self.signer, now=now)
+                build_status_package(
+                    envelope, "01", reporter=MERGED_OFFICE, signer=self.signer, now=now
+                )
             )
         elif is_new or "silent" not in self.faults:
             self.client.report(received, "01" if is_new else "15")
 
     def reply(self) -> bytes:
         """Return a signed document; each call makes it anew."""
-        envelope = document("7", PROVINCE, [CENTRE], subject="Trả lời")
-        return sign(encode(envelope, {"1": str(time.time_ns()).encode()}), self.signer)
+        envelope = build_document_envelope("7", PROVINCE, [GOVERNMENT_OFFICE], subject="Trả lời")
+        return sign_package(
+            encode_package(envelope, {"1": str(time.time_ns()).encode()}), self.signer
+        )
 
 
 class VxpOffice:
@@ -82,7 +86,10 @@ class VxpOffice:
 
     def run(self, stop: threading.Event) -> None:
         number = time.time_ns()  # another one in each run
-        report = encode(document(number, PROVINCE, [CENTRE], subject="Báo cáo"), {"1": b"content"})
+        report = encode_package(
+            build_document_envelope(number, PROVINCE, [GOVERNMENT_OFFICE], subject="Báo cáo"),
+            {"1": b"content"},
+        )
         kinds = ("edoc",) if "documents-only" in self.faults else ("edoc", "status")
         with self.client:
             while not stop.is_set():
@@ -99,29 +106,31 @@ class VxpOffice:
         answer = self.call("getEdoc", docId=doc_id)
         if answer["status"] != "OK":  # later, or it was recalled meanwhile
             return
-        envelope = parse(base64.b64decode(answer["data"])).envelope
+        envelope = parse_package(base64.b64decode(answer["data"])).envelope
         if "by-document-id" in self.faults and isinstance(envelope, DocumentEnvelope):
             doc_id = envelope.document_id
         self.call("updateStatus", docId=doc_id, status="done")
         if isinstance(envelope, DocumentEnvelope):
             is_new = envelope.business.doc_type is BusinessType.NEW
             code = StatusCode.ARRIVED if is_new else StatusCode.CHANGE_AGREED
-            reporter = COMMUNE if address == MERGED else address
-            reported = status(code, envelope, reporter=reporter, at=datetime.now(UTC))
-            self.send(encode(reported), "status")
+            reporter = COMMUNE if address == MERGED_OFFICE else address
+            reported = build_status_envelope(
+                code, envelope, reporter=reporter, at=datetime.now(UTC)
+            )
+            self.send(encode_package(reported), "status")
 
     def send(self, package: bytes, kind: str) -> None:
         digest = hashlib.sha256(package).hexdigest()
         self.call("sendEdoc", package, messagetype=kind, **{"hash-file": digest})
 
     def call(self, operation: str, body: bytes = b"{}", **parameters: str) -> dict[str, Any]:
-        named = {f"{PREFIX}{name}": value for name, value in parameters.items()}
-        named[f"{PREFIX}systemid"] = SYSTEM
+        named = {f"{HEADER_PREFIX}{name}": value for name, value in parameters.items()}
+        named[f"{HEADER_PREFIX}systemid"] = VENDOR_SYSTEM
         text = json.dumps(named, separators=(",", ":"), ensure_ascii=False)
         signed = {
-            f"{PREFIX}sign-header-key": ";".join([*parameters, "systemid"]),
-            f"{PREFIX}sign-header": text,
-            f"{PREFIX}hash-header": sign_text(self.secret, text.encode()),
+            f"{HEADER_PREFIX}sign-header-key": ";".join([*parameters, "systemid"]),
+            f"{HEADER_PREFIX}sign-header": text,
+            f"{HEADER_PREFIX}hash-header": compute_header_hmac(self.secret, text.encode()),
         }
         headers = [(name, value.encode()) for name, value in (named | signed).items()]
         answer = self.client.post(f"/{operation}", headers=headers, content=body)

@@ -14,17 +14,22 @@ from uuid import uuid4
 
 import pytest
 
-from adapters.tools.demo.country import CENTRE, PROVINCE
-from adapters.tools.documents import document
-from adapters.tools.ready.load import measure
+from adapters.tools.demo.country import GOVERNMENT_OFFICE, PROVINCE
+from adapters.tools.documents import build_document_envelope
+from adapters.tools.ready.load import run_load_test
 from adapters.tools.ready.practice import PracticeAxis
-from adapters.tools.ready.recorder import Call
-from adapters.tools.ready.report import lines_of, read_report, row_of, write_report
-from adapters.tools.ready.requirements import RECALLED, REPLIED, SENT, Requirement
-from adapters.tools.ready.run import Result, play
-from adapters.tools.ready.scenarios import SITUATIONS
-from adapters.tools.ready.stage import Patience
-from axis.envelope.writer import encode
+from adapters.tools.ready.recorder import RecordedRequest
+from adapters.tools.ready.report import (
+    format_result_lines,
+    read_signed_report,
+    result_to_dict,
+    write_signed_report,
+)
+from adapters.tools.ready.requirements import MUST_RECALL, MUST_REPLY, MUST_SEND, VendorRequirement
+from adapters.tools.ready.run import VendorScenarioResult, run_scenarios
+from adapters.tools.ready.scenarios import VENDOR_SCENARIOS
+from adapters.tools.ready.stage import TimeoutPredicate
+from axis.envelope.writer import encode_package
 from axis.ledger.note import parse_verifier_key
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from tests.adapters.tools.ready.offices import PythonOffice, VxpOffice
@@ -65,7 +70,7 @@ PLAYED = ("merged", "cut-line", "update", "recall-before-reading", "status-order
 #: What a program passes as well where a clerk can type into it.
 WITH_CLERK = (*PLAYED, "reply-due", "credentials")
 #: What the clerk types when ``axis ready`` asks a person for something.
-TYPED = {SENT.code: "send", REPLIED.code: "reply", RECALLED.code: "recall"}
+TYPED = {MUST_SEND.code: "send", MUST_REPLY.code: "reply", MUST_RECALL.code: "recall"}
 
 #: Types a line into a program.
 Clerk = Callable[[str], None]
@@ -84,7 +89,7 @@ def axis(
     axis.stop()
 
 
-def is_late(seconds: float, _calls: Sequence[Call]) -> bool:
+def is_late(seconds: float, _calls: Sequence[RecordedRequest]) -> bool:
     """A good system never comes to this."""
     return seconds > 60
 
@@ -94,19 +99,19 @@ def play_with(
     system: AbstractContextManager[Clerk | None],
     names: Sequence[str],
     *,
-    is_over: Patience = is_late,
-) -> list[Result]:
+    is_over: TimeoutPredicate = is_late,
+) -> list[VendorScenarioResult]:
     """Play situations with a system that starts after the run has begun."""
 
-    async def played() -> list[Result]:
-        def ask(wanted: Requirement) -> None:
+    async def played() -> list[VendorScenarioResult]:
+        def ask(wanted: VendorRequirement) -> None:
             if clerk is not None and wanted.code in TYPED:
                 clerk(TYPED[wanted.code])
 
         playing = asyncio.create_task(
-            play(
+            run_scenarios(
                 axis,
-                [situation for situation in SITUATIONS if situation.name in names],
+                [situation for situation in VENDOR_SCENARIOS if situation.name in names],
                 is_over=is_over,
                 tell=lambda _: None,
                 ask=ask,
@@ -130,10 +135,12 @@ def test_a_mistake_is_named(
     results = play_with(
         axis, connected(kind(axis, faults)), list(mistakes), is_over=has_asked_often
     )
-    assert {result.situation.name: row_of(result)["mistake"] for result in results} == mistakes
+    assert {
+        result.situation.name: result_to_dict(result)["mistake"] for result in results
+    } == mistakes
     for result in results:
         assert result.mistake is not None
-        told = "\n".join(lines_of(result, "vi"))
+        told = "\n".join(format_result_lines(result, "vi"))
         assert result.mistake.code in told
         assert result.mistake.fix.vi in told
 
@@ -149,7 +156,7 @@ def test_a_successor_reports_by_its_own_code_or_by_the_one_in_the_document(
     axis: PracticeAxis, faults: Sequence[str]
 ) -> None:
     (result,) = play_with(axis, connected(PythonOffice(axis, faults)), ["merged"])
-    assert row_of(result)["passed"], row_of(result)
+    assert result_to_dict(result)["passed"], result_to_dict(result)
 
 
 def test_a_good_vxp_client_passes(axis: PracticeAxis) -> None:
@@ -158,17 +165,19 @@ def test_a_good_vxp_client_passes(axis: PracticeAxis) -> None:
 
 def test_load_is_measured_and_signed(axis: PracticeAxis, tmp_path: Path) -> None:
     with connected(Vendor(axis)):
-        load = asyncio.run(measure(axis, 20, patience_s=60))
+        load = asyncio.run(run_load_test(axis, 20, patience_s=60))
     assert load.documents == load.confirmed == 20
     assert load.has_passed
     assert load.per_second > 0
     assert load.p50_s is not None
     assert load.p99_s is not None
     assert 0 < load.p50_s <= load.p99_s
-    key = write_report(axis, [], tmp_path / "report.txt", "en", load=load)
-    assert load.line("en") in read_report(tmp_path / "report.txt", parse_verifier_key(key))
+    key = write_signed_report(axis, [], tmp_path / "report.txt", "en", load=load)
+    assert load.format_summary("en") in read_signed_report(
+        tmp_path / "report.txt", parse_verifier_key(key)
+    )
 
-    some = asyncio.run(measure(axis, 2, patience_s=0))  # nobody is connected
+    some = asyncio.run(run_load_test(axis, 2, patience_s=0))  # nobody is connected
     assert (some.confirmed, some.per_second, some.p50_s, some.p99_s) == (0, 0, None, None)
     assert not some.has_passed
 
@@ -237,14 +246,16 @@ def test_a_program_passes_all_situations(
     tmp_path: Path,
     prepare: Callable[[PracticeAxis, Path], AbstractContextManager[Clerk]],
 ) -> None:
-    demand_passes(axis, prepare(axis, tmp_path), [situation.name for situation in SITUATIONS])
+    demand_passes(axis, prepare(axis, tmp_path), [situation.name for situation in VENDOR_SCENARIOS])
 
 
 @contextmanager
 def program(axis: PracticeAxis, folder: Path, *words: str) -> Iterator[Clerk]:
     """Run a page's program as the vendor's system."""
-    envelope = document(time.time_ns(), PROVINCE, [CENTRE], subject="Báo cáo")
-    (axis.connect / "unsigned.edxml").write_bytes(encode(envelope, {"1": b"content"}))
+    envelope = build_document_envelope(
+        time.time_ns(), PROVINCE, [GOVERNMENT_OFFICE], subject="Báo cáo"
+    )
+    (axis.connect / "unsigned.edxml").write_bytes(encode_package(envelope, {"1": b"content"}))
     shutil.rmtree(axis.connect / "memory", ignore_errors=True)
     call = [*words, axis.url, axis.connect]
     with subprocess.Popen(call, cwd=folder, stdin=subprocess.PIPE) as process:
@@ -269,5 +280,5 @@ def demand_passes(
 ) -> None:
     """Play some situations, and check that the system passes all."""
     results = play_with(axis, system, names)
-    assert [row_of(result) for result in results if not result.has_passed] == []
+    assert [result_to_dict(result) for result in results if not result.has_passed] == []
     assert len(results) == len(names)

@@ -11,16 +11,16 @@ from uuid import uuid4
 import pytest
 from click.testing import CliRunner
 
-from adapters.tools.ready.connecting import connect_system
-from adapters.tools.ready.practice import Api, PracticeAxis, courier_settings
-from adapters.tools.ready.recorder import Call
-from adapters.tools.ready.report import lines_of, row_of
-from adapters.tools.ready.run import Result, play
-from adapters.tools.ready.scenarios import SITUATIONS
-from adapters.tools.ready.sizes import Sizes
+from adapters.tools.ready.connecting import configure_vendor_system
+from adapters.tools.ready.practice import PracticeAxis, VendorApi, build_webhook_settings
+from adapters.tools.ready.recorder import RecordedRequest
+from adapters.tools.ready.report import format_result_lines, result_to_dict
+from adapters.tools.ready.run import VendorScenarioResult, run_scenarios
+from adapters.tools.ready.scenarios import VENDOR_SCENARIOS
+from adapters.tools.ready.sizes import ScenarioSizes
 from axis.errors import AxisError
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
-from axis.settings import CourierSettings, HubSettings, Settings
+from axis.settings import HubSettings, Settings, WebhookSenderSettings
 from cli import axis as command
 from tests.adapters.tools.ready.vendor import (
     AmqpVendor,
@@ -43,7 +43,7 @@ FAULTS = [
     (VxpVendor, "no-statuses", "new", "not-reported"),
     (VxpVendor, "takes-halves", "cut-line", "not-whole"),
 ]
-SMALL = Sizes(part_bytes=100_000, recipients=91, rush=4, backlog=4, away_s=0.1)
+SMALL = ScenarioSizes(part_bytes=100_000, recipients=91, rush=4, backlog=4, away_s=0.1)
 
 
 @pytest.fixture(scope="module")
@@ -52,36 +52,38 @@ def running(
 ) -> Iterator[PracticeAxis]:
     """A running practice axis; a vendor's own address has its certificate in ``home``."""
     home = tmp_path_factory.mktemp("ready")
-    courier = CourierSettings(ca=str(home / "endpoint-ca.pem"))
+    courier = WebhookSenderSettings(ca=str(home / "endpoint-ca.pem"))
     axis = PracticeAxis(
         home,
         broker_url=rabbitmq.add_vhost(f"ready-{uuid4().hex[:8]}"),
         host="127.0.0.1",
         port=free_port(),
         hub=HubSettings(management=rabbitmq.management_url, prefix=f"{uuid4().hex[:8]}."),
-        courier=courier_settings(Settings(courier=courier)),
+        courier=build_webhook_settings(Settings(courier=courier)),
     )
     axis.start()
     yield axis
     axis.stop()
 
 
-def is_late(seconds: float, _calls: Sequence[Call]) -> bool:
+def is_late(seconds: float, _calls: Sequence[RecordedRequest]) -> bool:
     """A good system never comes to this."""
     return seconds > 60
 
 
-def played(axis: PracticeAxis, *names: str, is_over=is_late) -> list[Result]:
-    situations = [s for s in SITUATIONS if axis.api in s.apis and (not names or s.name in names)]
+def played(axis: PracticeAxis, *names: str, is_over=is_late) -> list[VendorScenarioResult]:
+    situations = [
+        s for s in VENDOR_SCENARIOS if axis.api in s.apis and (not names or s.name in names)
+    ]
     silent = {"tell": lambda _: None, "ask": lambda _: None}
-    return asyncio.run(play(axis, situations, is_over=is_over, sizes=SMALL, **silent))
+    return asyncio.run(run_scenarios(axis, situations, is_over=is_over, sizes=SMALL, **silent))
 
 
 def test_a_good_system_passes_all_situations(running: PracticeAxis) -> None:
     with connected(Vendor(running)):
         results = played(running)
-    assert [row_of(result) for result in results if not result.has_passed] == []
-    assert len(results) == len(SITUATIONS) == 40
+    assert [result_to_dict(result) for result in results if not result.has_passed] == []
+    assert len(results) == len(VENDOR_SCENARIOS) == 40
 
 
 def test_the_command_writes_a_signed_report(tmp_path: Path, amqp_url: str) -> None:
@@ -120,19 +122,19 @@ def test_a_fault_is_named(
         (result,) = played(running, name, is_over=has_asked_often)
     assert result.fault is not None
     assert result.fault.code == code
-    row = row_of(result)
+    row = result_to_dict(result)
     assert not row["passed"]
     assert row["request"]
-    told = "\n".join(lines_of(result, "vi"))
+    told = "\n".join(format_result_lines(result, "vi"))
     assert result.fault.fix.vi in told
 
 
 def test_without_a_system_nothing_is_judged(running: PracticeAxis) -> None:
     with pytest.raises(AxisError) as caught:
         asyncio.run(
-            play(
+            run_scenarios(
                 running,
-                SITUATIONS,
+                VENDOR_SCENARIOS,
                 is_over=has_asked_often,
                 tell=lambda _: None,
                 ask=lambda _: None,
@@ -145,7 +147,7 @@ def test_without_a_system_nothing_is_judged(running: PracticeAxis) -> None:
 def test_a_system_can_be_told_at_its_own_address(running: PracticeAxis) -> None:
     running.stop_apis()
     with endpoint_at(running.connect.parent) as endpoint:
-        connect_system(running, Api.WEBHOOK, endpoint=endpoint.url)
+        configure_vendor_system(running, VendorApi.WEBHOOK, endpoint=endpoint.url)
         running.start_apis()
         with connected(ToldVendor(running, endpoint)):
             (result,) = played(running, "new")
@@ -155,7 +157,7 @@ def test_a_system_can_be_told_at_its_own_address(running: PracticeAxis) -> None:
 
 def test_a_system_can_use_amqp(running: PracticeAxis) -> None:
     running.stop_apis()
-    connect_system(running, Api.AMQP)
+    configure_vendor_system(running, VendorApi.AMQP)
     running.start_apis()
     with connected(AmqpVendor(running)):
         (result,) = played(running, "new")

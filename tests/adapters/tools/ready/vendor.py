@@ -19,26 +19,26 @@ import httpx
 from msgspec.structs import replace
 
 from adapters.client import Client, Delivery, ProblemError, Received, Trust, UnreachableError
-from adapters.client.errors import NotYetSignedError
-from adapters.client.statuses import status_package
+from adapters.client.errors import ReceiptPendingError
+from adapters.client.statuses import build_status_package
 from adapters.tools.country import read_signer
-from adapters.tools.demo.channel_amqp import AmqpClient
-from adapters.tools.demo.country import CENTRE, PROVINCE
-from adapters.tools.documents import document
-from adapters.tools.ready.connecting import account_url
-from adapters.tools.ready.practice import COMMUNE, MERGED, SYSTEM, PracticeAxis
-from adapters.tools.ready.recorder import Call
-from adapters.vxp.signature import PREFIX, sign_text
-from axis.envelope.package import parse
+from adapters.tools.demo.channel_amqp import DemoAmqpClient
+from adapters.tools.demo.country import GOVERNMENT_OFFICE, PROVINCE
+from adapters.tools.documents import build_document_envelope
+from adapters.tools.ready.connecting import build_account_url
+from adapters.tools.ready.practice import COMMUNE, MERGED_OFFICE, VENDOR_SYSTEM, PracticeAxis
+from adapters.tools.ready.recorder import RecordedRequest
+from adapters.vxp.signature import HEADER_PREFIX, compute_header_hmac
+from axis.envelope.package import parse_package
 from axis.envelope.values import (
-    Business,
+    BusinessInfo,
     BusinessType,
     DocumentEnvelope,
     ResponseFor,
     StatusEnvelope,
 )
-from axis.envelope.writer import encode
-from axis.trust.sign import sign
+from axis.envelope.writer import encode_package
+from axis.trust.sign import sign_package
 from tests.support.webhook_endpoint import Endpoint
 
 
@@ -68,7 +68,7 @@ class Vendor:
         with self.client:
             while not stop.is_set():
                 # Until the axis runs, after it has ended, and for a document that was recalled.
-                with suppress(ProblemError, UnreachableError, NotYetSignedError):
+                with suppress(ProblemError, UnreachableError, ReceiptPendingError):
                     if "tries-once" not in self.faults:
                         self.submit(self.letter)  # the same bytes are the same package
                     for delivery in self.client.waiting().items if self.has_news() else ():
@@ -83,11 +83,13 @@ class Vendor:
         return True
 
     def compose(self, *answers: ResponseFor) -> DocumentEnvelope:
-        letter = document(next(self.numbers), PROVINCE, [CENTRE], subject="Báo cáo")
+        letter = build_document_envelope(
+            next(self.numbers), PROVINCE, [GOVERNMENT_OFFICE], subject="Báo cáo"
+        )
         return replace(letter, response_for=answers)
 
     def submit(self, envelope: DocumentEnvelope) -> None:
-        self.client.submit(sign(encode(envelope, {"1": b"content"}), self.signer))
+        self.client.submit(sign_package(encode_package(envelope, {"1": b"content"}), self.signer))
         self.sent[envelope.document_id] = envelope
 
     def take(self, delivery: Delivery) -> None:
@@ -114,7 +116,7 @@ class Vendor:
         if about == self.letter:
             self.letter = self.compose()
         if status.status_code == "01":
-            recall = Business(
+            recall = BusinessInfo(
                 doc_type=BusinessType.RECALL, reason="Sai số", document_id=about.document_id
             )
             self.submit(replace(about, business=recall))
@@ -127,10 +129,12 @@ class Vendor:
         else:
             code = "15"
         address = received.delivery.address
-        package = status_package(
+        package = build_status_package(
             envelope,
             code,
-            reporter=COMMUNE if address == MERGED else address,  # an office reports as it is now
+            reporter=COMMUNE
+            if address == MERGED_OFFICE
+            else address,  # an office reports as it is now
             signer=self.signer,
             now=datetime.now(UTC),
         )
@@ -175,12 +179,14 @@ class VxpVendor:
             self.call("updateStatus", docId=doc_id, status="done")
 
     def call(self, operation: str, **parameters: str) -> dict[str, Any]:
-        named = {PREFIX + name: value for name, value in parameters.items()}
-        text = json.dumps(named | {f"{PREFIX}systemid": SYSTEM}, separators=(",", ":"))
+        named = {HEADER_PREFIX + name: value for name, value in parameters.items()}
+        text = json.dumps(
+            named | {f"{HEADER_PREFIX}systemid": VENDOR_SYSTEM}, separators=(",", ":")
+        )
         headers = json.loads(text) | {
             "XroadVnpt-sign-header-key": ";".join([*parameters, "systemid"]),
             "XroadVnpt-sign-header": text,
-            "XroadVnpt-hash-header": sign_text(self.secret, text.encode()),
+            "XroadVnpt-hash-header": compute_header_hmac(self.secret, text.encode()),
         }
         answer = self.client.post(f"/{operation}", headers=headers, content=b"{}")
         return dict(answer.raise_for_status().json())
@@ -192,15 +198,15 @@ class AmqpVendor:
     def __init__(self, axis: PracticeAxis) -> None:
         self.signer = read_signer(axis.connect / "office.pem", axis.connect / "office.key")
         password = quote((axis.connect / "password").read_text(), safe="")
-        self.user = f"{axis.settings.hub.prefix}system.{SYSTEM}"
-        self.url = account_url(axis).replace("@", f":{password}@", 1)
+        self.user = f"{axis.settings.hub.prefix}system.{VENDOR_SYSTEM}"
+        self.url = build_account_url(axis).replace("@", f":{password}@", 1)
 
     def run(self, stop: threading.Event) -> None:
         asyncio.run(self.serve(stop))
 
     async def serve(self, stop: threading.Event) -> None:
         async with await aio_pika.connect(self.url) as connection:
-            client = AmqpClient(self.user, await connection.channel())
+            client = DemoAmqpClient(self.user, await connection.channel())
             await client.open()
             while not stop.is_set():
                 with suppress(TimeoutError):
@@ -208,17 +214,19 @@ class AmqpVendor:
                     await self.take(client, json.loads(notice.body))
                     await notice.ack()
 
-    async def take(self, client: AmqpClient, delivery: dict[str, Any]) -> None:
+    async def take(self, client: DemoAmqpClient, delivery: dict[str, Any]) -> None:
         name, body = delivery["delivery_id"], b""
         while len(body) < delivery["size_bytes"]:
-            body += (await client.ask("fetch", delivery_id=name, offset=len(body))).body
-        await client.ask("confirm", delivery_id=name)
-        envelope = parse(body).envelope
+            body += (await client.send_request("fetch", delivery_id=name, offset=len(body))).body
+        await client.send_request("confirm", delivery_id=name)
+        envelope = parse_package(body).envelope
         assert isinstance(envelope, DocumentEnvelope)
         if envelope.business.doc_type is BusinessType.NEW:
             now = datetime.now(UTC)
-            status = status_package(envelope, "01", reporter=PROVINCE, signer=self.signer, now=now)
-            await client.say("submit", status, "application/xml")
+            status = build_status_package(
+                envelope, "01", reporter=PROVINCE, signer=self.signer, now=now
+            )
+            await client.publish_and_wait("submit", status, "application/xml")
 
 
 @contextmanager
@@ -234,7 +242,7 @@ def connected(vendor: Vendor | VxpVendor | AmqpVendor) -> Iterator[None]:
         thread.join(60)
 
 
-def has_asked_often(_seconds: float, calls: Sequence[Call]) -> bool:
+def has_asked_often(_seconds: float, calls: Sequence[RecordedRequest]) -> bool:
     """A system that asked for its mailbox three times since will not do more by itself."""
     asks = [c for c in calls if "/mailbox" in c.request or "getReceivedEdocList" in c.request]
     return len(asks) > 3

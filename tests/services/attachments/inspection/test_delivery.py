@@ -16,19 +16,19 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from adapters.tools.signed_pdfs import create_pdf, resave_pdf, sign_pdf
-from axis.delivery.workdays import VIETNAM
-from axis.envelope.values import Business, BusinessType, Receiver, ReceiverType
+from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis.envelope.values import BusinessInfo, BusinessType, ReceiverChange, ReceiverType
 from axis.errors import AxisError
-from axis.operations.doctor.runner import examine
+from axis.operations.doctor.runner import run_checks
 from axis.sections import AttachmentSettings
 from axis.services.attachments.inspection.quarantine import apply_recent_blocks, unblock_file
-from axis.services.audit.consistency import check as check_consistency
-from axis.services.deliveries.mailbox import fetch, waiting
-from axis.store import attachments as store
-from axis.store.deliveries import deliveries_of
+from axis.services.audit.consistency import check_consistency
+from axis.services.deliveries.mailbox import fetch_delivery, list_pending_deliveries
+from axis.store import attachments
+from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
-from axis.store.migrate import downgrade, upgrade
-from axis.trust.pki import KeyKind, issue
+from axis.store.migrate import downgrade_schema, upgrade_schema
+from axis.trust.pki import KeyKind, issue_certificate
 from cli import axis as command
 from tests.support.attachments import PROGRAM, build_package, build_zip, check_all
 from tests.support.documents import G22, H14, H41, document
@@ -65,22 +65,22 @@ async def submit(axis, signed):
 
 def states(axis, package):
     with transaction(axis.engine) as connection:
-        found = deliveries_of(connection, [package.id])
+        found = list_package_deliveries(connection, [package.id])
     return {delivery.address: delivery.held_reason or "open" for delivery in found}
 
 
 def reports(axis, package):
     with transaction(axis.engine) as connection:
-        return store.list_attachments(connection, [package.id])[package.id]
+        return attachments.select_attachment_reports(connection, [package.id])[package.id]
 
 
 def diagnose(axis, **options):
-    (answer,) = examine(axis.settings, ["attachments"], **options)
+    (answer,) = run_checks(axis.settings, ["attachments"], **options)
     return [trouble.code for trouble in answer.troubles]
 
 
 async def sign_as_person(axis):
-    signer = issue(
+    signer = issue_certificate(
         axis.settings.path("certs"), name="Lê Mẫu", now=datetime.now(UTC), kind=KeyKind.P256
     )
     return await asyncio.to_thread(sign_pdf, create_pdf("Quyết định"), *signer)
@@ -90,7 +90,7 @@ async def test_each_distinct_pdf_is_checked_once_after_its_delivery(axis):
     pdf = await sign_as_person(axis)
     first = await send(axis, document(1, to=(H14,)), {"a.pdf": pdf, "b.pdf": resave_pdf(pdf)})
     second = await send(axis, document(2, to=(H14,)), {"c.pdf": pdf, "d.txt": b"text"})
-    assert len(waiting(axis.engine, "khac")) == 2
+    assert len(list_pending_deliveries(axis.engine, "khac")) == 2
     assert [report.status for report in reports(axis, second)] == ["pending", None]
     late = datetime.now(UTC) + timedelta(hours=2)
     assert diagnose(axis, now=lambda: late) == ["doctor.attachments-unchecked"]
@@ -102,7 +102,7 @@ async def test_each_distinct_pdf_is_checked_once_after_its_delivery(axis):
     assert [attachment["status"] for attachment in chapter["attachments"]] == ["valid", "invalid"]
     assert [line["event"] for line in chapter["timeline"]].count("AttachmentCheck") == 2
     assert reports(axis, second)[0].signatures[0].signer == "Lê Mẫu"
-    month = f"{first.decided_at.astimezone(VIETNAM):%Y-%m}"
+    month = f"{first.decided_at.astimezone(VIETNAM_TIMEZONE):%Y-%m}"
     (row,) = run(axis, "report", "monthly", "--at", month, "--office", G22)
     assert (row["pdf_valid"], row["pdf_invalid"], row["pdf_unsigned"]) == (2, 1, 0)
     assert list(check_consistency(axis.engine, axis.bodies, axis.sealer)) == []
@@ -143,7 +143,7 @@ async def test_an_executable_is_quarantined_until_it_is_released_deliberately(ax
     package = await send(axis, envelope, {"a.txt": b"text", "Chi thi.pdf.exe": PROGRAM})
     assert package.accepted
     assert set(states(axis, package).values()) == {"quarantined"}
-    assert waiting(axis.engine, "khac") == []
+    assert list_pending_deliveries(axis.engine, "khac") == []
     stuck = {row["to"]: row["delivery_id"] for row in run(axis, "stuck")}
     with pytest.raises(AxisError):
         take(axis, stuck[H14])
@@ -162,18 +162,20 @@ async def test_an_executable_is_quarantined_until_it_is_released_deliberately(ax
 
 def take(axis, delivery_id):
     key, now = UUID(str(delivery_id)), datetime.now(UTC)
-    fetch(axis.engine, axis.bodies, axis.sealer, delivery_id=key, system_id="khac", now=now)
+    fetch_delivery(
+        axis.engine, axis.bodies, axis.sealer, delivery_id=key, system_id="khac", now=now
+    )
 
 
 async def test_an_update_or_a_resubmission_does_not_bypass_the_quarantine(axis):
     original = document(to=(H14,))
     signed = axis.sign(G22, build_package(original, {"a.zip": build_zip({"a.js": b"x"})}))
     package = await submit(axis, signed)
-    business = Business(
+    business = BusinessInfo(
         doc_type=BusinessType.UPDATE,
         document_id=original.document_id,
         document_receiver=True,
-        receivers=(Receiver(organ_id=G17, receiver_type=ReceiverType.ADDED),),
+        receivers=(ReceiverChange(organ_id=G17, receiver_type=ReceiverType.ADDED),),
     )
     await send(axis, replace(document(2, to=(H14,)), business=business), {"a.txt": b"text"})
     assert states(axis, package) == {H14: "quarantined", G17: "quarantined"}
@@ -186,8 +188,8 @@ async def test_an_upgraded_installation_warns_and_still_finds_older_packages(axi
     digest = hashlib.sha256(b"older").hexdigest()
     older = await send(axis, document(1), {"a.txt": b"text", "b.txt": b"older"})
     assert diagnose(axis) == []
-    downgrade(axis.engine, "-1")
-    upgrade(axis.engine)
+    downgrade_schema(axis.engine, "-1")
+    upgrade_schema(axis.engine)
 
     assert diagnose(axis) == ["doctor.quarantine-off"]
     package = await send(axis, document(2), {"a.exe": PROGRAM})
@@ -206,7 +208,7 @@ async def test_blocking_a_file_lists_who_has_it_and_stops_the_rest(axis, tmp_pat
     direct = await send(axis, document(1, to=(H14, H41)), {"a.doc": HARMLESS})
     zipped = await send(axis, document(2), {"a.zip": build_zip({"a": HARMLESS, "b": b"x"})})
     other = await send(axis, document(3), {"a.doc": b"another file"})
-    take(axis, waiting(axis.engine, "khac")[0].delivery.id)
+    take(axis, list_pending_deliveries(axis.engine, "khac")[0].delivery.id)
 
     listed = run(axis, "attachment", "block", file)
     assert [(row["to"], row["received"]) for row in listed] == [
@@ -236,9 +238,11 @@ async def test_blocking_a_file_lists_who_has_it_and_stops_the_rest(axis, tmp_pat
 async def test_a_package_that_is_recorded_during_a_block_is_quarantined_afterwards(axis):
     package = await send(axis, document(), {"a.doc": HARMLESS})
     now = datetime.now(UTC)
-    block = store.FileBlock(sha256=hashlib.sha256(HARMLESS).digest(), at=now, who="a", why="b")
+    block = attachments.FileBlock(
+        sha256=hashlib.sha256(HARMLESS).digest(), at=now, who="a", why="b"
+    )
     with transaction(axis.engine) as connection:
-        store.add_block(connection, block)
+        attachments.save_file_block(connection, block)
     apply_recent_blocks(axis.engine, axis.sealer, now=now)
     assert states(axis, package) == {H41: "quarantined"}
 

@@ -12,18 +12,18 @@ import pytest
 from msgspec.structs import replace
 
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
-from axis.envelope.detaching import Unsigned
+from axis.envelope.detaching import UnsignedPackage
 from axis.sections import AttachmentSettings
 from axis.services.audit.evidence.container import read_container
-from axis.services.audit.evidence.create import make_evidence
+from axis.services.audit.evidence.create import create_evidence_package
 from axis.services.audit.evidence.verify import verify_evidence
-from axis.services.ledger.signing import signer_of
+from axis.services.ledger.signing import load_log_signer
 from axis.settings import EvidenceSettings
-from axis.trust.certificates import read_one
+from axis.trust.certificates import parse_leaf_certificate
 from axis.trust.keys import load_key
-from axis.trust.sign import sign
-from axis.trust.values import Shape
-from axis.workers.scheduler.process import Clock
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureShape
+from axis.workers.scheduler.process import SchedulerProcess
 from tests.support.agent import FORM, receiver, sender, world
 from tests.support.attachments import PROGRAM, build_package, build_zip, check_all
 from tests.support.documents import G22, H41, document
@@ -56,7 +56,7 @@ async def test_a_commune_sees_the_signatures_of_real_decisions(shared, own, toke
         assert sent["status"] == "OK", sent
 
     stop = asyncio.Event()
-    scheduler = asyncio.create_task(Clock(own.engine, settings, own.sealer).run(stop))
+    scheduler = asyncio.create_task(SchedulerProcess(own.engine, settings, own.sealer).run(stop))
     try:
         async with asyncio.timeout(120):
             while own.count("package_attachment", "report_id is null"):
@@ -78,7 +78,10 @@ async def test_a_commune_sees_the_signatures_of_real_decisions(shared, own, toke
 
 def test_the_note_of_the_agent_and_the_evidence_file_contain_the_report(world, sender, receiver):
     keys = sender.home / "keys"
-    seal = load_key(keys / "office.key"), read_one((keys / "office.pem").read_bytes(), source="")
+    seal = (
+        load_key(keys / "office.key"),
+        parse_leaf_certificate((keys / "office.pem").read_bytes(), source=""),
+    )
     sender.drop("a.pdf", sign_pdf(create_pdf("Quyết định"), *seal))
     sender.drop("a.toml", FORM)
     sender.send(until=lambda: bool(sender.names("sent")))
@@ -98,8 +101,10 @@ def test_the_note_of_the_agent_and_the_evidence_file_contain_the_report(world, s
 
     evidence = EvidenceSettings(key=str(keys / "office.key"), certificate=str(keys / "office.pem"))
     settings, now = replace(world.axis.settings, evidence=evidence), datetime.now(UTC)
-    content = make_evidence(world.axis.engine, settings, str(sent.package_id), now=lambda: now)
-    verified = verify_evidence(content, [signer_of(settings, now.year).verifier])
+    content = create_evidence_package(
+        world.axis.engine, settings, str(sent.package_id), now=lambda: now
+    )
+    verified = verify_evidence(content, [load_log_signer(settings, now.year).verifier])
     (facts,) = [r.leaf.facts for name, r in verified.receipts.items() if "AttachmentCheck" in name]
     files = read_container(content)
     stored = json.loads(files[f"signatures/{facts['report']}.json"])
@@ -110,11 +115,11 @@ def test_the_note_of_the_agent_and_the_evidence_file_contain_the_report(world, s
 @pytest.mark.parametrize("content", [PROGRAM, build_zip({"a.lnk": b"x"})], ids=["file", "zip"])
 def test_a_detached_executable_is_quarantined(world, content, tmp_path):
     (file := tmp_path / "a.dat").write_bytes(content)
-    unsigned = Unsigned(
+    unsigned = UnsignedPackage(
         build_package(document(to=(H41,)), {"a.dat": content})
     ).without_attachments()
     digests = {"1": hashlib.sha256(content).digest()}
-    signed = sign(unsigned, world.axis.signers[G22], Shape.MANIFEST, apart=digests)
+    signed = sign_package(unsigned, world.axis.signers[G22], SignatureShape.MANIFEST, apart=digests)
     with world.client("vpcp") as client:
         sent = client.submit(signed, parts=[file])
         assert [recipient.held_reason for recipient in sent.recipients] == ["quarantined"]

@@ -15,27 +15,31 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
-from axis.ledger.entry import Sealer
-from axis.ledger.merkle import consistency_proof
-from axis.ledger.note import Note, NoteSigner, parse_note
-from axis.services.installation.key_files import make_notary_key
-from axis.services.ledger.signing import folder_of, memory_of, signer_of
-from axis.services.ledger.status import ledger_status
-from axis.services.ledger.witness.records import list_contradictions, list_followed
-from axis.services.ledger.witness.validation import encode_request
-from axis.services.ledger.witness_monitor import attend, demand_cosigned
+from axis.ledger.entry import EntrySealer
+from axis.ledger.merkle import build_consistency_proof
+from axis.ledger.note import NoteSigner, SignedNote, parse_note
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import get_signer_state_file, get_tile_folder, load_log_signer
+from axis.services.ledger.status import get_ledger_status
+from axis.services.ledger.witness.records import list_contradictions, list_witnessed_logs
+from axis.services.ledger.witness.validation import encode_checkpoint_request
+from axis.services.ledger.witness_monitor import require_cosignatures, run_witness_round
 from axis.settings import NotarySettings, Settings
 from axis.store import ledger
-from axis.store.checkpoints import last_checkpoint, last_cosigned, note_of
+from axis.store.checkpoints import (
+    find_last_checkpoint,
+    find_last_cosigned_checkpoint,
+    select_cosigned_note,
+)
 from axis.store.engine import transaction
-from axis.workers.notary.process import sequence_pending
+from axis.workers.notary.process import sequence_pending_entries
 from tests.services.ledger.witness.log import AT, LOG, ORIGIN, nodes, note
 from tests.support.ledger import sealed
 from tests.support.witness import SIGNER, Served
 
 
 def request(old: int, new: int) -> bytes:
-    return encode_request(old, consistency_proof(nodes, old, new), note(new))
+    return encode_checkpoint_request(old, build_consistency_proof(nodes, old, new), note(new))
 
 
 @pytest.fixture
@@ -51,14 +55,14 @@ def test_growth_is_cosigned_and_anyone_can_verify_it(served: Served) -> None:
         verified = verify_checkpoint(note(new) + answer.text, LOG.verifier, [SIGNER.verifier])
         assert [(c.key, c.at) for c in verified.cosigners] == [(SIGNER.verifier, AT)]
     assert httpx.get(served.url).text.strip() == str(SIGNER.verifier)
-    assert list_followed(served.records) == [(ORIGIN, 99, AT)]
+    assert list_witnessed_logs(served.records) == [(ORIGIN, 99, AT)]
 
 
 def test_each_refusal_has_the_answer_of_the_specification(served: Served) -> None:
     stranger = NoteSigner("stranger.example", Ed25519PrivateKey.generate())
     impostor = NoteSigner(ORIGIN, Ed25519PrivateKey.generate())
     assert served.ask(request(0, 50)).status_code == 200
-    proof = consistency_proof(nodes, 50, 60)
+    proof = build_consistency_proof(nodes, 50, 60)
     for body, status in (
         (b"", 400),
         (b"old x\n\n" + note(60).encode(), 400),
@@ -67,14 +71,14 @@ def test_each_refusal_has_the_answer_of_the_specification(served: Served) -> Non
         (b"old 50\n" + b"A" * 43 + b"=\n" * 70 + b"\n" + note(60).encode(), 400),
         (b"old 50\n\nno note", 400),
         (b"\xff", 400),
-        (encode_request(70, [], note(60)), 400),
-        (encode_request(50, proof, note(60, signer=stranger)), 404),
-        (encode_request(50, proof, note(60, signer=impostor)), 403),
-        (encode_request(0, [], note(60)), 409),
-        (encode_request(49, proof, note(60)), 409),
-        (encode_request(50, [], note(50, root=bytes(32))), 409),
-        (encode_request(50, proof[1:], note(60)), 422),
-        (encode_request(50, proof, note(60, root=bytes(32))), 422),
+        (encode_checkpoint_request(70, [], note(60)), 400),
+        (encode_checkpoint_request(50, proof, note(60, signer=stranger)), 404),
+        (encode_checkpoint_request(50, proof, note(60, signer=impostor)), 403),
+        (encode_checkpoint_request(0, [], note(60)), 409),
+        (encode_checkpoint_request(49, proof, note(60)), 409),
+        (encode_checkpoint_request(50, [], note(50, root=bytes(32))), 409),
+        (encode_checkpoint_request(50, proof[1:], note(60)), 422),
+        (encode_checkpoint_request(50, proof, note(60, root=bytes(32))), 422),
         (b"x" * 200_000, 413),
     ):
         answer = served.ask(body)
@@ -89,7 +93,7 @@ def test_each_refusal_has_the_answer_of_the_specification(served: Served) -> Non
 def test_what_the_log_signed_against_itself_is_kept_as_evidence(served: Served) -> None:
     served.ask(request(0, 50))
     forged = note(50, root=bytes(32))
-    served.ask(encode_request(50, [], forged))
+    served.ask(encode_checkpoint_request(50, [], forged))
     assert list_contradictions(served.records) == [("witness.split-view", note(50), forged)]
 
 
@@ -115,14 +119,16 @@ def test_of_many_requests_at_once_one_goes_on_from_a_checkpoint(served: Served) 
 @pytest.fixture
 def home(tmp_path: Path) -> Settings:
     settings = Settings(home=str(tmp_path / "home"))
-    make_notary_key(settings.path(settings.notary.key))
+    create_notary_key(settings.path(settings.notary.key))
     return settings
 
 
 def grow(engine: sa.Engine, settings: Settings, start: int, stop: int) -> None:
     with transaction(engine) as connection:
-        ledger.append(connection, sealed(Sealer(b"k" * 32), stop - start, start))
-    sequence_pending(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+        ledger.append_ledger_entries(
+            connection, sealed(EntrySealer(b"k" * 32), stop - start, start)
+        )
+    sequence_pending_entries(engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
 
 
 def watched(home: Settings, served: Served, **rest: object) -> Settings:
@@ -133,38 +139,38 @@ def watched(home: Settings, served: Served, **rest: object) -> Settings:
 def test_the_notary_has_each_checkpoint_cosigned_and_receipts_can_show_it(
     engine: sa.Engine, home: Settings, tmp_path: Path
 ) -> None:
-    with closing(Served(tmp_path, logs=[signer_of(home, 2026)])) as served:
+    with closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served:
         settings = watched(home, served, witness_quorum=1)
         for start, stop in ((0, 40), (40, 300)):
             grow(engine, settings, start, stop)
-            attend(engine, settings, lambda: AT)
+            run_witness_round(engine, settings, lambda: AT)
         with transaction(engine) as connection:
-            cosigned = last_cosigned(connection, 2026, at_least=1)
+            cosigned = find_last_cosigned_checkpoint(connection, 2026, at_least=1)
             assert cosigned is not None
             assert cosigned.size == 300
-            whole = note_of(connection, cosigned)
-            assert last_cosigned(connection, 2026, at_least=2) is None
-    verified = verify_checkpoint(whole, signer_of(home, 2026).verifier, [SIGNER.verifier])
+            whole = select_cosigned_note(connection, cosigned)
+            assert find_last_cosigned_checkpoint(connection, 2026, at_least=2) is None
+    verified = verify_checkpoint(whole, load_log_signer(home, 2026).verifier, [SIGNER.verifier])
     assert len(verified.cosigners) == 1
 
 
 def test_the_status_of_the_ledger_says_how_far_each_witness_is_behind(
     sqlite_engine: sa.Engine, home: Settings, tmp_path: Path
 ) -> None:
-    assert ledger_status(sqlite_engine, home).log is None
-    with closing(Served(tmp_path, logs=[signer_of(home, 2026)])) as served:
+    assert get_ledger_status(sqlite_engine, home).log is None
+    with closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served:
         settings = watched(home, served)
         grow(sqlite_engine, settings, 0, 40)
-        attend(sqlite_engine, settings, lambda: AT)
+        run_witness_round(sqlite_engine, settings, lambda: AT)
         grow(sqlite_engine, settings, 40, 50)
-        status = ledger_status(sqlite_engine, settings, witnesses=settings.notary.witnesses)
+        status = get_ledger_status(sqlite_engine, settings, witnesses=settings.notary.witnesses)
     assert status.signed is not None
     assert (status.log, status.size, status.signed.size, status.waiting) == (2026, 50, 50, 0)
     assert status.witnesses == ((SIGNER.verifier.name, served.url, 40, 10),)
     assert not status.is_late(AT + timedelta(days=1))
     with transaction(sqlite_engine) as connection:
-        ledger.append(connection, sealed(Sealer(b"k" * 32), 1, 50))
-    status = ledger_status(sqlite_engine, settings)
+        ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), 1, 50))
+    status = get_ledger_status(sqlite_engine, settings)
     assert not status.is_late(AT)
     assert status.is_late(AT + timedelta(days=1))
 
@@ -172,24 +178,24 @@ def test_the_status_of_the_ledger_says_how_far_each_witness_is_behind(
 def test_what_is_shown_carries_the_cosignatures_and_a_notary_takes_up_from_there(
     sqlite_engine: sa.Engine, home: Settings, tmp_path: Path
 ) -> None:
-    with closing(Served(tmp_path, logs=[signer_of(home, 2026)])) as served:
+    with closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served:
         settings = watched(home, served)
         grow(sqlite_engine, settings, 0, 40)
-        attend(sqlite_engine, settings, lambda: AT)
-        folder = folder_of(settings, 2026)
-        key = signer_of(home, 2026).verifier
+        run_witness_round(sqlite_engine, settings, lambda: AT)
+        folder = get_tile_folder(settings, 2026)
+        key = load_log_signer(home, 2026).verifier
         for _ in range(2):  # each is a new term of office, which begins with what is shown
-            sequence_pending(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+            sequence_pending_entries(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
             shown = folder.read_checkpoint()
             assert shown is not None
             verified = verify_checkpoint(shown, key, [SIGNER.verifier])
             assert [cosigner.key for cosigner in verified.cosigners] == [SIGNER.verifier]
             assert len(verified.note.signatures) == 2
         with transaction(sqlite_engine) as connection:
-            last = last_checkpoint(connection, 2026)
+            last = find_last_checkpoint(connection, 2026)
             assert last is not None
-            assert note_of(connection, last) == shown
-        memory_of(settings, 2026).unlink()
+            assert select_cosigned_note(connection, last) == shown
+        get_signer_state_file(settings, 2026).unlink()
         grow(sqlite_engine, settings, 40, 41)
     larger = folder.read_checkpoint()
     assert larger is not None
@@ -199,19 +205,19 @@ def test_what_is_shown_carries_the_cosignatures_and_a_notary_takes_up_from_there
 def test_a_checkpoint_that_only_the_folder_knows_is_recorded_without_the_lines_of_others(
     sqlite_engine: sa.Engine, home: Settings, tmp_path: Path
 ) -> None:
-    with closing(Served(tmp_path, logs=[signer_of(home, 2026)])) as served:
+    with closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served:
         settings = watched(home, served)
         grow(sqlite_engine, settings, 0, 40)
-        attend(sqlite_engine, settings, lambda: AT)
-        sequence_pending(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+        run_witness_round(sqlite_engine, settings, lambda: AT)
+        sequence_pending_entries(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
         with sqlite_engine.begin() as connection:  # as after a crash before it was recorded
             for table in ("ledger_cosignature", "ledger_checkpoint"):
                 connection.exec_driver_sql(f"drop trigger {table}_no_delete")
                 connection.exec_driver_sql(f"delete from {table}")
-        memory_of(settings, 2026).unlink()
-        sequence_pending(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
+        get_signer_state_file(settings, 2026).unlink()
+        sequence_pending_entries(sqlite_engine, settings, now=lambda: AT, elapsed=lambda: 0.0)
     with transaction(sqlite_engine) as connection:
-        last = last_checkpoint(connection, 2026)
+        last = find_last_checkpoint(connection, 2026)
     assert last is not None
     assert len(parse_note(last.note).signatures) == 1
 
@@ -219,30 +225,30 @@ def test_a_checkpoint_that_only_the_folder_knows_is_recorded_without_the_lines_o
 def test_a_witness_that_is_ahead_of_our_memory_is_asked_from_where_it_is(
     sqlite_engine: sa.Engine, home: Settings, tmp_path: Path
 ) -> None:
-    with closing(Served(tmp_path, logs=[signer_of(home, 2026)])) as served:
+    with closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served:
         settings = watched(home, served)
         grow(sqlite_engine, settings, 0, 40)
-        attend(sqlite_engine, settings, lambda: AT)
+        run_witness_round(sqlite_engine, settings, lambda: AT)
         with sqlite_engine.begin() as connection:  # as after a crash before it was recorded
             connection.exec_driver_sql("drop trigger ledger_cosignature_no_delete")
             connection.exec_driver_sql("delete from ledger_cosignature")
         grow(sqlite_engine, settings, 40, 50)
-        attend(sqlite_engine, settings, lambda: AT)
-        assert list_followed(served.records)[0].size == 50
+        run_witness_round(sqlite_engine, settings, lambda: AT)
+        assert list_witnessed_logs(served.records)[0].size == 50
 
 
 def test_a_witness_that_knows_a_larger_log_makes_the_notary_stop(
     sqlite_engine: sa.Engine, home: Settings, tmp_path: Path
 ) -> None:
-    with closing(Served(tmp_path, logs=[signer_of(home, 2026)])) as served:
+    with closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served:
         settings = watched(home, served)
         grow(sqlite_engine, settings, 0, 40)
-        signer = signer_of(home, 2026)
+        signer = load_log_signer(home, 2026)
         text = str(Checkpoint(origin=signer.verifier.name, size=99, root=bytes(32)))
-        ahead = str(Note(text=text, signatures=(signer.sign(text),)))
-        assert served.ask(encode_request(0, [], ahead)).status_code == 200
+        ahead = str(SignedNote(text=text, signatures=(signer.sign(text),)))
+        assert served.ask(encode_checkpoint_request(0, [], ahead)).status_code == 200
         with pytest.raises(AxisError) as refused:
-            attend(sqlite_engine, settings, lambda: AT)
+            run_witness_round(sqlite_engine, settings, lambda: AT)
         assert refused.value.code == "notary.rolled-back"
 
 
@@ -252,12 +258,14 @@ def test_witnesses_that_are_away_are_an_alarm_and_delay_nothing(
     with closing(Served(tmp_path, logs=[])) as served:
         settings = watched(home, served, witness_quorum=1, witness_within_s=30.0)
         grow(sqlite_engine, settings, 0, 40)
-        attend(sqlite_engine, settings, lambda: AT)  # it answers 404: it does not know us
-    attend(sqlite_engine, settings, lambda: AT)  # it does not answer at all
-    demand_cosigned(sqlite_engine, settings, log=2026, now=AT + timedelta(seconds=29))
+        run_witness_round(
+            sqlite_engine, settings, lambda: AT
+        )  # it answers 404: it does not know us
+    run_witness_round(sqlite_engine, settings, lambda: AT)  # it does not answer at all
+    require_cosignatures(sqlite_engine, settings, log=2026, now=AT + timedelta(seconds=29))
     with pytest.raises(AxisError) as refused:
-        demand_cosigned(sqlite_engine, settings, log=2026, now=AT + timedelta(seconds=31))
+        require_cosignatures(sqlite_engine, settings, log=2026, now=AT + timedelta(seconds=31))
     assert refused.value.code == "notary.cosigners-overdue"
     with transaction(sqlite_engine) as connection:
-        assert last_checkpoint(connection, 2026) is not None
-    assert folder_of(settings, 2026).read_checkpoint() is not None
+        assert find_last_checkpoint(connection, 2026) is not None
+    assert get_tile_folder(settings, 2026).read_checkpoint() is not None

@@ -18,16 +18,21 @@ import sqlalchemy as sa
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.directory.snapshot import Directory
-from axis.envelope.types.folder import files_of, folder_of
-from axis.envelope.types.registry import State
-from axis.services.reports.days import take_day
-from axis.services.reports.periods import Kind, parse_period
-from axis.services.reports.statistics.feed import By, Row, as_csv, statistics
+from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
+from axis.envelope.types.registry import TypeVersionState
+from axis.services.reports.days import get_daily_report
+from axis.services.reports.periods import PeriodKind, parse_period
+from axis.services.reports.statistics.feed import (
+    Row,
+    StatisticsGrouping,
+    format_statistics_csv,
+    load_hourly_statistics,
+)
 from axis.store.directory import load_directory
 from axis.store.engine import open_engine, transaction
-from axis.store.migrate import upgrade
-from axis.store.statistics import LONGEST_OF_ALL
-from axis.store.types import save_type, set_state
+from axis.store.migrate import upgrade_schema
+from axis.store.statistics import MAX_PERIOD_ALL_OFFICES
+from axis.store.types import save_message_type, update_type_state
 from tests.services.reports.measure import DELIVERIES, PACKAGES
 
 T = TypeVar("T")
@@ -70,12 +75,18 @@ def main(deliveries: int) -> None:
     """Print how long each question takes."""
     with TemporaryDirectory() as folder, PrivatePostgreSQL(Path(folder) / "pg") as server:
         engine = open_engine(server.url.replace("postgresql:", "postgresql+psycopg:"))
-        upgrade(engine)
+        upgrade_schema(engine)
         end = datetime.fromisoformat(f"{MONTH}-30T12:00+07:00")
         with transaction(engine) as connection:
             for name in TYPES:
-                save_type(connection, name, "1", files_of(folder_of(name, "1")), at=end)
-                set_state(connection, name, "1", State.ACTIVE, at=end)
+                save_message_type(
+                    connection,
+                    name,
+                    "1",
+                    read_type_files(get_bundled_type_folder(name, "1")),
+                    at=end,
+                )
+                update_type_state(connection, name, "1", TypeVersionState.ACTIVE, at=end)
         begin = time.perf_counter()
         with engine.begin() as connection:
             values = {"month": MONTH, "documents": round(deliveries / 3.6)}
@@ -102,8 +113,8 @@ def main(deliveries: int) -> None:
             ("a month", timedelta(days=30)),
         ):
             _feed(engine, directory, what, end - span, span)
-        day = parse_period(Kind.DAILY, f"{MONTH}-20")
-        report = _timed("17:00 of a day", lambda: take_day(engine, day, now=day.end))
+        day = parse_period(PeriodKind.DAILY, f"{MONTH}-20")
+        report = _timed("17:00 of a day", lambda: get_daily_report(engine, day, now=day.end))
         sums: dict[str, list[int]] = {}
         for line in report.lines:
             mine = sums.setdefault(line.type, [0, 0, 0])
@@ -116,16 +127,18 @@ def main(deliveries: int) -> None:
 def _feed(
     engine: sa.Engine, directory: Directory, what: str, since: datetime, span: timedelta
 ) -> None:
-    def rows(by: By, code: str | None = None) -> list[Row]:
-        return statistics(engine, directory, since=since, until=since + span, by=by, code=code)
+    def rows(by: StatisticsGrouping, code: str | None = None) -> list[Row]:
+        return load_hourly_statistics(
+            engine, directory, since=since, until=since + span, by=by, code=code
+        )
 
-    found_rows = _timed(f"{what} by level", lambda: rows(By.LEVEL))
+    found_rows = _timed(f"{what} by level", lambda: rows(StatisticsGrouping.LEVEL))
     print(f"  {len(found_rows)} rows, {sum(row.came for row in found_rows)} deliveries")
-    if span <= LONGEST_OF_ALL:
-        found_rows = _timed(f"{what} by office", lambda: rows(By.OFFICE))
-        size = len(_timed(f"{what} by office as CSV", lambda: as_csv(found_rows)))
+    if span <= MAX_PERIOD_ALL_OFFICES:
+        found_rows = _timed(f"{what} by office", lambda: rows(StatisticsGrouping.OFFICE))
+        size = len(_timed(f"{what} by office as CSV", lambda: format_statistics_csv(found_rows)))
         print(f"  {len(found_rows)} rows, {size / 1e6:.1f} MB")
-    found_rows = _timed(f"{what} of one office", lambda: rows(By.OFFICE, "o17"))
+    found_rows = _timed(f"{what} of one office", lambda: rows(StatisticsGrouping.OFFICE, "o17"))
     print(f"  {len(found_rows)} rows")
 
 

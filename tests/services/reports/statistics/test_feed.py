@@ -8,8 +8,8 @@ from dataclasses import replace
 import pytest
 import sqlalchemy as sa
 
-from axis.errors import AxisError, Fault, Refusal
-from axis.services.reports.statistics.feed import By, Row, statistics
+from axis.errors import AxisError, FaultCategory, Refusal
+from axis.services.reports.statistics.feed import Row, StatisticsGrouping, load_hourly_statistics
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.tables.directory import DIRECTORY_VERSION, OFFICE, OFFICE_CODE, OFFICE_STANDING
@@ -55,16 +55,22 @@ def test_levels_are_the_sums_of_offices_as_they_stood_in_each_hour(engine: sa.En
         keep(engine, document, dossier)
         keep(engine, delivery(document, "g22", confirmed_at=at(hour)), delivery(dossier, "h41"))
         keep(engine, delivery(dossier, "unknown", 1))
-    refusal = Refusal(code="signature.missing", fault=Fault.INPUT, facts={})
+    refusal = Refusal(code="signature.missing", fault=FaultCategory.INPUT, facts={})
     said = replace(package("h41", at("20 09:30")), accepted=False, refusal=refusal)
     keep(engine, replace(said, sender="H41", sender_office=None))
     with transaction(engine) as connection:
         directory = load_directory(connection)
     since, until = at("20 08:00"), at("20 13:00")
-    by_office = statistics(engine, directory, since=since, until=until, by=By.OFFICE)
-    by_level = statistics(engine, directory, since=since, until=until, by=By.LEVEL)
+    by_office = load_hourly_statistics(
+        engine, directory, since=since, until=until, by=StatisticsGrouping.OFFICE
+    )
+    by_level = load_hourly_statistics(
+        engine, directory, since=since, until=until, by=StatisticsGrouping.LEVEL
+    )
     with pytest.raises(AxisError, match=r"^statistics\.period:") as caught:
-        statistics(engine, directory, since=since, until=at("23 08:00"), by=By.OFFICE)
+        load_hourly_statistics(
+            engine, directory, since=since, until=at("23 08:00"), by=StatisticsGrouping.OFFICE
+        )
     assert summed(by_level) == summed(by_office)
     assert {row.office for row in by_level} == {""}
     sent = {(row.hour[11:13], row.level): row.sent for row in by_level if row.type == "document"}

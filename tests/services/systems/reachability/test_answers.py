@@ -11,14 +11,18 @@ import httpx
 import sqlalchemy as sa
 from click.testing import CliRunner
 
-from adapters.agent.spool import Delivery
+from adapters.agent.spool import SpooledDelivery
 from axis.delivery.reach import CONNECTION_CHECK
-from axis.services.systems.connection_checks import await_answers, check_all, waiting_checks
+from axis.services.systems.connection_checks import (
+    check_all_connections,
+    load_unanswered_checks,
+    wait_for_check_responses,
+)
 from axis.store.engine import transaction
-from axis.store.systems import last_calls
+from axis.store.systems import list_last_requests
 from axis.store.tables.access import SYSTEM_CALL
 from axis.store.tables.base import METADATA
-from cli import axis as axis_command
+from cli import axis
 from tests.support.agent import open_office
 from tests.support.documents import H41
 from tests.support.running_axis import Running
@@ -37,7 +41,7 @@ def rows(world: Running) -> dict[str, int]:
 def check(world: Running, *, systems: int = 1) -> None:
     """Wait until the gateway has written who answers checks, and send each of them one."""
     end = time.monotonic() + 20
-    while check_all(world.axis.engine, now=datetime.now(UTC)) < systems:
+    while check_all_connections(world.axis.engine, now=datetime.now(UTC)) < systems:
         assert time.monotonic() < end
 
 
@@ -47,21 +51,21 @@ def test_client_and_agent_answer_by_themselves_and_nobody_sees_it(
     office = open_office(tmp_path / "nghean", world, H41, "nghean")
     engine = world.axis.engine
     before = rows(world)
-    with world.client("vpcp") as client, office.agent.receiving() as receiver:
+    with world.client("vpcp") as client, office.agent.open_receiver() as receiver:
         assert list(client.mailbox(wait_s=0, forever=False)) == []
-        receiver.round(wait_s=0)
+        receiver.run_once(wait_s=0)
         check(world, systems=2)
-        for _ in await_answers(engine, within_s=20):
+        for _ in wait_for_check_responses(engine, within_s=20):
             assert client.waiting().items == []
-            receiver.round(wait_s=0)
-    assert not waiting_checks(engine)
+            receiver.run_once(wait_s=0)
+    assert not load_unanswered_checks(engine)
     with transaction(engine) as connection:
-        calls = last_calls(connection)
+        calls = list_last_requests(connection)
     assert calls["vpcp"].answered_at
     assert calls["nghean"].answered_at
     assert office.names("inbox") == []
-    with office.agent.spool() as spool:
-        assert spool.all(Delivery) == []
+    with office.agent.open_spool() as spool:
+        assert spool.list_all(SpooledDelivery) == []
     assert rows(world) == before
 
 
@@ -81,12 +85,12 @@ def test_any_system_answers_by_one_call_and_gets_no_check_unless_it_says_so(
         assert http.get("/v1/mailbox", params=taking).json()["items"] == []  # not again at once
         answer = http.post(f"/v1/deliveries/{item['delivery_id']}/confirm")
         assert answer.json()["state"] == "confirmed"
-        for _ in await_answers(world.axis.engine, within_s=20):
+        for _ in wait_for_check_responses(world.axis.engine, within_s=20):
             pass
         assert reach_of_khac(world) == {"reached"}
         assert http.get("/v1/mailbox").json()["items"] == []
     end = time.monotonic() + 20
-    while check_all(world.axis.engine, now=datetime.now(UTC)):
+    while check_all_connections(world.axis.engine, now=datetime.now(UTC)):
         assert time.monotonic() < end, "a system that answers no checks gets one"
 
 
@@ -95,6 +99,6 @@ def reach_of_khac(world: Running) -> set[str]:
     url = world.axis.engine.url.render_as_string(hide_password=False)
     env = {"AXIS_HOME": world.axis.settings.home, "AXIS_DATABASE_URL": url, "LANG": "C"}
     words = ["reach", "--system", "khac", "--json"]
-    result = CliRunner().invoke(axis_command, words, env=env)
+    result = CliRunner().invoke(axis, words, env=env)
     assert result.exit_code == 0, (result.output, result.exception)
     return {json.loads(line)["state"] for line in result.stdout.splitlines()}

@@ -9,18 +9,26 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
-from adapters.console.reach import reach as reach_page
-from adapters.console.request import Visit
-from adapters.gateway.calls import Calls
-from adapters.gateway.connection_checks import ConnectionChecks
-from adapters.gateway.installation import Installation
-from adapters.tools.country import ConnectedSystem, build_country
-from axis.delivery.reach import LastCall, Reach, reach_of
-from axis.services.systems.connection_checks import AT_ONCE, check_all, send_due_checks
-from axis.services.systems.reachability import Question, count_reach, list_reach
-from axis.settings import ClockSettings, Settings
+from adapters.console.reach import show_reachability
+from adapters.console.request import ConsoleRequest
+from adapters.gateway.calls import SystemActivityRecorder
+from adapters.gateway.connection_checks import PendingConnectionChecks
+from adapters.gateway.installation import GatewayServices
+from adapters.tools.country import ConnectedSystem, populate_directory
+from axis.delivery.reach import LastSystemActivity, SystemReachability, compute_reachability
+from axis.services.systems.connection_checks import (
+    MAX_CHECKS_PER_ROUND,
+    check_all_connections,
+    send_due_checks,
+)
+from axis.services.systems.reachability import (
+    ReachabilityQuery,
+    count_offices_by_reachability,
+    list_office_reachability,
+)
+from axis.settings import SchedulerSettings, Settings
 
-ROUND = timedelta(seconds=ClockSettings().check_every_s)
+ROUND = timedelta(seconds=SchedulerSettings().check_every_s)
 #: Twelve eOffice systems, each of which acts for five communes.
 SYSTEMS = {
     f"{province.lower()}-{number}": [f"000.{number:02}.{n:02}.{province}" for n in range(1, 6)]
@@ -38,8 +46,8 @@ class Country:
     def __init__(self, engine: sa.Engine, now: datetime) -> None:
         self.engine = engine
         self.now = now
-        self.calls = Calls(engine)
-        self.checks = ConnectionChecks(engine)
+        self.calls = SystemActivityRecorder(engine)
+        self.checks = PendingConnectionChecks(engine)
         lines = [
             "code,name,level,parent_code",
             "000.00.00.G22,Văn phòng Chính phủ,central,",
@@ -52,24 +60,27 @@ class Country:
             ),
         ]
         systems = [ConnectedSystem(system_id=key, offices=codes) for key, codes in SYSTEMS.items()]
-        build_country(engine, "\n".join(lines), systems, now=now)
+        populate_directory(engine, "\n".join(lines), systems, now=now)
 
     def work(self, length: timedelta, *, away: set[str] = frozenset()) -> None:
         """Let time pass: the scheduler sends checks, and every system that is there answers."""
         until = self.now + length
         while self.now < until:
             self.now += timedelta(minutes=3)
-            assert send_due_checks(self.engine, ClockSettings(), now=self.now) <= AT_ONCE
-            self.checks.read()
+            assert (
+                send_due_checks(self.engine, SchedulerSettings(), now=self.now)
+                <= MAX_CHECKS_PER_ROUND
+            )
+            self.checks.reload()
             for system_id in SYSTEMS.keys() - away:
-                self.calls.note(system_id, "rest", self.now)
-                self.calls.note_mailbox(system_id, answers_checks=True)
+                self.calls.record_request(system_id, "rest", self.now)
+                self.calls.record_mailbox_poll(system_id, answers_checks=True)
                 if self.checks.offer(system_id, self.now) is not None:
-                    self.calls.note_answer(system_id, self.now)
-            self.calls.write()
+                    self.calls.record_check_response(system_id, self.now)
+            self.calls.flush()
 
-    def question(self, patience: timedelta | None = None) -> Question:
-        return Question(clock=ClockSettings(), now=self.now, patience=patience)
+    def question(self, patience: timedelta | None = None) -> ReachabilityQuery:
+        return ReachabilityQuery(clock=SchedulerSettings(), now=self.now, patience=patience)
 
 
 def test_fifty_offices_that_are_cut_off_are_all_named_within_one_round(
@@ -77,34 +88,44 @@ def test_fifty_offices_that_are_cut_off_are_all_named_within_one_round(
 ) -> None:
     country = Country(engine, datetime.now(UTC) - timedelta(hours=2))
     country.work(ROUND)
-    before = Counter(seen.reach for seen in list_reach(engine, country.question()))
-    assert before == {Reach.REACHED: 60, Reach.NO_SYSTEM: 3}
+    before = Counter(seen.reach for seen in list_office_reachability(engine, country.question()))
+    assert before == {SystemReachability.REACHED: 60, SystemReachability.NO_SYSTEM: 3}
 
     # 1. An operator asks for a round now.
     cut_off_at = country.now
-    check_all(engine, now=country.now)
+    check_all_connections(engine, now=country.now)
     country.work(timedelta(minutes=3), away=AWAY)
-    silent = list_reach(engine, country.question(timedelta(0)), reach=Reach.SILENT)
+    silent = list_office_reachability(
+        engine, country.question(timedelta(0)), reach=SystemReachability.SILENT
+    )
     assert {seen.office.code for seen in silent} == CUT_OFF
     assert len(CUT_OFF) == 50
     assert all(seen.heard_at is not None and seen.heard_at <= cut_off_at for seen in silent)
 
     # 2. Nobody asks: the scheduler's next round names them.
     country.work(ROUND, away=AWAY)
-    silent = list_reach(engine, country.question(), reach=Reach.SILENT)
+    silent = list_office_reachability(engine, country.question(), reach=SystemReachability.SILENT)
     assert {seen.office.code for seen in silent} == CUT_OFF
     counts = {
         seen.province.code if seen.province else None: dict(seen.offices)
-        for seen in count_reach(engine, country.question())
+        for seen in count_offices_by_reachability(engine, country.question())
     }
     assert counts == {
-        "000.00.00.H14": {Reach.REACHED: 5, Reach.SILENT: 25, Reach.NO_SYSTEM: 1},
-        "000.00.00.H41": {Reach.REACHED: 5, Reach.SILENT: 25, Reach.NO_SYSTEM: 1},
-        None: {Reach.NO_SYSTEM: 1},
+        "000.00.00.H14": {
+            SystemReachability.REACHED: 5,
+            SystemReachability.SILENT: 25,
+            SystemReachability.NO_SYSTEM: 1,
+        },
+        "000.00.00.H41": {
+            SystemReachability.REACHED: 5,
+            SystemReachability.SILENT: 25,
+            SystemReachability.NO_SYSTEM: 1,
+        },
+        None: {SystemReachability.NO_SYSTEM: 1},
     }
 
     map_ = page(country, tmp_path)
-    offices = [seen.office for seen in list_reach(engine, country.question())]
+    offices = [seen.office for seen in list_office_reachability(engine, country.question())]
     assert {each.code for each in offices if f'/offices/{each.office_id}"' in map_} == CUT_OFF
     assert 'aria-label="Nghệ An: 25 im lặng"' in map_
     assert 'aria-label="Hà Nội' not in map_  # not in this directory
@@ -113,13 +134,13 @@ def test_fifty_offices_that_are_cut_off_are_all_named_within_one_round(
 
     # 3. They are connected again: the check that still waits finds them at once.
     country.work(timedelta(minutes=3))
-    assert not list_reach(engine, country.question(), reach=Reach.SILENT)
+    assert not list_office_reachability(engine, country.question(), reach=SystemReachability.SILENT)
 
 
 def page(country: Country, home: Path, **query: str) -> str:
     """The console's page as an operator sees it."""
-    visit = Visit(
-        installation=Installation(Settings(home=str(home)), country.engine),
+    visit = ConsoleRequest(
+        installation=GatewayServices(Settings(home=str(home)), country.engine),
         method="GET",
         path="/reach",
         now=country.now,
@@ -129,7 +150,7 @@ def page(country: Country, home: Path, **query: str) -> str:
         cookies={},
         query={name: [value] for name, value in query.items()},
     )
-    return reach_page(visit).body.decode()
+    return show_reachability(visit).body.decode()
 
 
 MINUTE, HOUR = timedelta(minutes=1), timedelta(hours=1)
@@ -138,23 +159,23 @@ MINUTE, HOUR = timedelta(minutes=1), timedelta(hours=1)
 @pytest.mark.parametrize(
     ("call", "reach"),
     [
-        (None, Reach.UNKNOWN),
-        ({"at": MINUTE}, Reach.REACHED),
-        ({"at": 2 * HOUR}, Reach.UNKNOWN),
-        ({"at": 2 * HOUR, "answers_checks": False, "checked_at": HOUR}, Reach.UNKNOWN),
-        ({"at": 2 * HOUR, "answers_checks": True}, Reach.SILENT),
+        (None, SystemReachability.UNKNOWN),
+        ({"at": MINUTE}, SystemReachability.REACHED),
+        ({"at": 2 * HOUR}, SystemReachability.UNKNOWN),
+        ({"at": 2 * HOUR, "answers_checks": False, "checked_at": HOUR}, SystemReachability.UNKNOWN),
+        ({"at": 2 * HOUR, "answers_checks": True}, SystemReachability.SILENT),
         # It calls, but nothing that the axis sends arrives.
-        ({"at": MINUTE, "answers_checks": True, "checked_at": HOUR}, Reach.SILENT),
-        ({"at": MINUTE, "answers_checks": True, "checked_at": MINUTE}, Reach.REACHED),
+        ({"at": MINUTE, "answers_checks": True, "checked_at": HOUR}, SystemReachability.SILENT),
+        ({"at": MINUTE, "answers_checks": True, "checked_at": MINUTE}, SystemReachability.REACHED),
         # A document proves as much as the answer to a check.
         (
             {"at": MINUTE, "answers_checks": True, "checked_at": HOUR, "confirmed_at": MINUTE},
-            Reach.REACHED,
+            SystemReachability.REACHED,
         ),
     ],
 )
 def test_what_a_system_did_last_tells_whether_it_can_be_reached(
-    now: datetime, call: dict[str, timedelta | bool] | None, reach: Reach
+    now: datetime, call: dict[str, timedelta | bool] | None, reach: SystemReachability
 ) -> None:
     last = None
     if call is not None:
@@ -162,5 +183,5 @@ def test_what_a_system_did_last_tells_whether_it_can_be_reached(
             name: now - value if isinstance(value, timedelta) else value
             for name, value in call.items()
         }
-        last = LastCall(door="rest", **facts)
-    assert reach_of(last, now=now, patience=ROUND)[0] is reach
+        last = LastSystemActivity(door="rest", **facts)
+    assert compute_reachability(last, now=now, patience=ROUND)[0] is reach
