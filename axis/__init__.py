@@ -1,10 +1,10 @@
-"""The axis: receives, validates, records, relays, follows and answers for official documents.
+"""Receive, validate, record, relay and track official documents.
 
-The table in ``CONTRIBUTING.md`` says what each folder contains and what it may import.
+The table in ``CONTRIBUTING.md`` lists the contents and allowed imports of each folder.
 """
 
-from axis._moved import install
+from axis._moved import install_aliases
 
 __version__ = "0.1.0"
 
-install()
+install_aliases()

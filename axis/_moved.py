@@ -1,4 +1,7 @@
-"""Keep the import paths of earlier versions working, each with a warning that names the new one."""
+"""Keep the module paths and names of earlier releases working, with a deprecation warning.
+
+``_moved.toml`` lists them. It is read only when a module or an attribute is not found.
+"""
 
 from __future__ import annotations
 
@@ -7,97 +10,101 @@ import importlib.util
 import sys
 import warnings
 from collections.abc import Sequence
-from importlib.machinery import ModuleSpec
+from functools import cache, partial
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
-from typing import TYPE_CHECKING, Final, cast
+from typing import TYPE_CHECKING, Any, cast
 
 if TYPE_CHECKING:
     from importlib.abc import Loader
 
-_SERVICES: Final = (
-    "intake mailbox dispatch people signin enrollment retention reports figures search trace"
-    " reconcile audit evidence consistency witness"
-)
-_LEDGER: Final = "bodycheck cosigning exporting receipts signing timestamping verification watching"
 
-#: Old path → new path, with all that is below it unless it has a line of its own.
-MOVED: Final = {
-    "axis.people.duties": "axis.trust.duties",
-    "axis.figures.buckets": "axis.store.figures",
-    "axis.search.wanted": "axis.store.search",
-    "axis.reports.clerk": "axis.workers.clock.reports",
-    "axis.reports.mail": "axis.workers.clock.report_mail",
-    "axis.clock.tell": "axis.workers.clock.notify",
-    "axis.intake.pressure": "axis.services.intake.backpressure",
-    "axis.parts.brought": "axis.services.attachments.storing",
-    "axis.trust.second_opinion": "axis.trust.signxml_check",
-    "axis.notary.lock": "axis.store.lock",
-    "axis.notary.attendance": "axis.services.ledger.witness_monitor",
-    "axis.notary.office": "axis.workers.notary.term",
-    **{f"axis.notary.{name}": f"axis.services.ledger.{name}" for name in _LEDGER.split()},
-    **{
-        f"axis.courier.{name}": f"axis.services.webhooks.{name}"
-        for name in ("keys", "notice", "reach")
-    },
-    "axis.types": "axis.envelope.types",
-    "axis.examine": "axis.trust.examine",
-    "axis.access": "axis.trust.access",
-    "axis.admission": "axis.delivery.admission",
-    "axis.bodies": "axis.store.bodies",
-    "axis.bus": "axis.broker",
-    "axis.parts": "axis.services.attachments",
-    **{f"axis.{name}": f"axis.services.{name}" for name in _SERVICES.split()},
-    **{
-        f"axis.{name}": f"axis.workers.{name}"
-        for name in ("relay", "notary", "clock", "courier", "serve")
-    },
-    **{f"axis.{name}": f"axis.operations.{name}" for name in ("doctor", "alerts")},
-    **{f"axis.{name}": f"axis.testing.{name}" for name in ("sandbox", "bench", "chaos")},
-}
+@cache
+def load_alias_table() -> dict[str, dict[str, Any]]:
+    """Return the sections of the alias table: ``modules``, ``names`` and ``errors``."""
+    import tomllib
+    from pathlib import Path
+
+    return tomllib.loads(Path(__file__).with_name("_moved.toml").read_text(encoding="utf-8"))
 
 
-def _new_name(name: str) -> str | None:
-    if not name.startswith("axis."):
-        return None
-    old = name
-    while old not in MOVED and "." in old:
-        old = old.rpartition(".")[0]
-    return MOVED[old] + name.removeprefix(old) if old in MOVED else None
+def _find_current_path(name: str) -> str | None:
+    moved: dict[str, str] = load_alias_table()["modules"]
+    former = name
+    while former not in moved and "." in former:
+        former = former.rpartition(".")[0]
+    return moved[former] + name.removeprefix(former) if former in moved else None
 
 
-class MovedModules:
-    """Gives the module at its new path to whoever imports an old one.
+def _get_former_attribute(module: ModuleType, name: str) -> object:
+    """Return the current object for a former name; this is the ``__getattr__`` of each module."""
+    path = module.__name__
+    is_submodule = PathFinder.find_spec(name, vars(module).get("__path__", [])) is not None
+    if not (name.startswith("_") or is_submodule):
+        table = load_alias_table()
+        if target := table["names"].get(path, {}).get(name):
+            home, _, current = target.rpartition(":")
+            message = f"{path}.{name} is now {home or path}.{current}"
+            warnings.warn(message, DeprecationWarning, stacklevel=2)
+            return getattr(importlib.import_module(home or path), current)
+        if code := table["errors"].get(path, {}).get(name):
+            from axis.errors import get_error_class
 
-    A finder and loader without their base classes, which load much that a short command needs not.
+            message = f"{path}.{name} is now AxisError with the code {code}"
+            warnings.warn(message, DeprecationWarning, stacklevel=2)
+            return get_error_class(code)
+    raise AttributeError(f"module {path!r} has no attribute {name!r}", name=name, obj=module)
+
+
+class _FormerNamesLoader(SourceFileLoader):
+    """Loads a module and makes its former names available."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        super().exec_module(module)
+        vars(module).setdefault("__getattr__", partial(_get_former_attribute, module))
+
+
+class MovedModuleFinder:
+    """Finds the modules of this project, also under their former paths.
+
+    It does not derive from ``importlib.abc``, whose import would slow down every command.
     """
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Return how to load a module that has moved; None for all others."""
-        new = _new_name(fullname)
-        if new is None or importlib.util.find_spec(new) is None:
+        """Return the specification of a module of this project, or None for any other module."""
+        if not fullname.startswith(("axis.", "adapters.")):
             return None
-        return ModuleSpec(fullname, cast("Loader", self), origin=new)
+        parent = fullname.rpartition(".")[0]
+        # Below a former path, the file would be found and loaded a second time.
+        if getattr(sys.modules.get(parent), "__name__", parent) == parent:
+            spec = PathFinder.find_spec(fullname, path, target)
+            # A folder that only holds stale bytecode has no origin.
+            if spec is not None and spec.origin is not None:
+                if type(spec.loader) is SourceFileLoader:
+                    spec.loader = _FormerNamesLoader(fullname, spec.origin)
+                return spec
+        current = _find_current_path(fullname)
+        if current is None or importlib.util.find_spec(current) is None:
+            return None
+        return ModuleSpec(fullname, cast("Loader", self), origin=current)
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
-        """Return the module itself, so that both paths give the same classes."""
-        new = str(spec.origin)
-        warnings.warn(f"{spec.name} is now {new}", DeprecationWarning, stacklevel=2)
-        module = importlib.import_module(new)
+        """Return the moved module itself, so that both paths give the same classes."""
+        current = str(spec.origin)
+        warnings.warn(f"{spec.name} is now {current}", DeprecationWarning, stacklevel=2)
+        module = importlib.import_module(current)
         spec.loader_state = module.__spec__
         return module
 
     def exec_module(self, module: ModuleType) -> None:
-        """Give the module its own specification back, which the import system has replaced."""
+        """Restore the module's own specification, which the import system has replaced."""
         if module.__spec__ is not None:
             module.__spec__ = module.__spec__.loader_state
 
 
-def install() -> None:
-    """Let old paths be imported.
-
-    This finder comes first: the usual one would load a module below a moved package a second time.
-    """
-    if not any(isinstance(finder, MovedModules) for finder in sys.meta_path):
-        sys.meta_path.insert(0, MovedModules())
+def install_aliases() -> None:
+    """Register the finder ahead of the standard ones."""
+    if not any(isinstance(finder, MovedModuleFinder) for finder in sys.meta_path):
+        sys.meta_path.insert(0, MovedModuleFinder())

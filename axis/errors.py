@@ -44,7 +44,7 @@ class ErrorLocation:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ErrorEntry:
-    """What the catalogue says about a code."""
+    """The texts and properties of an error code."""
 
     fault: FaultCategory
     en: str
@@ -54,6 +54,7 @@ class ErrorEntry:
     rule: str | None = None  #: for errors in a package: the source of the requirement
     verdict: str | None = None  #: for problems of an installation: the severity
     about: str | None = None  #: the fact that identifies the affected object; None: the axis
+    retired: bool = False  #: the code is no longer raised, but stored errors may have it
 
     def text(self, lang: Lang) -> str:
         """Return the message template in the given language."""
@@ -122,6 +123,8 @@ class AxisError(Exception):
         self.fault = entry.fault
         self.place = place
         self.facts = facts
+        if self.code != type(self).code:
+            self.__class__ = _add_code_class(type(self), self.code)
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
@@ -130,7 +133,8 @@ class AxisError(Exception):
 
     def __reduce__(self) -> tuple[object, ...]:
         """Support pickling, for errors from worker processes."""
-        return _rebuild_error, (type(self), self.code, self.place, self.facts)
+        declared = vars(type(self)).get("_declared_class", type(self))
+        return _rebuild_error, (declared, self.code, self.place, self.facts)
 
     def __str__(self) -> str:
         return f"{self.code}: {self.refusal.text('en')}"
@@ -173,6 +177,23 @@ def register_error_catalogue(file: Path) -> None:
     """Register the error codes of a protocol from a file in the ``errors.toml`` format."""
     _CATALOGUE_FILES.append(file)
     load_error_catalogue.cache_clear()
+
+
+@cache
+def get_error_class(code: str) -> type[AxisError]:
+    """Return a class that catches the errors with a code, in place of a class of an old release."""
+    error_class: type[AxisError] = type(AxisError.__name__, (AxisError,), {})
+    error_class.code = code
+    return error_class
+
+
+@cache
+def _add_code_class(declared: type[AxisError], code: str) -> type[AxisError]:
+    """Return a subclass of ``declared`` that the class of :func:`get_error_class` also catches."""
+    bases = (get_error_class(code),) if declared is AxisError else (declared, get_error_class(code))
+    return type(
+        declared.__name__, bases, {"_declared_class": declared, "__module__": declared.__module__}
+    )
 
 
 def refusal_to_error(refusal: Refusal) -> AxisError:

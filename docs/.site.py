@@ -47,8 +47,8 @@ def on_config(config: Any) -> Any:
 
 def on_files(files: Files, config: Any) -> Files:
     """Add the pages that stand outside docs/, the reference, and the first page."""
-    sys.path[:0] = [str(CHECKOUT), str(CHECKOUT / "tests")]
-    from house.pages import REFERENCE
+    sys.path.insert(0, str(CHECKOUT))
+    from tests.project.pages import REFERENCE
 
     for source, place in OUTSIDE.items():
         text = (CHECKOUT / source).read_text(encoding="utf-8")

@@ -37,6 +37,7 @@ from typing import Any
 
 import pytest
 import sqlalchemy as sa
+from hypothesis import settings
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.operations.doctor.disks import VOLATILE_FILE_SYSTEMS, get_file_system_type
@@ -47,6 +48,7 @@ from axis.operations.embedded.server import PrivateServer
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
 from tests.support.installation import axis, axis_on_postgresql
+from tests.support.markers import mark_test
 from tests.support.passwords import cheap_passwords
 from tests.support.paths import CHECKOUT
 
@@ -59,6 +61,10 @@ os.environ["TEST_SHARED"] = (
     or str(CHECKOUT.parent / "shared")
 )
 
+# The same examples in every run, and no limit on wall-clock time.
+settings.register_profile("seeded", derandomize=True, database=None, deadline=None)
+settings.load_profile("seeded")
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
@@ -69,6 +75,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    gc.set_threshold(20_000)
     if get_file_system_type(Path(tempfile.gettempdir())) in VOLATILE_FILE_SYSTEMS:
         # Some tests judge disks, and all together write more than memory should hold.
         os.environ["TMPDIR"] = tempfile.tempdir = "/var/tmp"
@@ -86,8 +93,12 @@ def pytest_configure(config: pytest.Config) -> None:
         config.stash[SERVERS] = Path(config.workerinput["servers"])
 
 
+def pytest_itemcollected(item: pytest.Function) -> None:
+    mark_test(item)
+
+
 def pytest_collection_finish() -> None:
-    """Spare the garbage collector the modules and tests, which stay until the end."""
+    """Exclude the modules and tests, which stay until the end, from garbage collection."""
     gc.freeze()
 
 

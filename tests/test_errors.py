@@ -21,7 +21,7 @@ def test_a_refusal_survives_the_way_between_processes():
         "sandbox.in-use", server="RabbitMQ", folder="x", place=ErrorLocation(xpath="/edXML", line=3)
     )
     arrived = pickle.loads(pickle.dumps(error))
-    assert type(arrived) is AxisError
+    assert type(arrived) is type(error)
     assert arrived.refusal == error.refusal
     assert copy.copy(error).refusal == error.refusal
 

@@ -50,7 +50,8 @@ def make_safe_file_name(
     """
     last = re.split(r"[/\\]", name or "")[-1]
     clean = sanitize_filename(normalize_file_name(last), platform="universal")
-    clean = clean.strip(" .") or otherwise
+    # Removing a character can leave two spaces next to each other.
+    clean = normalize_file_name(clean).strip(" .") or otherwise
     stem, dot, suffix = clean.rpartition(".")
     if not dot or len(suffix) > 10:
         stem, suffix = clean, ""

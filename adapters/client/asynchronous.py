@@ -135,12 +135,23 @@ class AsyncClient:
             flows.upload_attachment(await in_thread(hash_content, part), self.setup.memory)
         )
 
-    async def verdict(self, sent: Submission | UUID, sha256: str | None = None) -> Submission:
+    async def verdict(
+        self,
+        sent: Submission | UUID | None = None,
+        sha256: str | None = None,
+        *,
+        package_id: UUID | None = None,
+    ) -> Submission:
         """Return the state of a sent package and of its delivery to each recipient.
+
+        The package is given as ``sent`` or as ``package_id``.
 
         Raises:
             ProblemError: the axis has no such package.
         """
+        sent = sent or package_id
+        if sent is None:
+            raise TypeError("verdict() requires sent or package_id")
         if isinstance(sent, Submission):
             return await self.run(flows.fetch_verdict(sent.package_id, sent.sha256))
         return await self.run(flows.fetch_verdict(sent, sha256))

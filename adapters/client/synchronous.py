@@ -133,12 +133,23 @@ class Client:
         """
         return self.run(flows.upload_attachment(hash_content(part), self.setup.memory))
 
-    def verdict(self, sent: Submission | UUID, sha256: str | None = None) -> Submission:
+    def verdict(
+        self,
+        sent: Submission | UUID | None = None,
+        sha256: str | None = None,
+        *,
+        package_id: UUID | None = None,
+    ) -> Submission:
         """Return the state of a sent package and of its delivery to each recipient.
+
+        The package is given as ``sent`` or as ``package_id``.
 
         Raises:
             ProblemError: the axis has no such package.
         """
+        sent = sent or package_id
+        if sent is None:
+            raise TypeError("verdict() requires sent or package_id")
         if isinstance(sent, Submission):
             return self.run(flows.fetch_verdict(sent.package_id, sent.sha256))
         return self.run(flows.fetch_verdict(sent, sha256))

@@ -10,7 +10,7 @@ from adapters.rest.request import RestRequest
 from adapters.rest.response import ApiResponse, make_json_response
 from adapters.rest.schemas import ApiSchema
 from axis import __version__
-from axis.errors import AxisError, load_error_catalogue
+from axis.errors import AxisError, Refusal, load_error_catalogue
 
 
 class Me(ApiSchema, frozen=True):
@@ -77,7 +77,7 @@ async def explain_error_code(call: RestRequest) -> ApiResponse:
         Explained(
             code=code,
             fault=refusal.fault.value,
-            meaning=(refusal.__doc__ or "").partition("\n")[0],
+            meaning=Refusal(code=code, fault=refusal.fault).title(),
             en=refusal.en,
             vi=refusal.vi,
             hint_en=refusal.hint_en,

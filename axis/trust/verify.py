@@ -66,10 +66,13 @@ _ATTACHMENT_CHILD_TAGS: Final = frozenset(
 
 
 def verify_package_signature(
-    root: etree._Element, *, skeleton: PackageSkeleton | None = None
+    root: etree._Element,
+    *,
+    skeleton: PackageSkeleton | None = None,
+    apart: Mapping[str, Mapping[str, bytes]] | None = None,
 ) -> VerifiedSignature:
     """Verify the signature of a package; see :func:`verify_with_canonical_data`."""
-    return verify_with_canonical_data(root, skeleton=skeleton)[0]
+    return verify_with_canonical_data(root, skeleton=skeleton, apart=apart)[0]
 
 
 def verify_with_canonical_data(

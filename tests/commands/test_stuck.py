@@ -174,6 +174,13 @@ def test_a_person_sees_the_causes_first_and_a_program_every_delivery(
     assert "late: 1; due at" in call(axis, "trace", "0/VPCP-TTĐT").stdout
 
 
+def test_an_unknown_cause_gives_a_warning_and_no_deliveries(axis: Installation) -> None:
+    put(axis, 1, at=datetime.now(UTC) - timedelta(days=3), system="khac", address=H14)
+    result = call(axis, "stuck", "--cause", "no-sytem", "--json")
+    assert (result.exit_code, result.stdout) == (0, "")
+    assert "no-system" in result.stderr
+
+
 def test_a_circular_that_many_offices_lack_for_one_reason_says_it_once(
     axis: Installation, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -31,7 +31,7 @@ def problems_of(text: str | bytes, now: datetime, directory: Directory = EMPTY) 
 def test_the_country_is_imported_with_codes_names_levels_and_parents(country, before):
     commune = country.find("H44.1", before)
     assert (commune.name, commune.level, commune.kind) == ("Xã Hy Cương", "commune", "committee")
-    province = country.office(commune.parent_id, before)
+    province = country.get_office(commune.parent_id, before)
     assert (province.code, province.name) == ("H44", "Tỉnh Phú Thọ")
     assert country.find("000.00.00.H44", before) == province
     assert country.find("25", before) == province

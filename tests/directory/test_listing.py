@@ -132,7 +132,7 @@ def test_pages_join_without_gap_or_overlap(filled, after):
 
 
 def test_the_same_answer_has_the_same_tag(country, before):
-    touched = {record.office_id: 1 for record in country.records()}
+    touched = {record.office_id: 1 for record in country.iter_records()}
     page = build_listing_page(country, touched, at=before, limit=10)
     assert page.etag == build_listing_page(country, touched, at=before, limit=10).etag
     assert page.etag != build_listing_page(country, touched, at=before, limit=2).etag
@@ -149,7 +149,8 @@ def signer():
 @pytest.fixture
 def sealed(country, before, signer):
     entries = [
-        build_listing_entry(country, record.office_id, 1, before) for record in country.records()
+        build_listing_entry(country, record.office_id, 1, before)
+        for record in country.iter_records()
     ]
     until = before + timedelta(days=30)
     return sign_listing(entries, signer, version=1, made_at=before, valid_until=until)

@@ -42,7 +42,7 @@ def test_contact_data_change_from_a_day_on(country, before, reform, after):
             directory, "H44", start=to_micros(at), email=email, phone="", address="Việt Trì"
         )
         directory = directory.advance(plan.change, directory.version + 1)
-    record = directory.record(directory.find("H44", after).office_id)
+    record = directory.get_record(directory.find("H44", after).office_id)
     assert [(fact.email, fact.end == to_micros(after)) for fact in record.contacts] == [
         ("a@h44.example", True),
         ("b@h44.example", False),

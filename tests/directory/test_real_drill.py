@@ -116,13 +116,13 @@ def test_a_plan_of_acts_leads_where_the_import_leads(files, pairs, before, plan)
             assert isinstance(imported_answer, ResolvedAddress)
             assert planned_answer.code == imported_answer.code
             assert is_same_name(
-                after.office(planned_answer.office_id, JULY).name,
+                after.get_office(planned_answer.office_id, JULY).name,
                 imported.get_office(imported_answer.office_id, JULY).name,
             )
             served += 1
     assert planned.draft.resolve("H62", JULY).code == "H44"
-    new = [r for r in after.records() if after.office(r.office_id, JULY).state == "active"]
-    communes = [r for r in new if after.office(r.office_id, JULY).level == "commune"]
+    new = [r for r in after.iter_records() if after.get_office(r.office_id, JULY).state == "active"]
+    communes = [r for r in new if after.get_office(r.office_id, JULY).level == "commune"]
     assert len(communes) == len({cells["new_commune_code"] for cells in pairs}) == 148
     ways = _ways(pairs)
     assert held == sum(len(successor_codes) > 1 for successor_codes in ways.values())

@@ -137,7 +137,7 @@ def test_a_code_in_force_names_its_holder_and_not_the_former_one(country, reform
 
 def test_a_suspended_office_is_held(country, before):
     office = country.find("H62.1", before)
-    (active,) = country.record(office.office_id).standings
+    (active,) = country.get_record(office.office_id).standings
     stopped = StandingFact(office.office_id, "commune", "suspended", MIN_TIMESTAMP, MAX_TIMESTAMP)
     directory = country.advance(DirectoryChange(added=(stopped,), retired=(active,)), 2)
     assert directory.resolve("H62.1", before).reason == "suspended"

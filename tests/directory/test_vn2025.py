@@ -88,7 +88,9 @@ def test_a_letter_to_every_old_commune_is_accounted_for(directory, files, capsys
             assert len(answer.candidates) >= 2
             counts["held: divided"] += 1
         else:
-            assert directory.office(answer.office_id, SECOND_OF_JULY).state == OfficeState.ACTIVE
+            assert (
+                directory.get_office(answer.office_id, SECOND_OF_JULY).state == OfficeState.ACTIVE
+            )
             assert directory.find(answer.code, SECOND_OF_JULY).office_id == answer.office_id
             kind = "the same office" if answer.office_id == before.office_id else "its successor"
             counts[f"served: {kind}"] += 1
@@ -115,7 +117,7 @@ def test_a_short_code_that_was_given_to_a_new_commune_names_the_new_one(director
         counts["served: the same office"] += former is None and not answer.via
         if former:
             counts["served: the new office that has the code now"] += 1
-            record = directory.record(former)
+            record = directory.get_record(former)
             assert answer.office_id in {fact.successor_id for fact in record.successions}
     with capsys.disabled():
         print(f"\nold commune codes, 5 digits alone, at 2025-07-02: {dict(counts)}")
@@ -131,9 +133,9 @@ def test_every_office_of_today_is_found_by_its_codes(directory, files):
         assert office.level == "commune"
         assert office.parent_id == province.office_id
     levels = Counter(
-        directory.office(record.office_id, TODAY).level
-        for record in directory.records()
-        if directory.office(record.office_id, TODAY).state == OfficeState.ACTIVE
+        directory.get_office(record.office_id, TODAY).level
+        for record in directory.iter_records()
+        if directory.get_office(record.office_id, TODAY).state == OfficeState.ACTIVE
     )
     assert levels == {"provincial": 34, "commune": 3_321}
 
@@ -141,8 +143,9 @@ def test_every_office_of_today_is_found_by_its_codes(directory, files):
 def test_the_country_before_the_reform_is_whole(directory):
     levels = Counter(
         office.level
-        for record in directory.records()
-        if (office := directory.office(record.office_id, LAST_OF_JUNE)).state == OfficeState.ACTIVE
+        for record in directory.iter_records()
+        if (office := directory.get_office(record.office_id, LAST_OF_JUNE)).state
+        == OfficeState.ACTIVE
     )
     assert levels == {"provincial": 63, "district": 696, "commune": 10_035}
 
@@ -158,7 +161,7 @@ def test_closed_provinces_lead_to_the_one_that_kept_its_name(directory):
 def test_an_abolished_district_is_held_and_an_island_is_served(directory):
     assert directory.resolve("001", SECOND_OF_JULY).reason == "no-successor"
     served = directory.resolve("755", SECOND_OF_JULY)
-    assert directory.office(served.office_id, SECOND_OF_JULY).name == "Đặc khu Côn Đảo"
+    assert directory.get_office(served.office_id, SECOND_OF_JULY).name == "Đặc khu Côn Đảo"
 
 
 def test_names_change_when_the_law_says(directory):

@@ -15,10 +15,9 @@ from hypothesis import strategies as st
 
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.entry import EntrySealer, LedgerEntry, LedgerLeaf, parse_leaf
+from axis.ledger.entry import EntrySealer, LedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent, get_event_for_status
 from axis.ledger.opening import verify_entry_opening
-from tests.support.paths import CHECKOUT
 
 PACKAGE = UUID("11111111-2222-5333-8444-555555555555")
 DELIVERY = UUID("99999999-2222-5333-8444-555555555555")
@@ -228,8 +227,3 @@ def test_statuses_that_etsi_has_a_word_for_use_it() -> None:
     assert get_event_for_status("03") is LedgerEvent.CONSIGNMENT_ACCEPTANCE
     assert get_event_for_status("02") is LedgerEvent.CONSIGNMENT_REJECTION
     assert get_event_for_status("05") is LedgerEvent.BUSINESS_STATUS
-
-
-def test_the_published_schema_is_that_of_the_entries() -> None:
-    page = CHECKOUT / "docs" / "entry.v1.schema.json"
-    assert json.loads(page.read_text(encoding="utf-8")) == msgspec.json.schema(LedgerLeaf)

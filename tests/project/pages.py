@@ -5,16 +5,19 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from collections.abc import Callable, Mapping
 from typing import Final
 
 import click
+import msgspec
 import yaml
 
 from adapters.amqp.asyncapi import build_asyncapi_document
 from axis import errors
 from axis.commands.support.language import activate_language, translate
+from axis.ledger.entry import LedgerLeaf
 from cli import SUMMARIES
 from tests.project import catalogue
 from tests.project.limits import limits_page
@@ -129,8 +132,18 @@ REFERENCE: Final[Mapping[str, Callable[[], str]]] = {
     "states.md": states_page,
 }
 
+
+def entry_schema_page() -> str:
+    """Return the JSON Schema of ledger entries, under the name that its first version has."""
+    schema = json.dumps(msgspec.json.schema(LedgerLeaf), indent=2)
+    return schema.replace("LedgerLeaf", "Leaf") + "\n"
+
+
 #: Committed files.
-PAGES: Final[Mapping[str, Callable[[], str]]] = {"docs/integrate/amqp.asyncapi.yaml": amqp_page}
+PAGES: Final[Mapping[str, Callable[[], str]]] = {
+    "docs/entry.v1.schema.json": entry_schema_page,
+    "docs/integrate/amqp.asyncapi.yaml": amqp_page,
+}
 
 
 def _line(text: str) -> str:

@@ -1,28 +1,91 @@
-"""Programs that import from the paths of an earlier version keep working."""
+"""Programs that were written against an earlier release keep working."""
 
 from __future__ import annotations
 
 import importlib
+import pickle
 import subprocess
 import sys
-import warnings
 
 import pytest
 
-from axis._moved import MOVED
+from axis._moved import load_alias_table
+from axis.errors import AxisError
+from tests.project.surface import check_python_line, describe_all, read_snapshot
 from tests.support.paths import CHECKOUT
 
+ALIASES = load_alias_table()
 
-@pytest.mark.parametrize("old", MOVED)
-def test_an_old_path_gives_the_module_and_names_the_new_path(old):
-    sys.modules.pop(old, None)
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        module = importlib.import_module(old)
-    assert str(caught[-1].message) == f"{old} is now {MOVED[old]}"
-    assert caught[-1].category is DeprecationWarning
-    assert module is importlib.import_module(MOVED[old])
-    assert module.__spec__.name == MOVED[old]
+pytestmark = pytest.mark.filterwarnings("ignore:.* is now :DeprecationWarning")
+
+
+@pytest.fixture(scope="module")
+def surface():
+    return describe_all()
+
+
+def test_no_recorded_interface_is_removed(surface):
+    recorded = [line for line in read_snapshot() if not line.startswith(("python ", "json "))]
+    assert [line for line in recorded if line not in surface] == []
+
+
+def test_every_recorded_python_call_is_still_accepted():
+    broken = []
+    for line in read_snapshot():
+        if line.startswith("python "):
+            try:
+                check_python_line(line)
+            except (ImportError, AttributeError, TypeError) as error:
+                broken.append(f"{line}: {error}")
+    assert broken == []
+
+
+def test_new_interfaces_are_recorded(surface):
+    assert surface - set(read_snapshot()) == set(), "run: python -m tests.project.surface"
+
+
+@pytest.mark.parametrize(
+    ("line", "error"),
+    [
+        ("python axis.trust.nothing sign", ImportError),
+        ("python axis.trust.sign nothing", AttributeError),
+        ("python adapters.client Client.nothing", AttributeError),
+        ("python adapters.client Client.verdict (self, *, nothing=)", TypeError),
+        ("python axis.trust.sign sign ()", TypeError),
+    ],
+)
+def test_a_break_is_detected(line, error):
+    with pytest.raises(error):
+        check_python_line(line)
+
+
+def test_a_former_path_gives_the_module_and_names_the_new_path():
+    for former, current in ALIASES["modules"].items():
+        sys.modules.pop(former, None)
+        with pytest.warns(DeprecationWarning, match=f"^{former} is now {current}$"):
+            module = importlib.import_module(former)
+        assert module is importlib.import_module(current)
+        assert module.__spec__.name == current
+
+
+def test_a_former_name_gives_the_object_and_names_the_new_name():
+    for path, names in ALIASES["names"].items():
+        module = importlib.import_module(path)
+        for former, target in names.items():
+            home, _, current = target.rpartition(":")
+            with pytest.warns(DeprecationWarning, match=" is now "):
+                found = getattr(module, former)
+            assert found is getattr(importlib.import_module(home or path), current)
+
+
+def test_a_former_exception_class_catches_exactly_the_errors_with_its_code():
+    for path, names in ALIASES["errors"].items():
+        for name, code in names.items():
+            former = getattr(importlib.import_module(path), name)
+            error = AxisError(code)
+            assert isinstance(error, former)
+            assert isinstance(pickle.loads(pickle.dumps(error)), former)
+            assert not isinstance(AxisError("admin.no-reason"), former)
 
 
 @pytest.mark.parametrize("first", ["axis.types.compose", "axis.envelope.types.compose"])
@@ -37,6 +100,7 @@ def test_both_paths_give_the_same_class_in_either_order(first):
     subprocess.run([sys.executable, "-c", code], cwd=CHECKOUT, check=True)
 
 
-def test_a_path_that_never_existed_is_not_found():
+def test_a_path_or_name_that_never_existed_is_not_found():
     with pytest.raises(ModuleNotFoundError):
         importlib.import_module("axis.types.nothing")
+    assert not hasattr(importlib.import_module("axis.errors"), "Nothing")

@@ -12,6 +12,7 @@ from axis.errors import ErrorEntry, load_error_catalogue
 from tests.support.project import committed
 
 ALL = load_error_catalogue()
+RETIRED = {code for code, entry in ALL.items() if entry.retired}
 TEXTS = ("en", "vi", "hint_en", "hint_vi")
 CODE = re.compile(r"[a-z]+(-[a-z]+)*\.[a-z0-9]+(-[a-z0-9]+)*")
 
@@ -67,14 +68,14 @@ def test_errors_are_raised_with_codes_of_the_catalogue_and_each_code_is_used():
                 ] == []
             if isinstance(node, ast.Constant) and node.value in ALL:
                 used.add(node.value)
-    assert ALL.keys() - used == set()
+    assert ALL.keys() - used == RETIRED
 
 
 def test_every_error_is_raised_by_a_test():
     words = "\n".join(
         path.read_text(encoding="utf-8").replace("\\", "")
         for path in committed("tests/*.py")
-        if path.parent.name != "house"
+        if path.parent.name != "project"
     )
     classes = {
         match[2]: match[1]
@@ -87,7 +88,7 @@ def test_every_error_is_raised_by_a_test():
     }
     assert [
         code
-        for code in sorted(ALL.keys() - NEVER_RAISED.keys())
+        for code in sorted(ALL.keys() - NEVER_RAISED.keys() - RETIRED)
         if f'"{code}"' not in words
         and f'"^{code}:' not in words
         and classes.get(code, code) not in words

@@ -68,7 +68,7 @@ def test_an_empty_directory_has_version_zero(engine):
 def test_what_was_imported_is_loaded(filled, country, before):
     directory = load(filled)
     assert directory.version == 1
-    assert list(directory.iter_records()) == list(country.records())
+    assert list(directory.iter_records()) == list(country.iter_records())
 
 
 def test_importing_again_leaves_the_version(filled, before):
@@ -192,7 +192,7 @@ def test_an_earlier_version_can_be_loaded_as_it_was_believed(filled, before):
 
 
 def test_a_plan_on_another_version_is_not_recorded(filled, before, country):
-    (fact,) = country.record(country.find("H62", before).office_id).names
+    (fact,) = country.get_record(country.find("H62", before).office_id).names
     with transaction(filled) as connection:
         insert_directory_change(
             connection, DirectoryChange(retired=(fact,)), kind="x", by="test", at=before

@@ -12,6 +12,7 @@ import click
 from click.core import ParameterSource
 
 from axis.commands.support.language import translate
+from axis.commands.support.output import print_message
 from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.errors import AxisError
 
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
     from axis.services.deliveries.stuck import DeliveryFilter
 
 _F = TypeVar("_F", bound=Callable[..., Any])
+_CAUSES = (*DELIVERY_CAUSES, *WAITING_CAUSES)
 
 FILTERABLE_STATES = ("held", "routed", "offered", "fetched", "parked")
 DURATION_UNIT_NAMES = {
@@ -180,6 +182,16 @@ def validate_message_type_option(
     return value
 
 
+def _warn_of_unknown_cause(_context: click.Context, _parameter: click.Parameter, value: Any) -> Any:
+    if value is not None and value not in _CAUSES:
+        print_message(
+            "warning: {cause} is not a known cause; the causes are {causes}",
+            cause=value,
+            causes=", ".join(_CAUSES),
+        )
+    return value
+
+
 def add_delivery_filter_options(function: _F) -> _F:
     """Add the options that select deliveries to a command."""
     for option in reversed(
@@ -206,7 +218,8 @@ def add_delivery_filter_options(function: _F) -> _F:
             click.option(
                 "--cause",
                 metavar="CAUSE",
-                type=click.Choice([*DELIVERY_CAUSES, *WAITING_CAUSES]),
+                callback=_warn_of_unknown_cause,
+                shell_complete=click.Choice(_CAUSES).shell_complete,
                 help="Only with this cause, such as no-system.",
             ),
             click.option("--document", help="Only of this DocumentId or number/notation."),

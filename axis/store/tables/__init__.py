@@ -21,4 +21,4 @@ def __getattr__(name: str) -> Any:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     for module in iter_modules(__path__, f"{__name__}."):
         import_module(module.name)
-    return import_module(f"{__name__}.base").with_indexes()
+    return import_module(f"{__name__}.base").add_deferred_indexes()

@@ -71,11 +71,11 @@ def crash_at(point: str) -> None:
         case "laid":
             after(sending, "create_folder_atomically")
         case "cleared":
-            after(sending.OutboxSender, "_clear")
+            after(sending.OutboxSender, "_remove_source_files")
         case "known":
             after_put(came("known"))
         case "fetched":
-            after(receiving.InboxReceiver, "_fetch")
+            after(receiving.InboxReceiver, "_fetch_package")
         case "fixed":
             after_put(came("kept"))
         case "appeared":

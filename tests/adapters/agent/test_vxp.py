@@ -182,8 +182,14 @@ async def test_what_was_put_right_passes_when_the_same_file_comes_again(
             said = await client.ask("getSentEdocList", docId=first["DocId"])
             return str(said["data"][0]["sendStatus"])
 
+        async def list_jobs() -> list[SendJob]:
+            with office.agent.open_spool() as spool:
+                return spool.list_all(SendJob)
+
         first = await client.send(UNSIGNED)
         await until(state, lambda status: status == "fail")
+        # The agent saves the job once more after the refusal, which would undo the change below.
+        await until(list_jobs, lambda jobs: jobs[0].state == "done")
         # A package that can never pass stays refused, without asking the axis.
         with office.agent.open_spool() as spool:
             (job,) = spool.list_all(SendJob)

@@ -14,9 +14,10 @@ from adapters.amqp.asyncapi import build_asyncapi_document
 from adapters.amqp.provision import SYSTEM_PERMISSIONS, SYSTEM_TOPIC_PERMISSIONS
 from tests.support.amqp import Door
 from tests.support.documents import G22, document, package
+from tests.support.paths import CHECKOUT
 
 HERE = Path(__file__).parent
-PAGE = HERE.parent.parent / "docs" / "integrate" / "amqp.asyncapi.yaml"
+PAGE = CHECKOUT / "docs" / "integrate" / "amqp.asyncapi.yaml"
 
 
 @pytest.fixture(scope="module")

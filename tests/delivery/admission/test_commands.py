@@ -11,7 +11,9 @@ import sqlalchemy as sa
 
 from axis.store.engine import open_engine, transaction
 from axis.store.tables.delivery import PACKAGE
-from tests.support.policy_commands import Call, database
+from tests.support.policy_commands import Call, axis, database
+
+__all__ = ["axis", "database"]
 
 
 def test_a_decision_is_explained_and_is_the_exit_code(axis: Call) -> None:

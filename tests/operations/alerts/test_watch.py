@@ -229,9 +229,9 @@ async def test_a_message_that_was_not_marked_as_sent_is_resent_with_the_same_id(
     installation.now += timedelta(minutes=3)
 
     class Dies(HealthMonitor):
-        def _sent(self, message: Any, answer: str) -> None:
+        def _record_success(self, message: Any, answer: str) -> None:
             if message.channel != "mail":
-                super()._sent(message, answer)
+                super()._record_success(message, answer)
                 return
             raise DatabaseUnavailableError(reason="the power is cut")
 

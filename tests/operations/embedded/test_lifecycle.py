@@ -27,7 +27,7 @@ from axis.operations.embedded.rabbitmq import PrivateRabbitMQ, find_rabbitmq
 HOLDER = """
 import signal, sys, time
 from pathlib import Path
-from axis.operations.embedded.{module} import {name}
+from {module} import {name}
 
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job ignores it otherwise
 with {name}(Path(sys.argv[1])) as server:
@@ -49,7 +49,7 @@ def _servers_are_installed(pytestconfig: pytest.Config):
 
 
 def _hold(folder: Path, kind: type) -> subprocess.Popen[bytes]:
-    script = HOLDER.format(module=kind.__module__.rpartition(".")[2], name=kind.__name__)
+    script = HOLDER.format(module=kind.__module__, name=kind.__name__)
     return subprocess.Popen([sys.executable, "-c", script, str(folder)], stdout=subprocess.PIPE)
 
 

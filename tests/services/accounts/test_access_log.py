@@ -232,10 +232,18 @@ def test_nobody_orders_in_the_name_of_another_by_a_variable(
 def test_whole_documents_need_a_keeper_and_a_reason(with_reader: CommandLine) -> None:
     words = ("evidence", "make", SIGN, "--output", str(with_reader.home / "x.asice"))
     assert with_reader.refusal("lan", *words, "--why", "tòa án").facts["role"] == "keeper"
-    assert with_reader.refusal("hoa", *words).code == "admin.no-reason"
     assert with_reader.refusal("hoa", *words, "--why", "tòa án").code == "evidence.no-seal"
     (look,) = list_document_accesses(with_reader.engine, SIGN, limit=9)
     assert (look.who, look.action, look.why) == ("hoa", "evidence make", "tòa án")
+
+
+def test_evidence_without_a_reason_is_recorded_as_not_stated(with_reader: CommandLine) -> None:
+    result = with_reader("hoa", "evidence", "make", SIGN, "--output", str(with_reader.home / "x"))
+    assert result.exception.code == "evidence.no-seal"
+    assert "--why" in result.stderr
+    (look,) = list_document_accesses(with_reader.engine, SIGN, limit=9)
+    assert look.why == "not stated"
+    assert with_reader.refusal("hoa", "admin", "personal-data", "lan").code == "admin.no-reason"
 
 
 def test_without_administrators_reading_needs_no_role_and_is_recorded(

@@ -231,7 +231,7 @@ def test_an_account_that_is_removed_meanwhile_stays_removed(
 
         return removing
 
-    name = "hash_password" if what == "reset" else "is_password"
+    name = "hash_password" if what == "reset" else "verify_password"
     work = hash_password if what == "reset" else verify_password
     monkeypatch.setattr(f"axis.services.accounts.console_accounts.{name}", remove_first(work))
     credentials = {"name": "hoa", "password": given.password, "totp": given.totp}

@@ -135,7 +135,7 @@ BROKEN: dict[str, tuple[Callable[[Installation], None], str]] = {
                  state, routed_at, offered_at, fetched_at, confirmed_at, last_entry)
                select package_id, package_id, position, address, office_id, system_id, lane,
                  state, routed_at, offered_at, fetched_at, confirmed_at, last_entry
-               from tests.delivery where state = 'confirmed'""",
+               from delivery where state = 'confirmed'""",
         ),
         "delivered-twice",
     ),
@@ -260,7 +260,7 @@ AGAIN = {
     "delivery": """insert into delivery
         (id, package_id, position, address, office_id, lane, state, routed_at, last_entry)
         select last_entry, package_id, 9, address, office_id, lane, 'routed', routed_at, last_entry
-        from tests.delivery limit 1""",
+        from delivery limit 1""",
     "entry": """insert into ledger_entry
         select log, leaf_index + 1000, entry_id, package_id, delivery_id, leaf, leaf_hash, salt,
         opening from ledger_entry limit 1""",

@@ -272,7 +272,7 @@ class _Offices:
     def __init__(self, **levels: str) -> None:
         self._levels = levels
 
-    def office(self, office_id: str, at: datetime) -> object:
+    def get_office(self, office_id: str, at: datetime) -> object:
         from types import SimpleNamespace
 
         from axis.directory.values import OfficeLevel

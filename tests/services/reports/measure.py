@@ -51,7 +51,7 @@ insert into package (id, system_id, digest, size_bytes, door, received_at, decid
   kind, document_id, sender, sender_office, status_code, about_package_id, about_delivery_id)
 select gen_random_uuid(), 't', sha256(d.id::text::bytea), 10, 'rest', at, at, true, 'status',
   p.document_id, 'x', d.office_id, '06', p.id, d.id
-from tests.delivery d join package p on p.id = d.package_id,
+from delivery d join package p on p.id = d.package_id,
   lateral (select d.confirmed_at + interval '3 days' as at) moment
 where p.due_on is not null
 """

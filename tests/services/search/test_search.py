@@ -213,8 +213,9 @@ def test_what_the_newest_do_not_fill_comes_from_farther_back_or_from_the_index(
 def test_frequent_words_and_a_rare_state_go_back_step_by_step(
     postgresql_engine: sa.Engine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for name, value in (("NEWEST", 5), ("DEEPEST", 5), ("FEW", 0)):
-        monkeypatch.setattr(search, name, value)
+    monkeypatch.setattr(search, "INITIAL_SCAN_DEPTH", 5)
+    monkeypatch.setattr(search, "MAX_SCAN_DEPTH", 5)
+    monkeypatch.setattr(search, "MAX_MATCHES_FOR_INDEX", 0)
     shelf = Shelf(postgresql_engine)
     for number in range(12):
         shelf.put("họp", f"{number}/A", accepted=number != 3, state=DeliveryState.CONFIRMED)

@@ -56,8 +56,8 @@ def damage(request: pytest.FixtureRequest) -> Callable[[BodyStore, bytes, bytes]
     """A function that changes the stored bytes of a body, without using the store."""
 
     def change(bodies: BodyStore, digest: bytes, instead: bytes) -> None:
-        if hasattr(bodies, "path_of"):
-            bodies.path_of(digest).write_bytes(instead)
+        if hasattr(bodies, "get_path"):
+            bodies.get_path(digest).write_bytes(instead)
             return
         import obstore
 

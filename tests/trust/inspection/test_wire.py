@@ -94,12 +94,12 @@ def test_an_answer_that_cannot_be_written_is_our_error_and_the_others_stand(
     odd = EnvelopeError("schema.invalid-value", expected="0 | 1", got=unwritable)
     first, second, third = decode_inspection_results(encode_inspection_results([sound, odd, sound]))
     assert (first, third) == (sound, sound)
-    assert type(second) is AxisError
+    assert second.code == AxisError.code
 
 
 def test_a_code_of_nobody_is_our_error() -> None:
     error = refusal_to_error(Refusal(code="nobody.knows", fault=FaultCategory.INPUT))
-    assert (type(error), error.facts) == (AxisError, {"got": "nobody.knows"})
+    assert (error.code, error.facts) == (AxisError.code, {"got": "nobody.knows"})
 
 
 @pytest.mark.parametrize(

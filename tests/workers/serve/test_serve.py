@@ -17,6 +17,7 @@ from urllib.request import urlopen
 import msgspec
 import pytest
 
+from adapters import processes
 from adapters.amqp.management import RabbitManagementClient
 from axis.commands.serve import _avoid_default_port_conflict
 from axis.operations.embedded.errors import NoRabbitMQError
@@ -73,12 +74,12 @@ def test_a_small_axis_takes_the_next_port_and_leaves_a_chosen_one() -> None:
     with ExitStack() as taken:
         with suppress(OSError):  # another program has it already
             taken.enter_context(socket.create_server(("127.0.0.1", usual)))
-        given = _avoid_default_port_conflict(Settings()).gateway
+        given = _avoid_default_port_conflict(Settings(), processes).gateway
     assert usual < given.port < usual + 20
     gateway = msgspec.structs.replace(Settings().gateway, port=chosen)
     settings = Settings(gateway=gateway)
     with socket.create_server(("127.0.0.1", chosen)):
-        assert _avoid_default_port_conflict(settings) == settings
+        assert _avoid_default_port_conflict(settings, processes) == settings
 
 
 def test_settings_files_of_people_are_used_and_kept(tmp_path: Path) -> None:

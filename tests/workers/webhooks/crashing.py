@@ -51,14 +51,14 @@ def crash_at(point: str) -> None:
             process.insert_missed_pushes = lambda *_, **__: (
                 0
             )  # so that only the queue's message counts
-            after(WebhookQueueListener, "write_down")
+            after(WebhookQueueListener, "record_notifications")
         case "acknowledged":
             process.insert_missed_pushes = lambda *_, **__: 0
             after_awaiting(WebhookQueueListener, "acknowledge")
         case "claimed":
             after(process.WebhookSender, "_claim")
         case "pushed":
-            after_awaiting(WebhookClient, "push")
+            after_awaiting(WebhookClient, "send_webhook")
         case "recorded":
             after(process.WebhookSender, "_record_accepted")
 

@@ -264,22 +264,19 @@ def _targets_only_expired(moment: EventSnapshot, delivery: Delivery) -> bool:
 
 #: All invariants by their name in reports.
 INVARIANTS: Final[Mapping[str, InvariantCheck]] = {
-    promise.__name__.replace("_", " "): promise
-    for promise in (
-        everyone_is_accounted_for,
-        nobody_gets_it_twice,
-        nothing_ends_on_weak_evidence,
-        a_change_concerns_what_was_meant,
-        a_second_sending_is_not_in_vain,
-        who_has_it_can_be_asked_for_it,
-        who_has_it_is_heard,
-        a_request_reaches_who_is_asked,
-        who_fetched_may_confirm,
-        an_update_reaches_whom_it_adds,
-        what_is_offered_is_there,
-        it_waits_where_the_office_looks,
-        who_is_served_is_told,
-        a_release_begins_anew,
-        both_axes_agree,
-    )
+    "everyone is accounted for": everyone_is_accounted_for,
+    "nobody gets it twice": nobody_gets_it_twice,
+    "nothing ends on weak evidence": nothing_ends_on_weak_evidence,
+    "a change concerns what was meant": a_change_concerns_what_was_meant,
+    "a second sending is not in vain": a_second_sending_is_not_in_vain,
+    "who has it can be asked for it": who_has_it_can_be_asked_for_it,
+    "who has it is heard": who_has_it_is_heard,
+    "a request reaches who is asked": a_request_reaches_who_is_asked,
+    "who fetched may confirm": who_fetched_may_confirm,
+    "an update reaches whom it adds": an_update_reaches_whom_it_adds,
+    "what is offered is there": what_is_offered_is_there,
+    "it waits where the office looks": it_waits_where_the_office_looks,
+    "who is served is told": who_is_served_is_told,
+    "a release begins anew": a_release_begins_anew,
+    "both axes agree": both_axes_agree,
 }

@@ -354,10 +354,10 @@ def run_link_round(
 ) -> None:
     """Run one round of the peer link, with ``client`` in place of its HTTP client."""
     links: Any = PeerLinkManager(axis.engine, axis.settings, axis.sealer, clock=lambda: now)
-    links.client = lambda _peer: client
+    links.create_client = lambda _peer: client
     with transaction(axis.engine) as connection:
         (peer,) = select_peers(connection)
-    run(links.round(replace(peer)))
+    run(links.run_once(replace(peer)))
 
 
 # --- the ledger ---

@@ -12,28 +12,28 @@ from adapters.tools.chaos.model.steps import execute_event
 
 
 def test_what_happened_after_a_mark_is_undone(world):
-    before = world.state()
-    world.mark()
+    before = world.get_state_key()
+    world.create_savepoint()
     assert not execute_event(world, EVENTS_BY_NAME["send the circular"])
-    world.mark()
+    world.create_savepoint()
     assert not execute_event(world, EVENTS_BY_NAME["the town's system fetches"])
     assert len(world.situation.given) == 1
     world.undo()
     assert not world.situation.given
-    assert len(world.records(NATIONAL_AXIS).deliveries) == 2
+    assert len(world.get_records(NATIONAL_AXIS).deliveries) == 2
     world.undo()
-    assert world.state() == before
-    assert not world.records(NATIONAL_AXIS).packages
+    assert world.get_state_key() == before
+    assert not world.get_records(NATIONAL_AXIS).packages
 
 
 def test_orders_with_the_same_result_are_one_state(world):
     states = []
     takes = ["the town's system fetches", "the city's system fetches"]
     for order in (takes, takes[::-1]):
-        world.mark()
+        world.create_savepoint()
         for name in ["send the circular", *order]:
             execute_event(world, EVENTS_BY_NAME[name])
-        states.append(world.state())
+        states.append(world.get_state_key())
         world.undo()
     assert states[0] == states[1]
 

@@ -13,5 +13,5 @@ __all__ = ["axis", "world"]
 @pytest.fixture
 def prompt(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the gateway read checks and write answers at once; ask for it before ``world``."""
-    for module in (calls, connection_checks):
-        monkeypatch.setattr(module, "EVERY_S", 0.02)
+    monkeypatch.setattr(calls, "FLUSH_INTERVAL_S", 0.02)
+    monkeypatch.setattr(connection_checks, "POLL_INTERVAL_S", 0.02)

@@ -1,0 +1,124 @@
+"""Installations of earlier releases can be opened: nothing is lost, and deliveries continue."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import tarfile
+
+import pytest
+import sqlalchemy as sa
+from click.testing import CliRunner
+
+import cli
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
+from adapters.tools.servers.postgresql import find_postgresql
+from axis.ledger.entry import EntrySealer
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
+from axis.services.installation.key_files import read_key_file
+from axis.store.bodies import DiskBodyStore
+from axis.store.engine import open_engine
+from tests.project.surface import describe_json, read_snapshot
+
+#: The archive of each stored installation, and its folder in the archive.
+INSTALLATIONS = [
+    pytest.param(("11b8b0a", "."), id="11b8b0a-sqlite"),
+    pytest.param(("11b8b0a-postgresql", "postgresql"), id="11b8b0a-postgresql"),
+    pytest.param(("b09d604", "sqlite"), id="b09d604-sqlite"),
+    pytest.param(("b09d604", "postgresql"), id="b09d604-postgresql"),
+]
+PRESERVED = (
+    "select id, system_id, digest, accepted, document_id, sign from package order by id",
+    "select id, package_id, address, office_id, system_id, state from delivery order by id",
+    "select log, leaf_index, leaf from ledger_entry order by log, leaf_index",
+)
+
+
+class StoredInstallation:
+    """An unpacked installation that has not been upgraded yet."""
+
+    def __init__(self, folder, url):
+        self.folder, self.home, self.url = folder, folder / "home", url
+        self.engine = open_engine(url)
+
+    def query(self, statement):
+        with self.engine.connect() as connection:
+            return [tuple(row) for row in connection.execute(sa.text(statement))]
+
+    def run(self, *words, exit_codes=(0,)):
+        """Run a command as the operator would, and return its standard output."""
+        env = {name: None for name in os.environ if name.startswith("AXIS")}
+        env |= {"AXIS_HOME": str(self.home), "AXIS_DATABASE_URL": self.url}
+        result = CliRunner().invoke(cli.axis, words, env=env, catch_exceptions=False)
+        assert result.exit_code in exit_codes, result.output
+        return result.stdout
+
+
+@pytest.fixture
+def stored(request, shared, tmp_path):
+    release, name = request.param
+    with tarfile.open(shared / "data" / f"release-{release}.tar.xz") as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # absent in 3.11.2
+        archive.extractall(tmp_path)
+    folder = tmp_path / name
+    url = f"sqlite:///{folder}/home/axis.db"
+    if name == "postgresql":
+        url = request.getfixturevalue("postgresql_url")
+        psql = shutil.which("psql", path=find_postgresql())
+        load = [psql, "-q", "-v", "ON_ERROR_STOP=1", "-f", folder / "axis.sql", url]
+        subprocess.run(load, check=True, capture_output=True)
+        url = url.replace("postgresql://", "postgresql+psycopg://", 1)
+    installation = StoredInstallation(folder, url)
+    yield installation
+    installation.engine.dispose()
+
+
+@pytest.mark.parametrize("stored", INSTALLATIONS, indirect=True)
+def test_an_installation_of_an_earlier_release_is_upgraded_without_loss(stored):
+    before = [stored.query(query) for query in PRESERVED]
+    assert all(before)
+    stored.run("db", "upgrade")
+    stored.run("db", "check")
+    assert [stored.query(query) for query in PRESERVED] == before
+    stored.run("ledger", "verify")
+
+    sealer = EntrySealer(read_key_file(stored.home / "salt.key"))
+    bodies = DiskBodyStore(stored.home / "bodies")
+    receivers = stored.query("select distinct system_id from delivery where state = 'routed'")
+    assert receivers
+    for (system_id,) in receivers:
+        for row in list_pending_deliveries(stored.engine, system_id):
+            delivery = row.delivery
+            step = {"delivery_id": delivery.id, "system_id": system_id}
+            step["now"] = delivery.fetched_at or delivery.routed_at
+            _, body = fetch_delivery(stored.engine, bodies, sealer, **step)
+            assert len(body) == row.size_bytes
+            confirm_delivery(stored.engine, sealer, **step)
+    assert stored.query("select count(*) from delivery where state = 'routed'") == [(0,)]
+    ((sign,),) = stored.query("select min(sign) from package where accepted and kind = 'document'")
+    assert sign in stored.run("trace", sign)
+
+
+@pytest.mark.parametrize("stored", INSTALLATIONS[1:3], indirect=True)
+def test_the_spool_of_an_earlier_agent_can_be_read(stored):
+    with AgentSpool(stored.folder / "agent" / ".agent" / "spool.db") as spool:
+        assert spool.check_integrity() == "ok"
+        for kind in (SendJob, SpooledDelivery):
+            assert len(spool.list_all(kind)) == sum(spool.count_by_state(kind).values()) > 0
+
+
+@pytest.mark.parametrize("stored", INSTALLATIONS[2:3], indirect=True)
+def test_the_json_output_of_commands_keeps_its_fields(stored):
+    stored.run("db", "upgrade")
+    recorded = {line for line in read_snapshot() if line.startswith("json ")}
+    current = set()
+    for command in {line.removeprefix("json ").partition(": ")[0] for line in recorded}:
+        output = stored.run(*command.split(), "--json", exit_codes=(0, 1))
+        current.update(describe_json(command, output))
+    assert recorded
+    assert recorded - current == set()

@@ -1,0 +1,30 @@
+"""Mark each test with the servers that it needs, so that ``./run test`` can select tests."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.support.paths import CHECKOUT
+
+_FIXTURE_MARKERS = {
+    "browser": ("browser", "system"),
+    "own_postgresql": ("postgresql", "system"),
+    "own_rabbitmq": ("rabbitmq", "system"),
+    "postgresql": ("postgresql",),
+    "rabbitmq": ("rabbitmq",),
+}
+_SYSTEM_FOLDERS = [
+    CHECKOUT / "tests" / name for name in ("adapters/tools", "system/faults", "system/manual")
+]
+
+
+def mark_test(item: pytest.Function) -> None:
+    """Add the markers that follow from the fixtures, parameters and folder of a test."""
+    markers = {name for fixture in item.fixturenames for name in _FIXTURE_MARKERS.get(fixture, ())}
+    # A fixture that runs a test on both databases requests the server only at run time.
+    if hasattr(item, "callspec") and "postgresql" in item.callspec.id.replace("_", "-").split("-"):
+        markers.add("postgresql")
+    if any(item.path.is_relative_to(folder) for folder in _SYSTEM_FOLDERS):
+        markers.add("system")
+    for name in markers:
+        item.add_marker(name)
