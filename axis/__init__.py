@@ -3,8 +3,14 @@
 The table in ``CONTRIBUTING.md`` lists the contents and allowed imports of each folder.
 """
 
+from datetime import timedelta, timezone
+from typing import Final
+
 from axis._moved import install_aliases
 
 __version__ = "0.1.0"
+
+#: Vietnam has one time zone and no summer time. Every layer uses it, including the lowest.
+VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7), "ICT")
 
 install_aliases()

@@ -12,11 +12,13 @@ import re
 import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta, timezone
+from datetime import datetime
 from enum import StrEnum
 from functools import cache
 from pathlib import Path
 from typing import Any, Final, Literal
+
+from axis import VIETNAM_TIMEZONE
 
 Lang = Literal["en", "vi"]
 Fact = str | int | None
@@ -233,7 +235,6 @@ class _DisplayFacts(dict[str, Fact]):
 _TIMESTAMP_FACTS: Final = frozenset(
     {"at", "now", "seen", "since", "until", "closed_at", "signed_at", "start"}
 )
-_VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7))
 
 
 def format_vietnam_time(value: Fact, lang: Lang) -> Fact:
@@ -245,7 +246,7 @@ def format_vietnam_time(value: Fact, lang: Lang) -> Fact:
         at = datetime.fromisoformat(str(value))
         if at.tzinfo is None:
             return value
-        at = at.astimezone(_VIETNAM_TIMEZONE)
+        at = at.astimezone(VIETNAM_TIMEZONE)
     except (ValueError, OverflowError):
         return value
     return f"{at:%H:%M %d/%m/%Y} giờ Việt Nam" if lang == "vi" else f"{at:%Y-%m-%d %H:%M} UTC+7"

@@ -14,7 +14,7 @@ from typing import Final
 
 from pathvalidate import sanitize_filename
 
-from axis.envelope.dates import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 
 MAX_NAME_LENGTH: Final = 100
 MAX_NAME_BYTES: Final = 180  #: file systems allow 255; leaves room for additions

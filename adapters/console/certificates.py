@@ -10,7 +10,7 @@ from adapters.console.naming import get_current_directory, make_office_lookup_by
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
-from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.services.certificates.registry import list_certificates
 from axis.trust.certificates import get_common_name
 from axis.trust.registry import RegisteredCertificate

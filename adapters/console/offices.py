@@ -19,7 +19,7 @@ from adapters.console.naming import (
 from adapters.console.render import format_date, render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
-from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.directory.errors import OfficeUnknownError
 from axis.directory.records import OfficeRecord, SnapshotFact, get_office_at, get_status_at
 from axis.directory.snapshot import Directory

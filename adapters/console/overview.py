@@ -11,8 +11,9 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, redirect
 from adapters.console.totals import build_stuck_totals
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
 from axis.errors import FaultCategory, Refusal, load_error_catalogue
 from axis.services.accounts.console_accounts import ConsoleAccountKind

@@ -19,7 +19,7 @@ from adapters.console.next_steps import find_next_step, get_error_message
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
 from adapters.gateway.refusals import get_http_status, redact_refusal
-from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError, Lang, Refusal
 from axis.formats.sanitizing import redact_url_to_host, strip_control_chars
 from axis.services.accounts.console_accounts import ConsoleAccountKind

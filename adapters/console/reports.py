@@ -16,8 +16,8 @@ from adapters.console.naming import OfficeLabel, get_current_directory, make_off
 from adapters.console.render import DURATION_UNITS, render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.directory.values import OfficeLevel
 from axis.errors import AxisError
 from axis.services.reports.closing import find_closed_report

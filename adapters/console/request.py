@@ -17,8 +17,8 @@ from starlette.types import Receive, Scope
 from adapters.console.labels import get_label
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.request_body import read_whole_body
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.values import Package
-from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.errors import AxisError, Lang
 from axis.services.accounts.access_log import DocumentAccess
 from axis.services.accounts.console_accounts import ConsoleAccountKind

@@ -25,10 +25,10 @@ from adapters.console.render import format_short_datetime, render_page
 from adapters.console.request import ConsoleRequest, parse_uuid_parameter
 from adapters.console.response import ConsoleResponse, build_download_response
 from adapters.console.totals import build_stuck_totals, get_filter_fields
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.states import DeliveryState
 from axis.directory.errors import OfficeUnknownError
-from axis.directory.values import VIETNAM_TIMEZONE
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv

@@ -15,7 +15,7 @@ from adapters.vxp.backend import VxpBackend
 from adapters.vxp.ids import format_doc_id, parse_doc_id
 from adapters.vxp.kinds import DEFAULT_VXP_TYPE, VXP_MESSAGE_TYPES
 from adapters.vxp.signature import SignedParameters
-from axis.directory.values import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
 from axis.formats.days import add_duration_clamped
 

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from adapters.rest.response import ApiResponse
 from adapters.vxp.codes import OK, VxpErrorInfo
-from axis.directory.values import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 
 JSON_HEADERS: Final = {"content-type": "application/json; charset=utf-8"}
 SUCCESS_TEXT: Final = "Thanh cong"

@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from axis.commands.support.language import translate
+from axis.commands.support.ledger_files import output_folder_option
 from axis.commands.support.output import (
     add_output_format_options,
     json_option,
@@ -32,16 +33,7 @@ from axis.formats.bounded import read_file, read_package
     required=True,
     help="Code of the office that asks.",
 )
-@click.option(
-    "--output",
-    "-o",
-    "folder",
-    cls=RenamedOption,
-    formerly=["--to"],
-    type=click.Path(file_okay=False, path_type=Path),
-    default=".",
-    help="Folder for the files; default: here.",
-)
+@output_folder_option
 @add_output_format_options
 @click.pass_obj
 def get(session: CommandSession, document: str, office: str, folder: Path, as_json: bool) -> None:

@@ -49,7 +49,7 @@ def reconcile(
       axis reconcile vpubnd-h49 so-van-ban-den.csv
       axis reconcile vpubnd-h49 so-van-ban-den.csv --from 2026-11-01 --until 2026-11-30 --json
     """
-    from axis.delivery.workdays import VIETNAM_TIMEZONE
+    from axis import VIETNAM_TIMEZONE
     from axis.formats.reading import read_table_file
     from axis.services.deliveries.reconciliation import reconcile_register
 

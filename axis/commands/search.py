@@ -68,7 +68,7 @@ def search(
     """
     from datetime import UTC
 
-    from axis.delivery.workdays import VIETNAM_TIMEZONE
+    from axis import VIETNAM_TIMEZONE
     from axis.directory.errors import OfficeUnknownError
     from axis.services.search.indexing import has_new_documents
     from axis.services.search.queries import (

@@ -9,17 +9,17 @@ since 1975.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import date, datetime, time, timedelta
 from functools import cache, lru_cache
 from typing import TYPE_CHECKING, Final
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
 from axis.sections import WorkdaySettings
 
 if TYPE_CHECKING:
     import holidays
 
-VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7), "ICT")
 NOON: Final = time(12)
 
 

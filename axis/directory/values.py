@@ -7,17 +7,15 @@ results hold aware UTC datetimes.
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from functools import lru_cache
 from typing import Final
 
 from msgspec import Struct
 
+from axis import VIETNAM_TIMEZONE
 from axis.formats.days import normalize_date
-
-#: Dates without a time are days in Vietnam, which has one time zone and no summer time.
-VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7), "+07:00")
 
 MIN_TIMESTAMP: Final = -(2**62)  #: an unknown start, before every timestamp
 MAX_TIMESTAMP: Final = 2**62  #: an unknown end, after every timestamp

@@ -22,7 +22,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
-from axis.directory.values import VIETNAM_TIMEZONE, to_micros
+from axis import VIETNAM_TIMEZONE
+from axis.directory.values import to_micros
 from axis.errors import AxisError
 from axis.formats.problems import TableErrorCollector, TableLine
 from axis.formats.reading import read_table

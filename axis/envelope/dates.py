@@ -12,7 +12,7 @@ from typing import Final
 
 import msgspec
 
-VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7))  #: no summer time since 1975
+from axis import VIETNAM_TIMEZONE
 
 _DATETIME_PATTERN: Final = re.compile(
     r"(\d{4})[/-](\d{1,2})[/-](\d{1,2})"

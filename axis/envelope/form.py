@@ -12,15 +12,10 @@ from typing import Any, Final, Literal
 
 import msgspec
 
+from axis import VIETNAM_TIMEZONE
 from axis.directory.codes import guess_code_scheme, split_codes
 from axis.directory.values import CodeScheme
-from axis.envelope.dates import (
-    VIETNAM_TIMEZONE,
-    EdxmlDate,
-    format_edxml_date,
-    format_edxml_time,
-    parse_date,
-)
+from axis.envelope.dates import EdxmlDate, format_edxml_date, format_edxml_time, parse_date
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.values import (
     PRIORITY_NAMES,

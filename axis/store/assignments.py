@@ -25,6 +25,17 @@ from axis.store.types import select_type_roles
 COMPLETED_STATUS: Final = "06"
 #: The maximum number of keys in one statement.
 _BATCH_SIZE: Final = 1000
+_ASSIGNMENT_COLUMNS: Final = (
+    DELIVERY.c.id,
+    DELIVERY.c.package_id,
+    DELIVERY.c.office_id,
+    DELIVERY.c.address,
+    DELIVERY.c.state,
+    DELIVERY.c.routed_at,
+    DELIVERY.c.confirmed_at,
+    MESSAGE.c.due_at,
+    MESSAGE.c.sender_office,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -198,18 +209,7 @@ class _AssignmentReader:
 
     def _select_requests(self) -> Sequence[Any]:
         query = (
-            sa.select(
-                STORY.c.key,
-                DELIVERY.c.id,
-                DELIVERY.c.package_id,
-                DELIVERY.c.office_id,
-                DELIVERY.c.address,
-                DELIVERY.c.state,
-                DELIVERY.c.routed_at,
-                DELIVERY.c.confirmed_at,
-                MESSAGE.c.due_at,
-                MESSAGE.c.sender_office,
-            )
+            sa.select(STORY.c.key, *_ASSIGNMENT_COLUMNS)
             .join(MESSAGE, MESSAGE.c.package_id == DELIVERY.c.package_id)
             .join(STORY, STORY.c.package_id == DELIVERY.c.package_id)
             .where(self._case_filter, MESSAGE.c.type == self._rules.type)
@@ -299,17 +299,7 @@ def _list_implicit_assignments(
     """Yield assignments for the deliveries of message types that have no answer messages."""
     at = MESSAGE.c.due_at
     query = (
-        sa.select(
-            DELIVERY.c.id,
-            DELIVERY.c.package_id,
-            DELIVERY.c.office_id,
-            DELIVERY.c.address,
-            DELIVERY.c.state,
-            DELIVERY.c.routed_at,
-            DELIVERY.c.confirmed_at,
-            MESSAGE.c.due_at,
-            MESSAGE.c.sender_office,
-        )
+        sa.select(*_ASSIGNMENT_COLUMNS)
         .join(MESSAGE, MESSAGE.c.package_id == DELIVERY.c.package_id)
         .where(MESSAGE.c.type == rules.type, at > sa.literal(since, at.type))
         .where(at <= sa.literal(until, at.type), DELIVERY.c.state != DeliveryState.REDIRECTED.value)

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import date, datetime, time
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 
-#: Days are counted in Vietnamese time, which has the same UTC offset all year.
-LOCAL_TIMEZONE = timezone(timedelta(hours=7))
 COMPLETED_STATUS = "06"
 
 
@@ -50,7 +49,7 @@ def select_audit_statistics(
     )
     rows = connection.execution_options(yield_per=2_000).execute(sa.select(*columns).where(period))
     for row in rows:
-        day = row.decided_at.astimezone(LOCAL_TIMEZONE).date()
+        day = row.decided_at.astimezone(VIETNAM_TIMEZONE).date()
         accepted, refused = days.get(day, (0, 0))
         days[day] = (accepted + row.accepted, refused + (not row.accepted))
         if not row.accepted:
@@ -62,7 +61,7 @@ def select_audit_statistics(
                 due[row.document_id] = row.due_on
             if row.status_code == COMPLETED_STATUS:
                 finished[row.document_id] = max(day, finished.get(row.document_id, day))
-    today = now.astimezone(LOCAL_TIMEZONE).date()
+    today = now.astimezone(VIETNAM_TIMEZONE).date()
     missed = sum(finished.get(document, today) > limit for document, limit in due.items())
     kept = sum(document in finished and finished[document] <= due[document] for document in due)
     states = connection.execute(
@@ -90,4 +89,4 @@ def select_audit_statistics(
 
 def get_local_midnight(day: date) -> datetime:
     """Return the time at which a local day begins."""
-    return datetime.combine(day, time(), LOCAL_TIMEZONE)
+    return datetime.combine(day, time(), VIETNAM_TIMEZONE)

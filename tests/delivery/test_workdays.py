@@ -6,13 +6,9 @@ from datetime import date, datetime, timedelta
 
 import pytest
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.workdays import (
-    VIETNAM_TIMEZONE,
-    WorkdayCalendar,
-    compute_delivery_deadline,
-    is_sent_late,
-)
+from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline, is_sent_late
 from axis.settings import parse_settings
 
 DAYS = WorkdayCalendar()

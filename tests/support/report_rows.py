@@ -9,11 +9,11 @@ from uuid import uuid5
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.ids import PACKAGE_ID_NAMESPACE, derive_delivery_id, derive_package_id
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
-from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.store.deliveries import insert_deliveries
 from axis.store.engine import transaction
 from axis.store.packages import insert_answered_documents, insert_packages

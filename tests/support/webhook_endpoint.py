@@ -8,20 +8,13 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from ipaddress import ip_address
 from pathlib import Path
 from typing import Any
 
 import msgspec
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
-from cryptography.x509.oid import NameOID
 
-from adapters.tools.chaos.endpoint import CA_KEY_USAGE
+from adapters.tools.chaos.endpoint import create_endpoint_certificate
 from tests.support.paths import CHECKOUT
 
 PAGE = CHECKOUT / "docs/integrate/webhook.md"
@@ -132,27 +125,9 @@ def endpoint_at(folder: Path, *, host: str = "127.0.0.1") -> Iterator[Endpoint]:
 
 
 def make_certificate(folder: Path, host: str) -> Path:
-    """Create a self-signed certificate for an address."""
-    key = ec.generate_private_key(ec.SECP256R1())
-    name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "endpoint under test")])
-    now = datetime.now(UTC)
-    made = (
-        x509.CertificateBuilder()
-        .subject_name(name)
-        .issuer_name(name)
-        .public_key(key.public_key())
-        .serial_number(x509.random_serial_number())
-        .not_valid_before(now - timedelta(hours=1))
-        .not_valid_after(now + timedelta(days=1))
-        .add_extension(x509.SubjectAlternativeName([x509.IPAddress(ip_address(host))]), False)
-        .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(CA_KEY_USAGE, critical=True)
-        .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
-        .sign(key, hashes.SHA256())
-    )
-    pem = made.public_bytes(Encoding.PEM)
+    """Create a self-signed certificate for an address, in one file with its key."""
+    path, key = create_endpoint_certificate(folder, host)
+    pem = path.read_bytes()
     (folder / "endpoint-ca.pem").write_bytes(pem)
-    path = folder / "endpoint.pem"
-    plain = (Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
-    path.write_bytes(pem + key.private_bytes(*plain))
+    path.write_bytes(pem + key.read_bytes())
     return path

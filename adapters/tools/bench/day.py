@@ -22,14 +22,13 @@ from adapters.tools.bench.country import create_bench_offices, prepare_signing_s
 from adapters.tools.bench.offices import BenchOfficeSimulator
 from adapters.tools.bench.packages import DocumentFlow, write_packages
 from adapters.tools.bench.resource_usage import ResourceMonitor
-from adapters.tools.bench.servers import BenchServers, temporary_installation
+from adapters.tools.bench.servers import BenchServers, open_bench_installation
 from adapters.tools.bench.traffic_mix import plan_traffic
 from adapters.tools.bench.validity import find_result_problems
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.topology import INTAKE_QUEUE
 from axis.settings import RelaySettings, Settings
-from axis.store.engine import open_engine, transaction
-from axis.workers.serve.prepare import prepare_installation
+from axis.store.engine import transaction
 from axis.workers.serve.processes import serve_notary
 from axis.workers.serve.supervise import ProcessSupervisor
 
@@ -70,30 +69,23 @@ def run_day_bench(
     """
     country = create_bench_offices(bench.offices, bench.systems)
     relay = RelaySettings(workers=bench.workers, examiners=bench.examiners)
-    with temporary_installation(
+    with open_bench_installation(
         where, home, relay=relay, second_opinion=bench.second_opinion, systems=country.systems
-    ) as settings:
-        prepare_installation(settings)
-        engine = open_engine(settings.database_url)
-        try:
-            signers = prepare_signing_systems(engine, settings.path("certs"), country)
-            plans = plan_traffic(bench.scale, country.codes, seed=bench.seed)
-            system_of = {
-                code: system for system, codes in country.offices.items() for code in codes
-            }
-            bodies = settings.path(settings.bodies.path)
-            flows: list[DocumentFlow] = []
-            for flow in write_packages(plans, system_of, signers, bodies):
-                flows.append(flow)
-                if len(flows) % 1000 == 0:
-                    say(
-                        "{done} of {all} documents are written and signed …",
-                        done=len(flows),
-                        all=len(plans),
-                    )
-            return _measure_day(bench, settings, where, engine, country.systems, flows, say)
-        finally:
-            engine.dispose()
+    ) as (settings, engine):
+        signers = prepare_signing_systems(engine, settings.path("certs"), country)
+        plans = plan_traffic(bench.scale, country.codes, seed=bench.seed)
+        system_of = {code: system for system, codes in country.offices.items() for code in codes}
+        bodies = settings.path(settings.bodies.path)
+        flows: list[DocumentFlow] = []
+        for flow in write_packages(plans, system_of, signers, bodies):
+            flows.append(flow)
+            if len(flows) % 1000 == 0:
+                say(
+                    "{done} of {all} documents are written and signed …",
+                    done=len(flows),
+                    all=len(plans),
+                )
+        return _measure_day(bench, settings, where, engine, country.systems, flows, say)
 
 
 def _measure_day(

@@ -22,12 +22,12 @@ from typing import Any
 import sqlalchemy as sa
 
 from adapters.tools.bench.resource_usage import ResourceMonitor
+from axis import VIETNAM_TIMEZONE
 from axis.directory.change import DirectoryChange
 from axis.directory.records import SnapshotFact
 from axis.directory.values import (
     MAX_TIMESTAMP,
     MIN_TIMESTAMP,
-    VIETNAM_TIMEZONE,
     ActingFact,
     CodeFact,
     CodeScheme,

@@ -33,7 +33,7 @@ from adapters.tools.bench.country import (
 from adapters.tools.bench.day import get_loop_factory, wait_for_consumers
 from adapters.tools.bench.percentiles import compute_percentiles_ms
 from adapters.tools.bench.resource_usage import ResourceMonitor
-from adapters.tools.bench.servers import BenchServers, temporary_installation
+from adapters.tools.bench.servers import BenchServers, open_bench_installation
 from adapters.tools.bench.validity import find_result_problems
 from adapters.tools.documents import build_document_envelope
 from axis.broker.connection import open_channel, open_connection
@@ -54,10 +54,9 @@ from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_st
 from axis.services.installation.resources import open_sealer
 from axis.settings import RelaySettings, Settings
 from axis.store.bodies import BodyStore, open_configured_body_store
-from axis.store.engine import open_engine, transaction
+from axis.store.engine import transaction
 from axis.trust.sign import Signer, sign_package
 from axis.workers.relay.run import run_relay_worker
-from axis.workers.serve.prepare import prepare_installation
 from axis.workers.serve.processes import serve_notary
 from axis.workers.serve.supervise import ProcessSupervisor
 
@@ -109,27 +108,23 @@ def run_fairness_bench(
     """
     country = create_bench_offices(bench.offices, bench.systems)
     relay = RelaySettings(workers=bench.workers, examiners=bench.examiners)
-    with temporary_installation(
-        where, home, relay=relay, second_opinion=True, systems=country.systems
-    ) as settings:
-        prepare_installation(settings)
-        engine = open_engine(settings.database_url)
-        try:
-            signer = prepare_offices(engine, settings.path("certs"), country)
-            bodies = open_configured_body_store(settings)
-            say("{count} packages are written and signed …", count=bench.circulars + bench.large)
-            backlog = _store_packages(
-                bodies,
-                generate_packages(
-                    country, signer, count=bench.circulars, size_bytes=30_000, to_all=True
-                ),
-            ) + _store_packages(
-                bodies,
-                generate_packages(country, signer, count=bench.large, size_bytes=bench.large_bytes),
-            )
-            return _measure_fairness(bench, settings, where, engine, country, signer, backlog, say)
-        finally:
-            engine.dispose()
+    with open_bench_installation(where, home, relay=relay, systems=country.systems) as (
+        settings,
+        engine,
+    ):
+        signer = prepare_offices(engine, settings.path("certs"), country)
+        bodies = open_configured_body_store(settings)
+        say("{count} packages are written and signed …", count=bench.circulars + bench.large)
+        backlog = _store_packages(
+            bodies,
+            generate_packages(
+                country, signer, count=bench.circulars, size_bytes=30_000, to_all=True
+            ),
+        ) + _store_packages(
+            bodies,
+            generate_packages(country, signer, count=bench.large, size_bytes=bench.large_bytes),
+        )
+        return _measure_fairness(bench, settings, where, engine, country, signer, backlog, say)
 
 
 def _measure_fairness(

@@ -27,17 +27,16 @@ from adapters.tools.bench.country import (
 from adapters.tools.bench.millions import generate_documents
 from adapters.tools.bench.percentiles import time_calls_ms
 from adapters.tools.bench.relay import SYSTEM_COUNT, count_losses
-from adapters.tools.bench.servers import BenchServers, temporary_installation
+from adapters.tools.bench.servers import BenchServers, open_bench_installation
 from adapters.tools.bench.validity import find_result_problems
 from adapters.tools.bench.work import count_records, fill_intake_queue, run_relay_workers
 from axis.services.deliveries.mailbox import list_pending_deliveries
 from axis.services.search.trace.history import load_document_history
 from axis.settings import RelaySettings, Settings
-from axis.store.engine import open_engine, open_read_connection
+from axis.store.engine import open_read_connection
 from axis.store.retention import list_purgeable_bodies
 from axis.store.tables.delivery import PACKAGE
 from axis.trust.sign import Signer
-from axis.workers.serve.prepare import prepare_installation
 
 #: Offices of the generated directory, in both databases.
 OFFICE_COUNT: Final = 3400
@@ -124,24 +123,15 @@ def _open_database(
     history: int,
     say: Callable[..., None],
 ) -> Iterator[_GrowthDatabase]:
-    with temporary_installation(
-        where,
-        home,
-        relay=RelaySettings(workers=bench.workers),
-        second_opinion=True,
-        systems=country.systems,
-    ) as settings:
-        prepare_installation(settings)
-        engine = open_engine(settings.database_url)
-        try:
-            generate_documents(engine, docs=history, offices=OFFICE_COUNT, say=say)
-            signer = prepare_offices(engine, settings.path("certs"), country)
-            asyncio.run(
-                fill_intake_queue(settings, (), country.systems)
-            )  # declares the queues that are counted
-            yield _GrowthDatabase(settings=settings, engine=engine, signer=signer, runs=[])
-        finally:
-            engine.dispose()
+    with open_bench_installation(
+        where, home, relay=RelaySettings(workers=bench.workers), systems=country.systems
+    ) as (settings, engine):
+        generate_documents(engine, docs=history, offices=OFFICE_COUNT, say=say)
+        signer = prepare_offices(engine, settings.path("certs"), country)
+        asyncio.run(
+            fill_intake_queue(settings, (), country.systems)
+        )  # declares the queues that are counted
+        yield _GrowthDatabase(settings=settings, engine=engine, signer=signer, runs=[])
 
 
 def _measure_relay(

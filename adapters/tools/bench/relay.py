@@ -20,7 +20,7 @@ from adapters.tools.bench.country import (
     prepare_offices,
 )
 from adapters.tools.bench.percentiles import compute_percentiles_ms
-from adapters.tools.bench.servers import BenchServers, temporary_installation
+from adapters.tools.bench.servers import BenchServers, open_bench_installation
 from adapters.tools.bench.validity import find_result_problems
 from adapters.tools.bench.work import (
     IntakeFillResult,
@@ -31,8 +31,6 @@ from adapters.tools.bench.work import (
     run_relay_workers,
 )
 from axis.settings import RelaySettings
-from axis.store.engine import open_engine
-from axis.workers.serve.prepare import prepare_installation
 
 SYSTEM_COUNT: Final = 50
 
@@ -181,21 +179,14 @@ def _measure_relay(
     to_all: bool = False,
 ) -> tuple[IntakeFillResult, RelayRunStatistics, RecordCounts]:
     systems = country.systems
-    with temporary_installation(
+    with open_bench_installation(
         where, home, relay=relay, second_opinion=second_opinion, systems=systems
-    ) as settings:
-        prepare_installation(settings)
-        engine = open_engine(settings.database_url)
-        try:
-            signer = prepare_offices(engine, settings.path("certs"), country)
-            made = generate_packages(
-                country, signer, count=docs, size_bytes=size_bytes, to_all=to_all
-            )
-            filled = asyncio.run(fill_intake_queue(settings, made, systems))
-            worked = run_relay_workers(settings, docs, where)
-            return filled, worked, asyncio.run(count_records(settings, engine, systems))
-        finally:
-            engine.dispose()
+    ) as (settings, engine):
+        signer = prepare_offices(engine, settings.path("certs"), country)
+        made = generate_packages(country, signer, count=docs, size_bytes=size_bytes, to_all=to_all)
+        filled = asyncio.run(fill_intake_queue(settings, made, systems))
+        worked = run_relay_workers(settings, docs, where)
+        return filled, worked, asyncio.run(count_records(settings, engine, systems))
 
 
 def count_losses(counted: RecordCounts, *, packages: int, deliveries: int) -> dict[str, int]:

@@ -12,6 +12,8 @@ from typing import Final
 from urllib.parse import urlsplit, urlunsplit
 from uuid import uuid4
 
+import sqlalchemy as sa
+
 from adapters.tools.bench.resource_usage import find_server_pids
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.broker.connection import open_channel, open_connection
@@ -27,6 +29,8 @@ from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.settings import AmqpSettings, DatabaseSettings, RelaySettings, Settings, TrustSettings
+from axis.store.engine import open_engine
+from axis.workers.serve.prepare import prepare_installation
 
 #: Queues that exist in every installation.
 STANDARD_QUEUES: Final = (INTAKE_QUEUE, INTAKE_EXPRESS_QUEUE, PARKED_QUEUE, UNROUTED_QUEUE)
@@ -91,6 +95,31 @@ def temporary_installation(
             yield settings
         finally:
             asyncio.run(_delete_queues(where.amqp, systems))
+
+
+@contextmanager
+def open_bench_installation(
+    where: BenchServers,
+    home: Path,
+    *,
+    relay: RelaySettings,
+    systems: Iterable[str],
+    second_opinion: bool = True,
+) -> Iterator[tuple[Settings, sa.Engine]]:
+    """Yield the settings and database engine of a temporary installation with tables and keys.
+
+    Raises:
+        AxisError: as for :func:`temporary_installation`.
+    """
+    with temporary_installation(
+        where, home, relay=relay, second_opinion=second_opinion, systems=systems
+    ) as settings:
+        prepare_installation(settings)
+        engine = open_engine(settings.database_url)
+        try:
+            yield settings, engine
+        finally:
+            engine.dispose()
 
 
 async def _require_unused_queues(url: str) -> None:

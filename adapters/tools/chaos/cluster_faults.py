@@ -18,8 +18,9 @@ from adapters.tools.chaos.cluster import (
     WORKER_MACHINES,
     SimulatedCluster,
 )
-from adapters.tools.chaos.nodes import wait_for_condition
+from adapters.tools.chaos.nodes import ServerNode, wait_for_condition
 from adapters.tools.chaos.units import SOURCE_ROOT
+from adapters.tools.servers.swift import PrivateSwift
 from axis.store.lock import find_lock_holder_address, is_role_lock_held
 
 #: Repairs a fault; returns whether the fault really happened.
@@ -69,22 +70,7 @@ def find_active_machine(cluster: SimulatedCluster, process: str) -> str:
     )
 
 
-def kill_rabbitmq(cluster: SimulatedCluster) -> RepairFunction:
-    """Kill the RabbitMQ node that has most connections."""
-    node = cluster.rabbitmq[WORKER_MACHINES[0]]
-    node.kill()
-    gone = not node.is_running
-
-    def repair() -> bool:
-        node.start()
-        return gone
-
-    return repair
-
-
-def kill_swift(cluster: SimulatedCluster) -> RepairFunction:
-    """Kill the object store node of a machine that runs the axis."""
-    server = cluster.swift[WORKER_MACHINES[0]]
+def _kill_server(server: ServerNode | PrivateSwift) -> RepairFunction:
     server.kill()
     gone = not server.is_running
 
@@ -95,17 +81,19 @@ def kill_swift(cluster: SimulatedCluster) -> RepairFunction:
     return repair
 
 
+def kill_rabbitmq(cluster: SimulatedCluster) -> RepairFunction:
+    """Kill the RabbitMQ node that has most connections."""
+    return _kill_server(cluster.rabbitmq[WORKER_MACHINES[0]])
+
+
+def kill_swift(cluster: SimulatedCluster) -> RepairFunction:
+    """Kill the object store node of a machine that runs the axis."""
+    return _kill_server(cluster.swift[WORKER_MACHINES[0]])
+
+
 def kill_standby(cluster: SimulatedCluster) -> RepairFunction:
     """Kill one PostgreSQL standby, leaving the other to receive new writes."""
-    node = cluster.postgresql[cluster.standbys[0]]
-    node.kill()
-    gone = not node.is_running
-
-    def repair() -> bool:
-        node.start()
-        return gone
-
-    return repair
+    return _kill_server(cluster.postgresql[cluster.standbys[0]])
 
 
 def kill_primary(cluster: SimulatedCluster) -> RepairFunction:

@@ -50,7 +50,7 @@ class SimulatedWebhookEndpoint:
         self.url = f"https://{host}:{port}/notices"
         self.pushed: set[UUID] = set()
         self.notices = 0
-        self.certificate, key = _create_certificate(folder, host)
+        self.certificate, key = create_endpoint_certificate(folder, host)
         app = Starlette(routes=[Route("/notices", self._handle_notification, methods=["POST"])])
         config = uvicorn.Config(
             app,
@@ -90,7 +90,7 @@ class _WebhookTestServer(uvicorn.Server):
         yield
 
 
-def _create_certificate(folder: Path, host: str) -> tuple[Path, Path]:
+def create_endpoint_certificate(folder: Path, host: str) -> tuple[Path, Path]:
     """Create a self-signed certificate for a host and return the certificate and key paths."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Soak endpoint")])

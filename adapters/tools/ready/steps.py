@@ -24,7 +24,7 @@ from adapters.tools.ready.requirements import VendorRequirement
 from adapters.tools.ready.sizes import ScenarioSizes
 from adapters.tools.ready.stage import GOVERNMENT_SYSTEM, ScenarioContext
 from adapters.tools.ready.variants import EnvelopeVariant, keep_unchanged
-from axis.directory.values import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.types.compose import wrap_payload
 from axis.envelope.values import (

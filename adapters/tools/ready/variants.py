@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from msgspec.structs import replace
 
 from adapters.tools.ready.stage import ScenarioContext
-from axis.directory.values import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import DocumentEnvelope, DocumentNumber, OtherInfo, ResponseFor
 

@@ -8,6 +8,7 @@ from uuid import UUID
 
 import click
 
+from axis import VIETNAM_TIMEZONE
 from axis.commands.support.dates import DateParamType
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
@@ -19,7 +20,6 @@ from axis.commands.support.output import (
 )
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import APPROVAL_REQUEST_ID_TYPE
-from axis.directory.values import VIETNAM_TIMEZONE
 from axis.trust.roles import AdminRole
 
 if TYPE_CHECKING:

@@ -45,7 +45,7 @@ def readings(
     """
     from datetime import UTC
 
-    from axis.delivery.workdays import VIETNAM_TIMEZONE
+    from axis import VIETNAM_TIMEZONE
     from axis.services.audit.access_log import AccessLogQuery, query_access_log
 
     found = query_access_log(

@@ -6,23 +6,13 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.ledger_files import log_year_option, print_fields
+from axis.commands.support.ledger_files import log_year_option, output_folder_option, print_fields
 from axis.commands.support.output import json_option
-from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 
 
 @click.command
-@click.option(
-    "--output",
-    "-o",
-    "folder",
-    cls=RenamedOption,
-    formerly=["--to"],
-    type=click.Path(file_okay=False, path_type=Path),
-    default=".",
-    help="Folder for the files; default: here.",
-)
+@output_folder_option
 @log_year_option
 @json_option
 @click.pass_obj

@@ -41,7 +41,8 @@ def deadlines(
     from dataclasses import asdict
     from datetime import UTC, timedelta
 
-    from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+    from axis import VIETNAM_TIMEZONE
+    from axis.delivery.workdays import WorkdayCalendar
     from axis.services.reports.deadlines import list_deadline_compliance
 
     now = datetime.now(UTC)

@@ -111,7 +111,7 @@ def daily(session: CommandSession, /, day: str | None, **chosen: Any) -> None:
     """
     from datetime import UTC, datetime
 
-    from axis.delivery.workdays import VIETNAM_TIMEZONE
+    from axis import VIETNAM_TIMEZONE
     from axis.services.reports.days import get_daily_report
     from axis.services.reports.periods import PeriodKind, get_period_containing, parse_period
     from axis.services.reports.scope import ReportGrouping

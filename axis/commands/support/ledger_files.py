@@ -11,6 +11,7 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import format_table_cell, print_json_object, print_table
+from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
@@ -26,6 +27,16 @@ verifier_key_option = click.option(
     "--key", help="Verifier key or a file that holds it; default: our own."
 )
 required_reason_option = click.option("--why", required=True, help="The reason, for the ledger.")
+output_folder_option = click.option(
+    "--output",
+    "-o",
+    "folder",
+    cls=RenamedOption,
+    formerly=["--to"],
+    type=click.Path(file_okay=False, path_type=Path),
+    default=".",
+    help="Folder for the files; default: here.",
+)
 log_source_option = click.option(
     "--source", help="Folder or URL of the log; default: our own folder."
 )

@@ -19,9 +19,9 @@ import click
 import msgspec
 from click.core import ParameterSource
 
+from axis import VIETNAM_TIMEZONE
 from axis.commands.support.language import get_current_language, translate
 from axis.delivery.causes import describe_reason
-from axis.directory.values import VIETNAM_TIMEZONE
 from axis.errors import Lang, Refusal
 from axis.formats.sanitizing import escape_nonprintable, strip_control_chars, to_single_line
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv

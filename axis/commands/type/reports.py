@@ -106,8 +106,8 @@ def day(session: CommandSession, day_text: str | None, as_json: bool) -> None:
       axis type day
       axis type day --at 2026-11-20 --json
     """
+    from axis import VIETNAM_TIMEZONE
     from axis.commands.office.directory import parse_time_option
-    from axis.delivery.workdays import VIETNAM_TIMEZONE
     from axis.services.reports.days import get_daily_report
     from axis.services.reports.periods import PeriodKind, get_period_containing
     from axis.services.reports.rendering import sheet_to_dicts

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Mapping
-from datetime import UTC, date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time
 from functools import cached_property
 from typing import Final
 
 from lxml import etree
 
+from axis import VIETNAM_TIMEZONE
 from axis.envelope import schema
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.frame import read_message_frame
@@ -26,7 +27,6 @@ from axis.envelope.values import CustomMessage, DocumentId, EnvelopeOrganization
 END_OF_BUSINESS_DAY: Final = time(
     17
 )  #: time of day in Vietnam at which a due date without a time ends
-_VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7))
 _MAX_KEY_LENGTH: Final = 255  #: maximum length of a value that is stored as a key
 _MAX_FACT_LENGTH: Final = 500  #: maximum length of a value that is shown in lists
 
@@ -187,10 +187,10 @@ class MessageType:
         try:
             if "T" not in due.text:
                 day = date.fromisoformat(due.text[:10])
-                return datetime.combine(day, END_OF_BUSINESS_DAY, _VIETNAM_TIMEZONE).astimezone(UTC)
+                return datetime.combine(day, END_OF_BUSINESS_DAY, VIETNAM_TIMEZONE).astimezone(UTC)
             timestamp = datetime.fromisoformat(due.text)
             return (
-                timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=_VIETNAM_TIMEZONE)
+                timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=VIETNAM_TIMEZONE)
             ).astimezone(UTC)
         except (ValueError, OverflowError) as error:
             raise EnvelopeError(

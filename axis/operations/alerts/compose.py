@@ -12,7 +12,7 @@ from uuid import UUID, uuid5
 
 import msgspec
 
-from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.formats.sanitizing import to_single_line
 from axis.operations.alerts.decide import AlertKind

@@ -8,11 +8,12 @@ from datetime import datetime, time, timedelta
 from itertools import pairwise
 from typing import Any, Final
 
+from axis import VIETNAM_TIMEZONE
 from axis.broker.errors import BusUnavailableError
 from axis.broker.topology import get_amqp_account_name
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings

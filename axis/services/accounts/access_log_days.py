@@ -15,7 +15,7 @@ from uuid import NAMESPACE_URL, uuid5
 
 import sqlalchemy as sa
 
-from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import EntrySealer, LedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent

@@ -9,7 +9,7 @@ from typing import Final
 
 import msgspec
 
-from axis.directory.values import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.services.audit.branch import DirectoryBranch
 from axis.store.packages import LedgerEntryContext

@@ -16,11 +16,12 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.routing import route_delivery
 from axis.delivery.states import ENDED_STATES
 from axis.delivery.values import Delivery
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar, compute_delivery_deadline
+from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline
 from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory
 from axis.directory.values import to_micros

@@ -12,7 +12,8 @@ from typing import TypeVar
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis import VIETNAM_TIMEZONE
+from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 from axis.services.reports.daily import DailyReport
 from axis.services.reports.figures import (

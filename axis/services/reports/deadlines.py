@@ -14,13 +14,9 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.states import FINAL_STATES, DeliveryState
-from axis.delivery.workdays import (
-    VIETNAM_TIMEZONE,
-    WorkdayCalendar,
-    compute_delivery_deadline,
-    is_sent_late,
-)
+from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline, is_sent_late
 from axis.services.reports.figures import parse_signing_date
 from axis.store.directory import load_directory
 from axis.store.engine import transaction

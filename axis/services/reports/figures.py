@@ -13,9 +13,10 @@ from typing import Final
 
 import msgspec
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
 from axis.services.reports.locations import OfficeSnapshot, find_lineage_ids, get_office_snapshot
 from axis.services.reports.periods import ReportingPeriod

@@ -12,7 +12,7 @@ from typing import Final, TypeVar
 
 import msgspec
 
-from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.directory.records import OfficeRecord, find_valid_fact, get_code_at, get_name_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import (

@@ -11,7 +11,8 @@ from datetime import date, datetime, time, timedelta
 from enum import StrEnum
 from typing import Final
 
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis import VIETNAM_TIMEZONE
+from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 
 DAILY_CLOSING_TIME: Final = time(17)  #: the time at which daily reports are closed

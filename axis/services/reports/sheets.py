@@ -7,9 +7,9 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime
 from typing import Final
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.services.reports.columns import (
     COLUMN_GROUPS,

@@ -14,8 +14,7 @@ import tempfile
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from types import TracebackType
-from typing import IO, Final, Self
+from typing import IO, Final
 from uuid import UUID
 
 from axis.errors import AxisError
@@ -27,56 +26,19 @@ from axis.store.bodies.errors import (
     UploadGoneError,
 )
 from axis.store.bodies.store import READ_CHUNK_BYTES, StoredBody
+from axis.store.bodies.temporary_file import TemporaryFileWriter, translate_disk_errors
 from axis.trust.file_modes import restrict_to_owner
 
 INCOMING_FOLDER: Final = "incoming"
 _FOLDER_DIGITS: Final = 2  #: hex digits of the digest in each folder name
 
 
-class DiskBodyWriter:
+class DiskBodyWriter(TemporaryFileWriter):
     """A writer that stores a body in a temporary file and renames it on commit."""
 
     def __init__(self, store: DiskBodyStore, file: IO[bytes]) -> None:
+        super().__init__(file, store.room)
         self._store = store
-        self._file = file
-        self._hash = hashlib.sha256()
-        self._committed = False
-        self.size_bytes = 0
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(
-        self,
-        _kind: type[BaseException] | None,
-        _error: BaseException | None,
-        _trace: TracebackType | None,
-    ) -> None:
-        self._file.close()
-        if not self._committed:
-            Path(self._file.name).unlink(missing_ok=True)
-
-    def write(self, chunk: bytes) -> None:
-        """Append bytes to the body.
-
-        Raises:
-            BodyStoreFullError: the bytes cannot be written to the disk.
-        """
-        self._store.room.require_space()
-        with _translate_disk_errors():
-            self._file.write(chunk)
-        self._hash.update(chunk)
-        self.size_bytes += len(chunk)
-
-    def hash_only(self, chunk: bytes) -> None:
-        """Add bytes to the digest and size without storing them; do not commit afterwards."""
-        self._hash.update(chunk)
-        self.size_bytes += len(chunk)
-
-    @property
-    def digest(self) -> bytes:
-        """The SHA-256 of all bytes written so far."""
-        return self._hash.digest()
 
     def commit(self) -> StoredBody:
         """Store the body durably under its digest; identical content is stored only once.
@@ -85,13 +47,13 @@ class DiskBodyWriter:
             BodyStoreFullError: the bytes cannot be written to the disk; the body is not durable.
         """
         digest = self._hash.digest()
-        with _translate_disk_errors():
+        with translate_disk_errors():
             # 1. Sync the bytes. A crash here leaves a temporary file in incoming/.
             self._file.flush()
             os.fsync(self._file.fileno())
             # 2. Rename. The bytes are on disk already, so the new name never shows half a body.
             self._store.adopt_file(Path(self._file.name), digest)
-            self._committed = True
+            self._is_renamed = True
         return StoredBody(digest=digest, size_bytes=self.size_bytes)
 
 
@@ -104,7 +66,7 @@ class DiskBodyStore:
         self.room = DiskSpaceGuard(root, least_free)
         self._folders: set[str] = set()  #: folders that are known to be durable
         if create or self._has_bodies():
-            with _translate_disk_errors():
+            with translate_disk_errors():
                 (root / INCOMING_FOLDER).mkdir(parents=True, exist_ok=True)
                 restrict_to_owner(root)
 
@@ -222,7 +184,7 @@ class DiskBodyStore:
         Raises:
             BodyStoreFullError: the folder of the store is missing.
         """
-        with _translate_disk_errors():
+        with translate_disk_errors():
             if self.get_path(digest).exists():
                 return True
             self.check_mounted()
@@ -250,7 +212,7 @@ class DiskBodyStore:
         Raises:
             BodyStoreFullError: the disk reports an error.
         """
-        with _translate_disk_errors():
+        with translate_disk_errors():
             self.get_path(digest).unlink(missing_ok=True)
 
     @contextmanager
@@ -270,7 +232,7 @@ class DiskBodyStore:
         root, name = str(self.root), digest.hex()
         parent = f"{root}/{name[:2]}"
         folder = f"{parent}/{name[2:4]}"
-        with _translate_disk_errors():
+        with translate_disk_errors():
             is_new = folder not in self._folders
             try:
                 if parent not in self._folders:
@@ -294,7 +256,7 @@ class DiskBodyStore:
                 self._folders.add(folder)
 
     def _stat(self, digest: bytes) -> os.stat_result:
-        with _translate_disk_errors():
+        with translate_disk_errors():
             try:
                 return self.get_path(digest).stat()
             except FileNotFoundError as error:
@@ -302,7 +264,7 @@ class DiskBodyStore:
 
     @contextmanager
     def _open_body(self, digest: bytes) -> Iterator[IO[bytes]]:
-        with _translate_disk_errors():
+        with translate_disk_errors():
             try:
                 file = self.get_path(digest).open("rb", buffering=0)
             except FileNotFoundError as error:
@@ -337,7 +299,7 @@ class DiskBodyStore:
 
     @contextmanager
     def _translate_write_errors(self) -> Iterator[None]:
-        with _translate_disk_errors():
+        with translate_disk_errors():
             try:
                 yield
             except FileNotFoundError:
@@ -350,16 +312,8 @@ class DiskBodyStore:
         return self.root / f"{name[:2]}/{name[2:4]}/{name}"
 
 
-@contextmanager
-def _translate_disk_errors() -> Iterator[None]:
-    try:
-        yield
-    except OSError as error:
-        raise BodyStoreFullError(reason=error.strerror or str(error)) from error
-
-
 def _read_file(file: IO[bytes], size: int = -1) -> bytes:
-    with _translate_disk_errors():
+    with translate_disk_errors():
         return file.read(size)
 
 
@@ -396,7 +350,7 @@ class DiskUploadStore:
         Raises:
             BodyStoreFullError: the disk cannot be written to.
         """
-        with _translate_disk_errors():
+        with translate_disk_errors():
             self._bodies.check_mounted()
             self._folder.mkdir(exist_ok=True)
             self._path(upload_id).touch(exist_ok=False)
@@ -431,7 +385,7 @@ class DiskUploadStore:
             try:
                 yield file
             finally:
-                with _translate_disk_errors():
+                with translate_disk_errors():
                     file.flush()
                     os.fsync(file.fileno())
 
@@ -456,7 +410,7 @@ class DiskUploadStore:
         with self._open_locked(upload_id, "r+b") as file:
             hashers = {name: hashlib.new(name) for name in {"sha256", *also}}
             size = 0
-            with _translate_disk_errors():
+            with translate_disk_errors():
                 while chunk := file.read(READ_CHUNK_BYTES):
                     size += len(chunk)
                     for hasher in hashers.values():
@@ -468,7 +422,7 @@ class DiskUploadStore:
 
     def remove(self, upload_id: UUID) -> None:
         """Discard an upload if it exists."""
-        with _translate_disk_errors(), suppress(FileNotFoundError):
+        with translate_disk_errors(), suppress(FileNotFoundError):
             self._path(upload_id).unlink()
 
     def _path(self, upload_id: UUID) -> Path:

@@ -17,8 +17,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
-from types import TracebackType
-from typing import IO, TYPE_CHECKING, Final, Self, TypeVar, cast
+from typing import IO, TYPE_CHECKING, Final, TypeVar, cast
 from uuid import UUID
 
 import obstore
@@ -33,6 +32,7 @@ from axis.store.bodies.errors import (
     UploadGoneError,
 )
 from axis.store.bodies.store import READ_CHUNK_BYTES, StoredBody
+from axis.store.bodies.temporary_file import TemporaryFileWriter, translate_disk_errors
 
 if TYPE_CHECKING:
     from obstore import ObjectMeta
@@ -50,48 +50,12 @@ _REWRITE_AFTER_S: Final = 3600.0
 _T = TypeVar("_T")
 
 
-class S3BodyWriter:
+class S3BodyWriter(TemporaryFileWriter):
     """A writer that stores a body in a local temporary file and uploads it on commit."""
 
     def __init__(self, store: S3BodyStore, file: IO[bytes]) -> None:
+        super().__init__(file, store.room)
         self._store = store
-        self._file = file
-        self._hash = hashlib.sha256()
-        self.size_bytes = 0
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(
-        self,
-        _kind: type[BaseException] | None,
-        _error: BaseException | None,
-        _trace: TracebackType | None,
-    ) -> None:
-        self._file.close()
-        Path(self._file.name).unlink(missing_ok=True)
-
-    def write(self, chunk: bytes) -> None:
-        """Append bytes to the body.
-
-        Raises:
-            BodyStoreFullError: the bytes cannot be written to the local disk.
-        """
-        self._store.room.require_space()
-        with _translate_disk_errors():
-            self._file.write(chunk)
-        self._hash.update(chunk)
-        self.size_bytes += len(chunk)
-
-    def hash_only(self, chunk: bytes) -> None:
-        """Add bytes to the digest and size without storing them; do not commit afterwards."""
-        self._hash.update(chunk)
-        self.size_bytes += len(chunk)
-
-    @property
-    def digest(self) -> bytes:
-        """The SHA-256 of all bytes written so far."""
-        return self._hash.digest()
 
     def commit(self) -> StoredBody:
         """Store the body durably under its digest; identical content is stored only once.
@@ -99,7 +63,7 @@ class S3BodyWriter:
         Raises:
             BodyStoreFullError: the store is unavailable; the body is not durable.
         """
-        with _translate_disk_errors():
+        with translate_disk_errors():
             self._file.flush()
         self._store.put_file(Path(self._file.name), self.digest, self.size_bytes)
         return StoredBody(digest=self.digest, size_bytes=self.size_bytes)
@@ -128,7 +92,7 @@ class S3BodyStore:
         self.room = DiskSpaceGuard(root, least_free)
         self._wall = wall
         self._readers = ThreadPoolExecutor(_READER_THREADS, thread_name_prefix="bodies")
-        with _translate_disk_errors():
+        with translate_disk_errors():
             (root / INCOMING_FOLDER).mkdir(parents=True, exist_ok=True)
 
     @property
@@ -154,7 +118,7 @@ class S3BodyStore:
         Raises:
             BodyStoreFullError: the disk of this machine is full, read-only or failing.
         """
-        with _translate_disk_errors():
+        with translate_disk_errors():
             return S3BodyWriter(self, self._create_temporary_file())
 
     def put(self, body: bytes) -> StoredBody:
@@ -263,13 +227,13 @@ class S3BodyStore:
             BodyMissingError: the body is not in the store.
             BodyStoreFullError: the store is unavailable, or the local disk is full.
         """
-        with _translate_disk_errors():
+        with translate_disk_errors():
             file = self._create_temporary_file()
         try:
             for chunk in self.stream(digest):
-                with _translate_disk_errors():
+                with translate_disk_errors():
                     file.write(chunk)
-            with _translate_disk_errors():
+            with translate_disk_errors():
                 file.close()
             yield Path(file.name)
         finally:
@@ -404,14 +368,6 @@ def _summarize_error(error: Exception) -> str:
     """Return the first line of an S3 error message, without internal details."""
     text = str(error).partition("\n")[0].partition(": <?xml")[0]
     return text[:300]
-
-
-@contextmanager
-def _translate_disk_errors() -> Iterator[None]:
-    try:
-        yield
-    except OSError as error:
-        raise BodyStoreFullError(reason=error.strerror or str(error)) from error
 
 
 UPLOADS_PREFIX: Final = "uploads"

@@ -15,7 +15,8 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis import VIETNAM_TIMEZONE
+from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 from axis.services.reports.closing import close_period, get_period_report
 from axis.services.reports.days import close_daily_report, get_daily_report

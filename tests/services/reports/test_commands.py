@@ -12,7 +12,8 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner, Result
 
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis import VIETNAM_TIMEZONE
+from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 from axis.services.reports.closing import close_period
 from axis.services.reports.periods import (

@@ -11,9 +11,10 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis.delivery.workdays import WorkdayCalendar
 from axis.services.reports.daily import (
     DailyTallies,
     add_due_requests,

@@ -6,7 +6,8 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis import VIETNAM_TIMEZONE
+from axis.delivery.workdays import WorkdayCalendar
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import ResponseFor, StatusCode
 from axis.services.deliveries.mailbox import (

@@ -10,8 +10,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
+from adapters.tools.chaos.proxy import FaultInjectingProxy
 from adapters.tools.demo.axes.clients import open_office_clients
-from adapters.tools.demo.axes.line import InterruptibleForwarder
 from adapters.tools.demo.axes.side import PeeredDemoAxis
 from adapters.tools.demo.axes.steps import TwoAxesDemo
 from adapters.tools.demo.country import GOVERNMENT_OFFICE, SYSTEMS
@@ -64,8 +64,8 @@ def run_two_axes_demo(
             name="Demo Nghệ An",
             systems=PROVINCIAL_SYSTEMS,
         )
-        onward = InterruptibleForwarder(province.settings.gateway.port)
-        back = InterruptibleForwarder(nation.settings.gateway.port)
+        onward = FaultInjectingProxy(lambda: province.settings.gateway.port)
+        back = FaultInjectingProxy(lambda: nation.settings.gateway.port)
         nation.register_peer(province)
         province.register_peer(nation)
         nation.link_to_peer(province, onward.url)
@@ -104,22 +104,23 @@ def run_two_axes_demo(
 async def _run_steps(
     nation: PeeredDemoAxis,
     province: PeeredDemoAxis,
-    onward: InterruptibleForwarder,
-    back: InterruptibleForwarder,
+    onward: FaultInjectingProxy,
+    back: FaultInjectingProxy,
     papers: SamplePackageBuilder,
     teller: DemoReporter,
 ) -> list[str]:
     # Do not log retries, because the demo itself reports the interrupted connection.
     logging.getLogger("adapters.client").setLevel(logging.ERROR)
     await asyncio.gather(nation.wait_until_ready(), province.wait_until_ready())
-    async with onward, back, open_office_clients(nation, province) as clients:
-        day = TwoAxesDemo(
-            nation=nation,
-            province=province,
-            onward=onward,
-            back=back,
-            clients=clients,
-            papers=papers,
-            teller=teller,
-        )
-        return await day.run_steps()
+    with onward, back:
+        async with open_office_clients(nation, province) as clients:
+            day = TwoAxesDemo(
+                nation=nation,
+                province=province,
+                onward=onward,
+                back=back,
+                clients=clients,
+                papers=papers,
+                teller=teller,
+            )
+            return await day.run_steps()

@@ -10,8 +10,8 @@ from datetime import UTC, datetime
 from typing import Final
 
 from adapters.client.values import Receipt, Received, Submission
+from adapters.tools.chaos.proxy import FaultInjectingProxy, ProxyMode
 from adapters.tools.demo.axes.clients import OfficeClients, wait_until
-from adapters.tools.demo.axes.line import ConnectionCondition, InterruptibleForwarder
 from adapters.tools.demo.axes.side import PeeredDemoAxis
 from adapters.tools.demo.country import COMMUNES, GOVERNMENT_OFFICE, PROVINCE
 from adapters.tools.demo.sample_packages import SamplePackage, SamplePackageBuilder
@@ -49,8 +49,8 @@ class TwoAxesDemo:
 
     nation: PeeredDemoAxis
     province: PeeredDemoAxis
-    onward: InterruptibleForwarder  #: from the national axis to the provincial one
-    back: InterruptibleForwarder
+    onward: FaultInjectingProxy  #: from the national axis to the provincial one
+    back: FaultInjectingProxy
     clients: OfficeClients
     papers: SamplePackageBuilder
     teller: DemoReporter
@@ -122,14 +122,14 @@ class TwoAxesDemo:
             "4. The line between the axes breaks at the worst moment; both go on working",
             "4. Đường truyền giữa hai trục đứt vào lúc xấu nhất; cả hai trục vẫn làm việc",
         )
-        self.onward.condition = ConnectionCondition.DEAF
+        self.onward.mode = ProxyMode.LOSE_POST_RESPONSES
         first = await self._send(
             GOVERNMENT_OFFICE,
             self.papers.build_directive(
                 GOVERNMENT_OFFICE, (COMMUNE,), code=OUTAGE_DOCUMENT_CODES[0]
             ),
         )
-        lost = await wait_until(lambda: self.onward.answers_lost > 0)
+        lost = await wait_until(lambda: self.onward.seen.lost_post_responses > 0)
         self.onward.disconnect()
         self.back.disconnect()
         self.teller.check(

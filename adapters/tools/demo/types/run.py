@@ -16,7 +16,7 @@ from adapters.tools.demo.country import PROVINCE
 from adapters.tools.demo.evidence import show_history
 from adapters.tools.demo.steps import DemoReporter
 from adapters.tools.demo.types.installation import PORTAL, MessageTypesDemoAxis, get_current_time
-from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.errors import Lang
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.services.message_types.progress import list_open_messages, rank_offices

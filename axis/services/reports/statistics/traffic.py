@@ -14,7 +14,8 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis import VIETNAM_TIMEZONE
+from axis.delivery.workdays import WorkdayCalendar
 from axis.services.accounts.admin_actions import APPROVAL_LIFETIME
 from axis.services.reports.periods import DAILY_CLOSING_TIME
 from axis.store.administrators import ApprovalRequest, list_pending_approvals

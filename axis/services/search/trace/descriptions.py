@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.values import Package
-from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.envelope.errors import TypeUnknownError
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.types.rules import BilingualLabel, MessageTypeRules

@@ -10,12 +10,12 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.backoff import NotificationHealth
 from axis.delivery.causes import DELIVERY_CAUSES, ResponsibleParty
 from axis.delivery.reach import LastSystemActivity
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
-from axis.delivery.workdays import VIETNAM_TIMEZONE
 from axis.directory.values import QUEUED_RECEIVE_METHODS, System
 from axis.errors import Lang
 from axis.store.peers import PeerRefusalRecord

@@ -16,7 +16,7 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from adapters.tools.signed_pdfs import create_pdf, resave_pdf, sign_pdf
-from axis.delivery.workdays import VIETNAM_TIMEZONE
+from axis import VIETNAM_TIMEZONE
 from axis.envelope.values import BusinessInfo, BusinessType, ReceiverChange, ReceiverType
 from axis.errors import AxisError
 from axis.operations.doctor.runner import run_checks

@@ -9,8 +9,9 @@ from statistics import median
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.states import DeliveryState
-from axis.delivery.workdays import VIETNAM_TIMEZONE, WorkdayCalendar
+from axis.delivery.workdays import WorkdayCalendar
 from axis.services.reports.statistics.counting import (
     HourlyAggregator,
     is_recount_due,
