@@ -395,7 +395,11 @@ axis = click.version_option(__version__, prog_name="axis")(axis)
 
 
 def main() -> None:
-    """Run one command; exit 0 yes, 1 no, 2 usage, 3 cannot tell now, 70 our bug."""
+    """Run the command-line interface and exit.
+
+    The exit code is 0 for yes, 1 for no, 2 for a usage error, 3 if the result cannot be determined
+    now, and 70 for an internal error.
+    """
     gc.set_threshold(50_000)  # the default would search all that a command imports, many times
     atexit.register(gc.freeze)  # and so would the interpreter when it ends
     for stream in (sys.stdout, sys.stderr):
@@ -440,7 +444,7 @@ def _run(lang: str) -> int:
 
 
 def _show_bug(lang: str) -> int:
-    """Print the traceback of a bug for a report; return the exit code that only bugs have."""
+    """Print the traceback of an unexpected error and return the internal-error exit code."""
     from traceback import print_exc
 
     print_exc()

@@ -11,7 +11,10 @@ if TYPE_CHECKING:
 
 
 def serve_gateway(settings: Settings, listening: Event | None = None) -> None:
-    """Run the HTTP APIs in this process until SIGTERM or SIGINT; signals when they listen."""
+    """Serve the HTTP APIs until the process receives SIGTERM or SIGINT.
+
+    The ``listening`` event is set once the APIs accept connections.
+    """
     from adapters.gateway.serve import run_gateway
 
     run_gateway(settings, listening)
@@ -29,14 +32,14 @@ def check_gateway_address(settings: Settings) -> None:
 
 
 def serve_hub(settings: Settings) -> None:
-    """Run the AMQP API in this process until SIGTERM or SIGINT."""
+    """Serve the AMQP API until the process receives SIGTERM or SIGINT."""
     from adapters.amqp.hub import run_hub
 
     run_hub(settings)
 
 
 def serve_peers(settings: Settings) -> None:
-    """Run the links to other axes in this process until SIGTERM or SIGINT."""
+    """Maintain the peer links until the process receives SIGTERM or SIGINT."""
     from adapters.peer.process import run_peer_links
 
     run_peer_links(settings)

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 @cache
 def load_alias_table() -> dict[str, dict[str, Any]]:
-    """Return the sections of the alias table: ``modules``, ``names`` and ``errors``."""
+    """Load the table that maps former names to current names.
+
+    Its sections are ``modules``, ``names`` and ``errors``.
+    """
     import tomllib
     from pathlib import Path
 
@@ -37,7 +40,10 @@ def _find_current_path(name: str) -> str | None:
 
 
 def _get_former_attribute(module: ModuleType, name: str) -> object:
-    """Return the current object for a former name; this is the ``__getattr__`` of each module."""
+    """Look up a renamed module attribute by its former name.
+
+    This function is installed as the ``__getattr__`` of each module.
+    """
     path = module.__name__
     is_submodule = PathFinder.find_spec(name, vars(module).get("__path__", [])) is not None
     if not (name.startswith("_") or is_submodule):
@@ -57,7 +63,7 @@ def _get_former_attribute(module: ModuleType, name: str) -> object:
 
 
 class _FormerNamesLoader(SourceFileLoader):
-    """Loads a module and makes its former names available."""
+    """A module loader that keeps renamed attributes available under their former names."""
 
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
@@ -65,7 +71,7 @@ class _FormerNamesLoader(SourceFileLoader):
 
 
 class MovedModuleFinder:
-    """Finds the modules of this project, also under their former paths.
+    """An import finder that keeps moved modules importable under their former paths.
 
     It does not derive from ``importlib.abc``, whose import would slow down every command.
     """
@@ -73,7 +79,7 @@ class MovedModuleFinder:
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Return the specification of a module of this project, or None for any other module."""
+        """Return the module spec for an axis module, or None for any other module."""
         if not fullname.startswith(("axis.", "adapters.")):
             return None
         parent = fullname.rpartition(".")[0]
@@ -91,7 +97,10 @@ class MovedModuleFinder:
         return ModuleSpec(fullname, cast("Loader", self), origin=current)
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
-        """Return the moved module itself, so that both paths give the same classes."""
+        """Import the module from its new path and return it.
+
+        The old and new paths therefore share the same class objects.
+        """
         current = str(spec.origin)
         warnings.warn(f"{spec.name} is now {current}", DeprecationWarning, stacklevel=2)
         module = importlib.import_module(current)
@@ -99,12 +108,12 @@ class MovedModuleFinder:
         return module
 
     def exec_module(self, module: ModuleType) -> None:
-        """Restore the module's own specification, which the import system has replaced."""
+        """Restore the module's original ``__spec__`` after the import system replaced it."""
         if module.__spec__ is not None:
             module.__spec__ = module.__spec__.loader_state
 
 
 def install_aliases() -> None:
-    """Register the finder ahead of the standard ones."""
+    """Install the import hook for moved modules ahead of Python's standard finders."""
     if not any(isinstance(finder, MovedModuleFinder) for finder in sys.meta_path):
         sys.meta_path.insert(0, MovedModuleFinder())

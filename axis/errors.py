@@ -46,7 +46,7 @@ class ErrorLocation:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ErrorEntry:
-    """The texts and properties of an error code."""
+    """An entry in the error catalogue, with the messages and properties of one error code."""
 
     fault: FaultCategory
     en: str
@@ -69,7 +69,10 @@ class ErrorEntry:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Refusal:
-    """An error as a value, which can be stored, sent to other processes and translated."""
+    """A serialisable description of an error.
+
+    It can be stored, sent to other processes and translated.
+    """
 
     code: str
     fault: FaultCategory
@@ -77,7 +80,10 @@ class Refusal:
     place: ErrorLocation | None = None
 
     def text(self, lang: Lang = "en") -> str:
-        """Return the translated message, or the code itself if this version does not know it."""
+        """Return the error message in the given language.
+
+        If the error code is unknown to this release, return the code itself.
+        """
         entry = self._find_entry()
         return entry.text(lang).format_map(_DisplayFacts(self.facts, lang)) if entry else self.code
 
@@ -87,13 +93,19 @@ class Refusal:
         return entry.hint(lang).format_map(_DisplayFacts(self.facts, lang)) if entry else self.code
 
     def title(self, lang: Lang = "en") -> str:
-        """Return the message without its variable details, for grouping and counting errors."""
+        """Return the error message without its variable details.
+
+        The result is used to group and count errors.
+        """
         entry = self._find_entry()
         text = entry.text(lang) if entry else self.code
         return _PLACEHOLDER.sub("…", _DETAILS_SEPARATOR.split(text, maxsplit=1)[0])
 
     def _find_entry(self) -> ErrorEntry | None:
-        """Return the catalogue entry, preferring the more specific code in the ``problem`` fact."""
+        """Return the catalogue entry for this error.
+
+        A more specific error code in ``facts["problem"]`` takes precedence.
+        """
         rows = load_error_catalogue()
         return rows.get(str(self.facts.get("problem"))) or rows.get(self.code)
 
@@ -104,7 +116,7 @@ _DETAILS_SEPARATOR: Final = re.compile(r": | \(|; ")
 
 
 class AxisError(Exception):
-    """An error with a code from the catalogue, and the base class of all specific errors.
+    """The base class for all errors that have a code in the error catalogue.
 
     Args:
         code: a code from the catalogue; a subclass supplies its own.
@@ -134,7 +146,7 @@ class AxisError(Exception):
             _ERROR_CLASSES[cls.code] = cls
 
     def __reduce__(self) -> tuple[object, ...]:
-        """Support pickling, for errors from worker processes."""
+        """Support pickling so that worker processes can return errors."""
         declared = vars(type(self)).get("_declared_class", type(self))
         return _rebuild_error, (declared, self.code, self.place, self.facts)
 
@@ -147,7 +159,10 @@ class AxisError(Exception):
         return Refusal(code=self.code, fault=self.fault, facts=self.facts, place=self.place)
 
     def describe_cause(self) -> dict[str, Any]:
-        """Return the facts that let another error quote this one as ``{cause}`` and ``{next}``."""
+        """Return the template values for quoting this error in another error's message.
+
+        The other message refers to them as ``{cause}`` and ``{next}``.
+        """
         refusal = self.refusal
         return {
             "cause_code": str(self.facts.get("problem") or self.code),
@@ -176,14 +191,20 @@ def load_error_catalogue() -> Mapping[str, ErrorEntry]:
 
 
 def register_error_catalogue(file: Path) -> None:
-    """Register the error codes of a protocol from a file in the ``errors.toml`` format."""
+    """Add a protocol's error codes to the catalogue from a TOML file.
+
+    The file has the same format as ``errors.toml``.
+    """
     _CATALOGUE_FILES.append(file)
     load_error_catalogue.cache_clear()
 
 
 @cache
 def get_error_class(code: str) -> type[AxisError]:
-    """Return a class that catches the errors with a code, in place of a class of an old release."""
+    """Return an exception class that catches all errors with the given code.
+
+    It stands in for an exception class from an older release.
+    """
     error_class: type[AxisError] = type(AxisError.__name__, (AxisError,), {})
     error_class.code = code
     return error_class
@@ -191,7 +212,10 @@ def get_error_class(code: str) -> type[AxisError]:
 
 @cache
 def _add_code_class(declared: type[AxisError], code: str) -> type[AxisError]:
-    """Return a subclass of ``declared`` that the class of :func:`get_error_class` also catches."""
+    """Return a subclass of an exception class that can also be caught by its error code.
+
+    The subclass inherits from both ``declared`` and the result of :func:`get_error_class`.
+    """
     bases = (get_error_class(code),) if declared is AxisError else (declared, get_error_class(code))
     return type(
         declared.__name__, bases, {"_declared_class": declared, "__module__": declared.__module__}
@@ -199,7 +223,10 @@ def _add_code_class(declared: type[AxisError], code: str) -> type[AxisError]:
 
 
 def refusal_to_error(refusal: Refusal) -> AxisError:
-    """Convert a refusal to an exception, or to an internal error if its code is unknown."""
+    """Convert a serialised error back to an exception.
+
+    An unknown error code results in an internal error.
+    """
     if refusal.code not in load_error_catalogue():
         return AxisError(got=refusal.code)
     return _rebuild_error(
@@ -216,7 +243,10 @@ def _rebuild_error(
 
 
 class _DisplayFacts(dict[str, Fact]):
-    """Template values for display, with times in Vietnam time and a dash for missing values."""
+    """The values for an error message template, formatted for display.
+
+    Times are shown in Vietnam's time zone, and missing values are shown as a dash.
+    """
 
     def __init__(self, facts: Mapping[str, Fact], lang: Lang) -> None:
         super().__init__(facts)
@@ -227,7 +257,10 @@ class _DisplayFacts(dict[str, Fact]):
         return format_vietnam_time(value, self.lang) if key in _TIMESTAMP_FACTS else value
 
     def __missing__(self, key: str) -> str:
-        """Return the fact in this language, or a dash if an older version did not record it."""
+        """Return the translated value for a placeholder, or a dash if there is none.
+
+        An error that was recorded by an older release may lack the value.
+        """
         return str(self.get(f"{key}_{self.lang}", "–"))
 
 

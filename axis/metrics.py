@@ -62,7 +62,10 @@ def _get_collector(name: str, labels: dict[str, str]) -> Any:
 
 
 def stop_metrics() -> None:
-    """Stop recording metrics, for tests that share a process."""
+    """Stop recording metrics.
+
+    This is intended for tests that share a process.
+    """
     _counters.clear()
     os.environ.pop(MULTIPROCESS_DIR_VARIABLE, None)
 

@@ -9,11 +9,14 @@ import msgspec
 
 
 class SettingsSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """The base class of settings sections, which refuses unknown keys."""
+    """The base class for settings sections.
+
+    Unknown keys are rejected.
+    """
 
 
 class BodiesSettings(SettingsSection, frozen=True):
-    """Settings for the storage of package and attachment bodies."""
+    """Settings for storing the content of packages and attachments."""
 
     path: str = "bodies"  #: folder on a disk that honours fsync; with S3, holds incoming data
     url: str = ""  #: ``s3://BUCKET/PREFIX`` if there are several machines; empty: use ``path``
@@ -36,7 +39,10 @@ class AttachmentSettings(SettingsSection, frozen=True):
     every_s: float = 1.0  #: how often the scheduler looks for PDF files to check
 
     def quarantines_executables(self, *, is_upgraded: bool) -> bool:
-        """Return whether executables are quarantined, as opposed to delivered with a warning."""
+        """Return whether executable attachments are quarantined.
+
+        Otherwise they are delivered with a warning.
+        """
         return not is_upgraded if self.executables == "auto" else self.executables == "quarantine"
 
 
@@ -127,7 +133,10 @@ class LogSettings(SettingsSection, frozen=True):
 
 
 class TelemetrySettings(SettingsSection, frozen=True):
-    """Settings for OpenTelemetry tracing, which requires the extra ``axis[telemetry]``."""
+    """Settings for OpenTelemetry tracing.
+
+    Tracing requires the ``axis[telemetry]`` extra.
+    """
 
     endpoint: str = ""  #: OTLP over HTTP, such as ``http://127.0.0.1:4318/v1/traces``; empty: none
 
@@ -150,13 +159,13 @@ class ApprovalSettings(SettingsSection, frozen=True):
 
 
 class PolicySettings(SettingsSection, frozen=True):
-    """Settings for the sending policy."""
+    """Settings that restrict which offices may send documents to each other."""
 
     rules: tuple[str, ...] = ()  #: ``deny new from level=commune to level=central``; first match
 
 
 class AccessSettings(SettingsSection, frozen=True):
-    """Settings for the API credentials of systems."""
+    """Settings for the API credentials of registered systems."""
 
     key: str = "access.key"  #: path of the 32-byte key that shared secrets are encrypted with
     token_days: int = 365  #: default validity period of a token

@@ -78,7 +78,7 @@ class TrustSettings(SettingsSection, frozen=True):
 
 
 class DirectorySettings(SettingsSection, frozen=True):
-    """Settings for the grace periods of the directory of offices."""
+    """Settings for the office directory's grace period and snapshot validity."""
 
     grace_days: int = 90  #: how long an office may still sign after it has ended
     snapshot_days: int = 30  #: validity period of a signed snapshot of the directory
@@ -111,7 +111,7 @@ class EvidenceSettings(SettingsSection, frozen=True):
 
 
 class AuditSettings(SettingsSection, frozen=True):
-    """Settings for access to audit exports and reports, and the keys that sign them."""
+    """Access control and signing keys for audit exports and reports."""
 
     people: tuple[str, ...] = ()  #: permitted accounts of this machine; empty: no restriction
     database_url: str = ""  #: database URL with a separate user; empty: as in ``[database]``
@@ -121,7 +121,7 @@ class AuditSettings(SettingsSection, frozen=True):
 
 
 class IntakeSettings(SettingsSection, frozen=True):
-    """Limits above which new packages are temporarily refused."""
+    """Capacity limits beyond which new packages are temporarily refused."""
 
     waiting: int = 100_000  #: maximum number of packages in the intake queue
     free_bytes: int = 1024 * 1024 * 1024  #: minimum free space on the disk that stores bodies
@@ -157,7 +157,7 @@ class GatewaySettings(SettingsSection, frozen=True):
 
     @property
     def prefix(self) -> str:
-        """The path prefix under which a reverse proxy publishes the axis, such as ``/truc``.
+        """The path prefix under which a reverse proxy exposes the API, such as ``/truc``.
 
         It is empty if there is no prefix.
         """
@@ -165,7 +165,7 @@ class GatewaySettings(SettingsSection, frozen=True):
 
 
 class ConsoleSettings(SettingsSection, frozen=True):
-    """Settings for the web console for administrators and auditors."""
+    """Settings for the web console that administrators and auditors use."""
 
     name: str = "Trục liên thông văn bản"  #: name shown in page titles and authenticator apps
     idle_minutes: int = 30  #: a session ends after this long without a request
@@ -201,7 +201,7 @@ class HubSettings(SettingsSection, frozen=True):
 
 
 class VxpApiSettings(SettingsSection, frozen=True):
-    """Settings for the API for VXP clients."""
+    """Settings for the VXP-compatible API."""
 
     wait_s: float = 20.0  #: how long sendEdoc waits for the verdict before it reports acceptance
     short_ids: bool = False  #: issue docIds of 24 hex digits instead of UUIDs; both are accepted
@@ -255,14 +255,14 @@ class SchedulerSettings(SettingsSection, frozen=True):
 
 
 class PeerSettings(SettingsSection, frozen=True):
-    """Settings for the links to peer axes."""
+    """Settings for connections to peer installations."""
 
     patience_s: float = 10.0  #: how long a request is retried before the link counts as down
     retry_most_s: float = 60.0  #: maximum retry delay for a link that is down
 
 
 class LimitSettings(SettingsSection, frozen=True):
-    """Settings for the size limit of a package."""
+    """Settings for the package size limit."""
 
     package_bytes: int = 64 * 1024 * 1024  #: maximum package size, attachments included
 
@@ -305,12 +305,18 @@ class Settings(SettingsSection, frozen=True):
     people: ApprovalSettings = ApprovalSettings()
 
     def path(self, name: str) -> Path:
-        """Return a configured path as an absolute path; relative ones are relative to ``home``."""
+        """Convert a configured path to an absolute path.
+
+        A relative path is resolved against ``home``.
+        """
         return Path(self.home).absolute() / name
 
     @property
     def database_url(self) -> str:
-        """The SQLAlchemy URL, with a relative SQLite file placed under ``home``."""
+        """The SQLAlchemy database URL.
+
+        A relative SQLite path is resolved against ``home``.
+        """
         return self._resolve_database_url(self.database.url)
 
     @property

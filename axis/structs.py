@@ -34,7 +34,10 @@ def prepare_struct_type(kind: type[T]) -> type[T]: ...
 @overload
 def prepare_struct_type(kind: Any) -> Any: ...
 def prepare_struct_type(kind: Any) -> Any:
-    """Have msgspec analyse a type and its nested types under a lock, and return the type."""
+    """Prepare a type for thread-safe use with msgspec, and return it.
+
+    The type and its nested types are analysed once, while a lock is held.
+    """
     if kind not in _PREPARED_TYPES:
         with _LOCK:
             msgspec.json.Decoder(kind)
@@ -43,7 +46,10 @@ def prepare_struct_type(kind: Any) -> Any:
 
 
 def get_type_info(kind: Any) -> inspect.Type:
-    """Return msgspec's description of a type, under a lock because this is not thread-safe."""
+    """Return msgspec's description of a type.
+
+    A lock is held because msgspec's type inspection is not thread-safe.
+    """
     with _LOCK:
         return inspect.type_info(prepare_struct_type(kind))
 

@@ -38,7 +38,7 @@ def start_tracing(endpoint: str, process: str) -> None:
         raise AxisError("telemetry.absent") from error
 
     class Ids(RandomIdGenerator):
-        """An id generator that derives the ids of a root span from its package."""
+        """A generator that derives trace and root span IDs from the package ID."""
 
         def generate_trace_id(self) -> int:
             return getattr(_next_ids, "trace", None) or super().generate_trace_id()
@@ -55,7 +55,10 @@ def start_tracing(endpoint: str, process: str) -> None:
 
 
 def is_tracing() -> bool:
-    """Return whether tracing is enabled, so that callers can skip expensive attributes."""
+    """Return whether tracing is enabled.
+
+    Callers can use this to avoid computing expensive span attributes.
+    """
     return _tracer is not None
 
 
@@ -108,7 +111,10 @@ def record_span(
 
 
 def stop_tracing() -> None:
-    """Flush the remaining spans and stop tracing, which also happens at process exit."""
+    """Flush the remaining spans and stop tracing.
+
+    This also happens automatically when the process exits.
+    """
     global _tracer, _provider  # noqa: PLW0603
     if _provider is not None:
         _provider.shutdown()

@@ -41,7 +41,7 @@ _POLL_TIMEOUT_S: Final = 86400.0
 
 
 class AttachmentNoteUpdater:
-    """Updater of the attachment check results in the information files in ``inbox``.
+    """Writes attachment check results to each received document's information file.
 
     Args:
         keeps_summaries: also save a summary for a local eOffice; see
@@ -67,12 +67,12 @@ class AttachmentNoteUpdater:
         )
 
     def limit_wait(self, wait_s: float) -> float:
-        """Return how long to wait for new deliveries without delaying a pending report."""
+        """Shorten a polling timeout so that it ends when the next attachment report is due."""
         due = min((at for _, at in self._pending.values()), default=float("inf"))
         return min(wait_s, max(1.0, due - time.time()))
 
     def fetch_section(self, delivery_id: str) -> bytes:
-        """Fetch the attachment section of a delivery's information file.
+        """Fetch a delivery's attachment reports and format them for its information file.
 
         Another request is scheduled if the reports are not final yet.
         """
@@ -94,7 +94,7 @@ class AttachmentNoteUpdater:
         return self._format_heading() + "".join(f"{line}\r\n" for line in lines).encode()
 
     def refresh(self) -> None:
-        """Fetch the pending attachment reports that are due, and rewrite their notes."""
+        """Fetch the attachment reports that are due and update the information files."""
         for delivery_id, (_, due) in list(self._pending.items()):
             if due > time.time():
                 continue
@@ -132,7 +132,10 @@ def read_attachment_summary(spool: AgentSpool, delivery_id: str) -> str | None:
 
 
 def delete_attachment_summary(spool: AgentSpool, delivery_id: str) -> None:
-    """Delete the summary of a delivery that is no longer offered to the local eOffice."""
+    """Delete a delivery's attachment summary.
+
+    Call this when the delivery is no longer offered to the local eOffice.
+    """
     spool.set_value(_build_summary_key(delivery_id), None)
 
 

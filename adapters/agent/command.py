@@ -23,7 +23,10 @@ _EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 def _add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the ``--folder`` option to a command, and report a full disk as a clear error."""
+    """Add the ``--folder`` option to a command.
+
+    The wrapped command also reports a full disk with a clear error message.
+    """
 
     @wraps(command)
     def run_command(*arguments: Any, folder: Path, **options: Any) -> None:

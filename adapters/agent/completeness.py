@@ -54,7 +54,10 @@ def find_file_problem(path: Path) -> AxisError | None:
 
 
 def _is_valid_unicode(name: str) -> bool:
-    """Return whether a file name is valid Unicode rather than bytes of a legacy code page."""
+    """Return whether a file name is valid Unicode.
+
+    A name that was written in a legacy code page may not be.
+    """
     return not any("\ud800" <= letter <= "\udfff" for letter in name)
 
 
@@ -71,7 +74,7 @@ def _is_complete_file(path: Path, size: int, head: bytes, tail: bytes) -> bool:
 
 
 def _has_all_sectors(path: Path, size: int, head: bytes) -> bool:
-    """Return whether a legacy Office file has every sector in its allocation table.
+    """Return whether a legacy Microsoft Office file contains all its allocated sectors.
 
     See [MS-CFB] 2.2 and 2.3. Only the first 109 sectors of the table are read, because the header
     lists them.

@@ -104,7 +104,10 @@ def create_send_job(
 
 
 def save_package(package: bytes, places: AgentFolders) -> str:
-    """Save a package durably under its SHA-256, and return the digest."""
+    """Save a package to a file named after its SHA-256 digest and return the digest.
+
+    The file is written atomically and flushed to disk.
+    """
     digest = hashlib.sha256(package).hexdigest()
     write_file_atomically(places.bytes / digest, package)
     return digest
@@ -122,13 +125,16 @@ def sign_if_unsigned(data: bytes, signer: Signer, *, apart: bool | None = None) 
 
 
 def read_document_id(package: bytes) -> str | None:
-    """Return the document id to which later statuses refer, or None for a status."""
+    """Return the id of the document in a package, or None for a status package.
+
+    Later status reports refer to the document by this id.
+    """
     envelope = parse_package(package, PARSE_LIMITS, attachments_apart=True).envelope
     return str(envelope.document_id) if isinstance(envelope, DocumentEnvelope) else None
 
 
 def build_staff_note(error: AxisError, lang: Lang, more: Sequence[str] = ()) -> StaffNote:
-    """Convert an error to a note for the office staff in their language."""
+    """Convert an error to a localized explanation for office staff."""
     text, hint = get_message_and_hint(error, lang)
     return StaffNote(code=error.code, text=text, hint=hint, more=tuple(more))
 
@@ -141,7 +147,7 @@ def _build_signed_package(
     now: datetime,
     office_name: str | None,
 ) -> tuple[bytes, list[Path]]:
-    """Return the signed package of an outbox item and its detached attachments.
+    """Build and sign an outbox item's package and return it with its detached attachments.
 
     Only the files that go inside the package are read into memory.
     """
@@ -178,7 +184,7 @@ def _build_signed_package(
 
 
 def _find_earlier_document_id(item: OutboxItem) -> str:
-    """Return the id of the earlier document whose folder was copied from ``sent``.
+    """Return the document id from a folder that staff copied out of ``sent``.
 
     Raises:
         AxisError: ``agent.no-earlier-document``: its package is not among the files.
@@ -217,7 +223,7 @@ def _check_size(paths: Sequence[Path], max_bytes: int) -> None:
 
 
 def _build_attachment_names(paths: Sequence[Path]) -> list[str]:
-    """Return the attachment names, adding the folder name to duplicates.
+    """Return the attachment names, prefixing duplicates with their folder name.
 
     Raises:
         AxisError: ``agent.name-too-long``, with the length in characters so that staff can count
@@ -243,7 +249,7 @@ def _read_form(path: Path, settings: AgentSettings) -> PackageForm:
 
 
 def _list_other_errors(item: OutboxItem, error: AxisError) -> list[str]:
-    """Return the package's other errors, so that all can be corrected at once."""
+    """List a package's remaining validation errors so that staff can fix them all at once."""
     if item.package is None or error.code == "agent.file-too-large":
         return []
     try:
@@ -275,7 +281,7 @@ def _read_file(path: Path) -> bytes:
 
 
 def _save_detached_attachment(path: Path, sha256: str, places: AgentFolders) -> None:
-    """Copy a detached attachment to the spool so that it survives until it is sent."""
+    """Copy a detached attachment to the spool, where it is kept until it is sent."""
     target = places.bytes / sha256
     if target.exists():
         return

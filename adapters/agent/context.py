@@ -23,7 +23,7 @@ class AgentContext:
     """The folders, settings, key and connections shared by all components of an agent."""
 
     def __init__(self, home: Path, *, listen: str | None = None) -> None:
-        """Load the settings and create the folders without contacting the axis.
+        """Load the settings and create the folders without contacting the server.
 
         Args:
             home: the agent's root folder.
@@ -39,7 +39,10 @@ class AgentContext:
 
     @cached_property
     def signer(self) -> Signer:
-        """The office's signer, opened on first use and retried if the token is unavailable."""
+        """The signer for the office's key.
+
+        It is opened on first use. If the PKCS#11 token is unavailable, the next use tries again.
+        """
         return open_signer(self.settings, self.places.home)
 
     def open_spool(self) -> AgentSpool:
@@ -47,7 +50,7 @@ class AgentContext:
         return AgentSpool(self.places.state / "spool.db")
 
     def create_client(self, spool: AgentSpool, *, patience_s: float = 20.0) -> Client:
-        """Create a client for the REST API of the axis.
+        """Create a client for the server's REST API.
 
         Raises:
             AxisError: a file named in the settings is missing.

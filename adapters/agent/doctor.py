@@ -34,7 +34,7 @@ EXPIRY_WARNING_PERIOD: Final = timedelta(days=30)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AgentCheckResult:
-    """The result of one diagnostic check of the agent."""
+    """The result of one of the agent's diagnostic checks."""
 
     check: str
     outcome: CheckOutcome

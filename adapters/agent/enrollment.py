@@ -49,7 +49,7 @@ from axis.trust.token import create_token_signer, open_token_key
 
 
 class AgentEnrollmentBundle(msgspec.Struct, frozen=True, kw_only=True):
-    """The enrollment file that the axis operator gives to an office."""
+    """The enrollment file that the server operator gives to an office."""
 
     url: str
     office: str
@@ -62,7 +62,7 @@ class AgentEnrollmentBundle(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class EnrollmentResponse(msgspec.Struct, frozen=True):
-    """The response of the axis to an enrollment or renewal request."""
+    """The server's response to an enrollment or renewal request."""
 
     state: str
     fingerprint: str = ""
@@ -71,7 +71,10 @@ class EnrollmentResponse(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExistingCredentials:
-    """An existing certificate of the office, with its key in a file or a token."""
+    """An office's existing certificate and the location of its private key.
+
+    The key is in a file or in a PKCS#11 token.
+    """
 
     certificate: Path
     key: Path | None = None
@@ -99,7 +102,7 @@ def enroll_office(
     own: ExistingCredentials | None = None,
     lang: Lang = "vi",
 ) -> AgentFolders:
-    """Request enrollment, and create the agent's credentials and settings once approved.
+    """Request enrollment and, once it is approved, save the credentials and settings.
 
     Raises:
         AxisError: ``agent.enrolled``: the folder is already enrolled.
@@ -177,7 +180,7 @@ def _load_or_create_key(path: Path) -> PrivateKey:
 
 
 def load_or_create_token(path: Path) -> str:
-    """Load the locally generated API token from a file, or create and save a new one.
+    """Load the API token from a file, or generate and save a new one.
 
     The token is saved before the axis learns of it, so a lost response cannot make it unusable.
     """
@@ -210,7 +213,7 @@ def _build_request_with_csr(
 
 
 class _UncertifiedKey:
-    """A key without a certificate yet, used to sign the request."""
+    """A private key that signs the enrollment request before it has a certificate."""
 
     def __init__(self, key: PrivateKey) -> None:
         from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
@@ -257,7 +260,7 @@ def _create_signer(credentials: ExistingCredentials, places: AgentFolders) -> Si
 
 
 def build_request_with_certificate(code: str, signer: Signer, token: str) -> dict[str, str]:
-    """Build the enrollment request of an office that already has a certificate.
+    """Build an enrollment request for an office that already has a certificate.
 
     Args:
         code: the one-time code, or the token in use.
@@ -286,7 +289,7 @@ def _build_signed_request(
 def send_enrollment_request(
     url: str, payload: dict[str, str], *, ca: str, lang: Lang
 ) -> EnrollmentResponse:
-    """Send an enrollment request to the axis and return its status.
+    """Send an enrollment request to the server and return the response.
 
     Raises:
         ProblemError: the axis refused it.

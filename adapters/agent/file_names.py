@@ -73,7 +73,10 @@ def make_safe_file_name(
 
 
 def format_local_date(instant: object) -> str:
-    """Return the date in Vietnam of an ISO 8601 timestamp, as a folder name prefix."""
+    """Convert an ISO 8601 timestamp to a date in the Vietnamese time zone.
+
+    The date is used as a folder name prefix.
+    """
     if not instant:
         return ""
     return datetime.fromisoformat(str(instant)).astimezone(VIETNAM_TIMEZONE).date().isoformat()

@@ -65,12 +65,18 @@ class AgentFolders:
 
     @property
     def bytes(self) -> Path:
-        """The folder for packages and attachments that are still needed, named by SHA-256."""
+        """The folder for packages and attachments that are still needed.
+
+        Each file is named after its SHA-256 digest.
+        """
         return self.state / "bytes"
 
     @property
     def staging(self) -> Path:
-        """The staging folder for incomplete folders, which is cleaned up after a crash."""
+        """The temporary folder in which new document folders are assembled.
+
+        It is cleaned up after a crash.
+        """
         return self.state / "making"
 
     @property
@@ -103,7 +109,7 @@ class AgentFolders:
         self.staging.mkdir(exist_ok=True)
 
     def explain_full_disk(self, error: BaseException) -> AxisError | None:
-        """Return the error for staff if a failure was caused by a full disk, else None."""
+        """Return a user-facing error if a failure was caused by a full disk, or None."""
         cause = error.__cause__ if isinstance(error, AxisError) else error
         if isinstance(cause, OSError):
             is_full = cause.errno in {errno.ENOSPC, errno.EDQUOT}
@@ -117,7 +123,10 @@ class AgentFolders:
 
 
 def write_file_atomically(path: Path, data: bytes) -> None:
-    """Write a file atomically, so that a power cut leaves the old or the new content."""
+    """Write a file atomically.
+
+    After a power failure, the file has either the old or the new content.
+    """
     temporary = path.with_name(f".{path.name}.part")
     try:
         with temporary.open("wb") as file:

@@ -31,7 +31,10 @@ _FORM_MARKER: Final = b"recipients"
 
 
 def is_note(path: Path) -> bool:
-    """Return whether a file is an agent's note, as opposed to a completely filled-in form."""
+    """Return whether a file is an explanatory note that the agent wrote.
+
+    A form that staff have filled in completely does not count as a note.
+    """
     if not path.name.lower().endswith(NOTE_SUFFIX):
         return False
     data = _read_note(path)
@@ -42,7 +45,7 @@ def is_note(path: Path) -> bool:
 
 
 def sync_outbox_notes(outbox: Path, notes: Mapping[str, bytes | None]) -> None:
-    """Write the given notes to the outbox and remove all other notes.
+    """Write the given explanatory notes to the outbox and remove the outdated ones.
 
     A note that staff have begun to fill in is not overwritten.
 
@@ -59,7 +62,7 @@ def sync_outbox_notes(outbox: Path, notes: Mapping[str, bytes | None]) -> None:
 
 
 def _choose_note_name(outbox: Path, name: str, text: bytes | None) -> str:
-    """Return a file name for a note that does not overwrite a filled-in form."""
+    """Choose a file name for an explanatory note, avoiding the names of filled-in forms."""
     path = outbox / _build_note_name(name)
     is_form = text is not None and path.exists() and not is_note(path)
     return _build_note_name(f"{name} (2)") if is_form else path.name
@@ -87,7 +90,7 @@ def _remove_obsolete_notes(outbox: Path, wanted: Collection[str]) -> None:
 
 
 def _read_note(path: Path) -> bytes:
-    """Read a small text file, removing the zero bytes of UTF-16."""
+    """Read a small text file and strip the null bytes that UTF-16 encoding adds."""
     try:
         return read_form_bytes(path).replace(b"\0", b"")
     except OSError:

@@ -36,7 +36,10 @@ _RESERVED_CODE_MARKER: Final = "W00"
 
 
 class OfficeDirectoryCache:
-    """A local SQLite copy of the office directory, fetched again if the file is lost."""
+    """A local SQLite copy of the office directory.
+
+    The directory is fetched again if the file is lost.
+    """
 
     def __init__(self, path: Path, *, fresh_s: float) -> None:
         self._path = path
@@ -73,7 +76,7 @@ class OfficeDirectoryCache:
             self._refreshed_at = time.monotonic()
 
     def iter_entries(self, since: int = 0) -> Iterator[tuple[Entry, str]]:
-        """Yield offices changed after a version, each with its parent's id."""
+        """Yield each office that changed after the given version, with its parent's id."""
         with closing(self._connect()) as connection:
             rows = connection.execute(
                 "select o.value, (select p.id from office p where p.code = o.parent limit 1) "
@@ -84,7 +87,7 @@ class OfficeDirectoryCache:
                 yield msgspec.json.decode(value, type=prepare_struct_type(Entry)), parent_id or ""
 
     def find_office_name(self, code: str) -> str | None:
-        """Return the name of the office with a code, or None."""
+        """Return the name of the office with the given code, or None."""
         with closing(self._connect()) as connection:
             row = connection.execute("select value from office where code = ?", (code,)).fetchone()
         return msgspec.json.decode(row[0], type=prepare_struct_type(Entry)).name if row else None
@@ -129,7 +132,7 @@ OfficeRows = Iterator[dict[str, Any]]
 
 
 def iter_agency_rows(entries: Iterator[tuple[Entry, str]]) -> OfficeRows:
-    """Yield every addressable office in the VXP API's agency format."""
+    """Yield every office that can receive documents, in the VXP API's agency format."""
     for entry, parent_id in entries:
         if _is_addressable(entry):
             others = [code for code in entry.codes if code != entry.code]
@@ -141,7 +144,7 @@ def iter_agency_rows(entries: Iterator[tuple[Entry, str]]) -> OfficeRows:
 
 
 def iter_qd20_agency_rows(entries: Iterator[tuple[Entry, str]], level: int | None) -> OfficeRows:
-    """Yield the offices that have a Decision 20/2020 code, optionally of one level only."""
+    """Yield the offices that have a Decision 20/2020 code, optionally filtered by level."""
     for entry, _ in entries:
         if not _is_addressable(entry):
             continue

@@ -129,7 +129,10 @@ class InboxReceiver:
         return progressed
 
     def settle(self) -> int:
-        """Forward the eOffice's confirmations and refusals, and delete expired content."""
+        """Send the local eOffice's delivery confirmations and refusals to the server.
+
+        Expired content is deleted as well.
+        """
         progressed = 0
         for delivery in self._spool.list_due(SpooledDelivery, SETTLING_STATES, time.time()):
             progressed += self._process_delivery(delivery)
@@ -138,7 +141,7 @@ class InboxReceiver:
         return progressed
 
     def _confirm_withdrawn(self) -> None:
-        """Confirm deliveries that were offered to an eOffice that is no longer served.
+        """Confirm deliveries still offered to an eOffice after the local VXP API is disabled.
 
         Their documents are already in ``inbox``.
         """
@@ -153,7 +156,7 @@ class InboxReceiver:
         self._spool.put(replace(delivery, state="done"))
 
     def _remove_bytes(self, delivery: SpooledDelivery) -> None:
-        """Remove the package's bytes, unless another job or delivery needs them."""
+        """Delete a delivery's package file unless another job or delivery needs it."""
         digest = str(delivery.facts["sha256"])
         if not self._spool.is_file_needed(digest, besides=delivery.id):
             remove_path(self._places.bytes / digest)
@@ -223,7 +226,7 @@ class InboxReceiver:
             self._finish_delivery(delivery)
 
     def _fetch_package(self, delivery: SpooledDelivery) -> Received:
-        """Fetch, verify and save the package of a delivery (step 2).
+        """Fetch, verify and save a delivery's package (step 2).
 
         After a crash the package is fetched again, which is idempotent.
         """
@@ -233,7 +236,7 @@ class InboxReceiver:
         return received
 
     def _write_to_inbox(self, delivery: SpooledDelivery, received: Received) -> SpooledDelivery:
-        """Create the folder of a received package in ``inbox`` (step 3)."""
+        """Create a folder in ``inbox`` for a received package (step 3)."""
         envelope, lang = received.envelope, self._settings.lang
         if isinstance(envelope, StatusEnvelope) and self._save_status(
             delivery, envelope, received.body
@@ -281,7 +284,7 @@ class InboxReceiver:
     def _save_status(
         self, delivery: SpooledDelivery, envelope: StatusEnvelope, body: bytes
     ) -> bool:
-        """Save a received status next to the sent document, as text and as signed package.
+        """Save a received status report in the folder of the document that it refers to.
 
         Returns False if that document's folder is not here.
         """
@@ -302,7 +305,7 @@ class InboxReceiver:
         return False
 
     def _finish_delivery(self, delivery: SpooledDelivery) -> None:
-        """Save the receipts of a delivery and queue status 01, "arrived" (step 5)."""
+        """Save a delivery's receipts and queue an "arrived" (01) status report (step 5)."""
         announced = msgspec.convert(delivery.facts, prepare_struct_type(Delivery), strict=False)
         receipts = self._client.receipts(announced)
         folder = self._places.inbox / delivery.target if delivery.target else None
@@ -338,7 +341,10 @@ class InboxReceiver:
             self._remove_bytes(delivery)
 
     def _mark_suspect(self, delivery: SpooledDelivery, error: AxisError) -> None:
-        """Record a failed verification in ``suspect`` and leave the delivery unconfirmed."""
+        """Record a verification failure in the ``suspect`` folder.
+
+        The delivery remains unconfirmed.
+        """
         reason = build_staff_note(error, self._settings.lang)
         name = _build_suspect_folder_name(delivery)
         text = staff_notes.render_refusal_note(reason, self._settings.lang, head="suspect")

@@ -55,7 +55,7 @@ def offer_repair(
     settings: AgentSettings,
     open_signer: Callable[[], Signer],
 ) -> dict[str, bytes | Path]:
-    """Return the repaired package and its explanation, or nothing if no repair is safe.
+    """Return a repaired copy of a refused package and an explanation, if a safe fix exists.
 
     Args:
         files: the files of the refused document, by name.

@@ -57,7 +57,10 @@ _MTIME_GRANULARITY_S: Final = 5.0
 
 
 def extract_status_fields(envelope: DocumentEnvelope, *, reporter: str) -> dict[str, Any]:
-    """Extract the document fields that a later status report needs, for the spool."""
+    """Extract the document fields that are needed to report its status later.
+
+    The fields are stored in the spool.
+    """
     date = envelope.promulgation_info.promulgation_date
     return {
         "reporter": reporter,
@@ -80,7 +83,7 @@ def create_status_job(
     job_id: str | None = None,
     office_name: str | None = None,
 ) -> SendJob:
-    """Sign and save the package of a status report, and return its send job.
+    """Build, sign and save a status report package and return its send job.
 
     Raises:
         AxisError: ``agent.not-a-document``: the delivery is a status itself.
@@ -117,7 +120,7 @@ def create_status_job(
 
 
 def find_delivery(spool: AgentSpool, name: str) -> SpooledDelivery:
-    """Find a received delivery by folder name, id, or the document's number and notation.
+    """Find a received delivery by its folder name, its id or its document number.
 
     Raises:
         AxisError: ``agent.unknown``: no delivery matches, or more than one.
@@ -140,7 +143,7 @@ def find_delivery(spool: AgentSpool, name: str) -> SpooledDelivery:
 
 
 class StatusFileScanner:
-    """A scanner for status request files in the document folders of ``inbox``."""
+    """A scanner for the files that staff put in ``inbox`` to report a document's status."""
 
     def __init__(
         self, places: AgentFolders, spool: AgentSpool, *, settle_s: float, lang: Lang
@@ -152,7 +155,7 @@ class StatusFileScanner:
         self._without: dict[str, int] = {}  #: modification times of folders without a request file
 
     def scan(self, now_s: float) -> Iterator[tuple[SpooledDelivery, StatusCode, str, SourceFile]]:
-        """Yield the new status requests.
+        """Yield the status reports that staff have newly requested.
 
         ``now_s`` is in seconds since the epoch.
         """
@@ -181,7 +184,11 @@ class StatusFileScanner:
                 log.warning("a status file cannot be read now", extra={"why": error.strerror})
 
     def write_refusal(self, path: Path, code: StatusCode, error: AxisError) -> None:
-        """Write the reason for a refusal next to the request file, once per file change."""
+        """Write a file that explains why a status request was refused.
+
+        The explanation is saved next to the request file. It is rewritten only if the request file
+        changes.
+        """
         text = path.with_name(f"trang-thai-{code}-bi-tu-choi.txt")
         if not text.exists() or text.stat().st_mtime < path.stat().st_mtime:
             note = build_staff_note(error, self._lang)
@@ -190,7 +197,7 @@ class StatusFileScanner:
             )
 
     def _iter_request_files(self, now_s: float) -> Iterator[tuple[Path, StatusCode]]:
-        """Yield request files in ``inbox`` and in its subfolders that have changed."""
+        """Yield the status request files in ``inbox`` and its modified subfolders."""
         inbox = self._places.inbox
         yield from _list_status_files(inbox)
         with os.scandir(inbox) as entries:
@@ -211,7 +218,10 @@ class StatusFileScanner:
             yield from found
 
     def _find_folder_delivery(self, folder: Path) -> SpooledDelivery | None:
-        """Find the delivery of a folder by its name or, if renamed, by its information file."""
+        """Find the delivery that an inbox folder belongs to.
+
+        The folder name is tried first. A renamed folder is identified by its information file.
+        """
         if folder == self._places.inbox:
             return None
         named = self._spool.list_by_field(SpooledDelivery, "target", folder.name)

@@ -18,7 +18,7 @@ _PACKAGE_ERROR_STATUSES: Final = frozenset({413, 422})
 
 
 def is_permanent_error(error: AxisError) -> bool:
-    """Return whether an error is permanent, so that resending the package cannot succeed."""
+    """Return whether an error is permanent, meaning that a retry cannot succeed."""
     if isinstance(error, ProblemError):
         problem = error.problem
         is_refusal = problem.status in _PACKAGE_ERROR_STATUSES and problem.code != ""

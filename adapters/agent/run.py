@@ -24,7 +24,7 @@ log = logging.getLogger(__name__)
 
 
 class OfficeAgent(AgentContext):
-    """The office agent, which runs the worker threads for one office's folder."""
+    """The agent that sends and receives one office's documents in worker threads."""
 
     _renewals = 0  #: clients created before the last renewal use the old token
 
@@ -49,12 +49,15 @@ class OfficeAgent(AgentContext):
 
     @contextmanager
     def open_tracker(self) -> Iterator[DeliveryTracker]:
-        """Yield a new tracker of deliveries."""
+        """Yield a new delivery tracker."""
         with self.open_spool() as spool, self.create_client(spool) as client:
             yield DeliveryTracker(self.settings, self.places, spool, client)
 
     def fetch_revocation_lists(self) -> None:
-        """Download the revocation lists, keeping the previous version of any that fails."""
+        """Download the certificate revocation lists.
+
+        If a download fails, the previous version of that list is kept.
+        """
         folder = self.places.home / self.settings.trust / "crls"
         for revocation_list in download_crls(self.settings.crl_urls, folder, now=datetime.now(UTC)):
             if revocation_list.refusal is not None:
@@ -159,7 +162,10 @@ class OfficeAgent(AgentContext):
 
 @contextmanager
 def _log_errors(activity: str) -> Iterator[None]:
-    """Log errors of one thread's work, so that the other threads continue."""
+    """Log and suppress any error raised in the enclosed block.
+
+    A failure in one worker thread therefore does not stop the others.
+    """
     try:
         yield
     except AxisError as error:

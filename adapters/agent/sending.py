@@ -90,10 +90,10 @@ class OutboxSender:
         return progressed
 
     def queue_outbox_items(self, *, clock: float | None = None) -> int:
-        """Create send jobs for the complete outbox items and write notes for the rest.
+        """Create a send job for each outbox item that is ready to send.
 
-        This does not contact the axis, so staff can see what is missing while large files are being
-        sent.
+        Every other item gets a note that explains the problem. This does not contact the server, so
+        staff can see what is missing while large files are being sent.
         """
         progressed = 0
         now = time.monotonic() if clock is None else clock
@@ -111,7 +111,10 @@ class OutboxSender:
         return progressed
 
     def process_due_jobs(self) -> int:
-        """Run the next steps of all due send jobs, leaving jobs with large files for last."""
+        """Process all send jobs that are due.
+
+        Jobs with large files are processed last.
+        """
         jobs = self._spool.list_due(SendJob, OPEN_JOB_STATES, time.time())
         return sum(self._process_job(job) for job in sorted(jobs, key=lambda job: bool(job.parts)))
 
@@ -247,7 +250,7 @@ class OutboxSender:
         return job
 
     def _finish_job(self, job: SendJob) -> None:
-        """Create the result folder of a job and remove its source files (steps 4 and 5)."""
+        """Create a job's result folder and remove its source files (steps 4 and 5)."""
         if job.report_of is not None:
             self._write_status_result(job)
         else:
@@ -314,7 +317,7 @@ class OutboxSender:
         return earlier | files
 
     def _write_status_result(self, job: SendJob) -> None:
-        """Write the result of a status next to the document that it is about."""
+        """Save the outcome of sending a status report in the document's folder."""
         folder = (self._places.home / job.sources[0].path).parent if job.sources else None
         if folder is None or not folder.is_dir():
             return  # staff have moved it, or the agent created the report itself

@@ -34,7 +34,7 @@ class Pkcs11TokenSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unkn
 
 
 class AgentVxpSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The settings of the VXP API that the agent serves to a local eOffice."""
+    """The settings for the VXP API that the agent provides to a local eOffice."""
 
     listen: str = ""  #: address and port, such as ``127.0.0.1:8041``; empty: it is not served
     beyond: bool = False  #: also accept requests from other machines (unencrypted)
@@ -50,7 +50,10 @@ class AgentVxpSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown
 
 
 class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The settings of an office agent, with paths relative to its folder."""
+    """The settings of an office agent.
+
+    Paths are relative to the agent's folder.
+    """
 
     url: str  #: URL of the axis, ``https://…``
     office: str  #: code of the office, which signs and reports

@@ -44,7 +44,10 @@ create table if not exists kept (name text primary key, value text not null) str
 
 
 class SourceFile(msgspec.Struct, frozen=True, kw_only=True):
-    """A source file of a send job, which is removed after sending only if unchanged."""
+    """The path and digest of a file from which a send job was created.
+
+    After sending, the file is removed only if it is unchanged.
+    """
 
     path: str  #: relative to the agent's folder
     sha256: str
@@ -60,7 +63,10 @@ class StaffNote(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class SendJob(msgspec.Struct, frozen=True, kw_only=True):
-    """A package in the agent's send queue, whose bytes never change once they are built."""
+    """A package in the agent's send queue.
+
+    The package's bytes never change once it is built.
+    """
 
     id: str
     state: JobState = "ready"
@@ -150,7 +156,7 @@ class AgentSpool:
                 self._connection.execute("rollback")
 
     def put(self, value: SendJob | SpooledDelivery, *, due: float = 0.0) -> None:
-        """Save a job or a delivery, and schedule its next processing for the time ``due``."""
+        """Save a job or a delivery and set the time at which it is next processed."""
         table = _TABLE_BY_TYPE[type(value)]
         self._connection.execute(
             f"insert into {table} (id, state, due, value) values (?, ?, ?, ?) "  # noqa: S608
@@ -242,7 +248,7 @@ class AgentSpool:
         return dict(rows.fetchall())
 
     def check_integrity(self) -> str:
-        """Run SQLite's integrity check and return ``ok`` or the error found."""
+        """Run SQLite's integrity check and return ``ok`` or the first error message."""
         return str(self._connection.execute("pragma quick_check").fetchone()[0])
 
     def get_value(self, name: str) -> str | None:
@@ -251,7 +257,10 @@ class AgentSpool:
         return None if row is None else str(row[0])
 
     def find_office_name(self, code: str) -> str | None:
-        """Return the name of an office as the axis last reported it, or None."""
+        """Return the cached name of an office, or None.
+
+        This is the name that the server last reported.
+        """
         return self.get_value(f"name {code}")
 
     def save_office_name(self, code: str, name: str) -> None:
@@ -280,7 +289,7 @@ class SpoolStateStore:
         self._spool = spool
 
     def checkpoint(self, origin: str) -> str | None:
-        """Return the last verified checkpoint of a log, or None."""
+        """Return the last verified ledger checkpoint for the given origin, or None."""
         return self._spool.get_value(f"log {origin}")
 
     def keep_checkpoint(self, origin: str, note: str) -> None:

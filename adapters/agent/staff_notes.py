@@ -152,7 +152,7 @@ def render_accepted_note(
     *,
     problem: StaffNote | None = None,
 ) -> bytes:
-    """Render the staff note for a document that the axis accepted.
+    """Render the text that tells staff that the server accepted a document.
 
     Args:
         job: the document's job.
@@ -174,7 +174,7 @@ def render_accepted_note(
 
 
 def render_refusal_note(told: StaffNote, lang: Lang, *, head: str = "refused") -> bytes:
-    """Render the staff note that explains why a document was not sent or must not be used."""
+    """Render the text that tells staff why a document was not sent or must not be used."""
     lines: list[tuple[str, str | None]] = [
         ("reason", told.text),
         ("next", told.hint),
@@ -198,7 +198,7 @@ def render_received_note(
     lang: Lang,
     instead: ProvenRedirection | None = None,
 ) -> bytes:
-    """Render the staff note for a received document.
+    """Render the text that describes a received document to staff.
 
     ``instead`` is given if the document was addressed to another office.
     """
@@ -249,7 +249,7 @@ def render_received_note(
 
 
 def _describe_change_request(business: BusinessInfo, lang: Lang) -> str:
-    """Describe the sender's request to change an earlier document, and how to respond."""
+    """Explain to staff how to handle a sender's request to change an earlier document."""
     named = business.document_id, *(each.document_id for each in business.replacements)
     documents = ", ".join(str(each) for each in named if each) or "–"
     vi = lang == "vi"
@@ -312,7 +312,7 @@ def format_status_code(code: str, lang: Lang) -> str:
 
 
 def render_status_note(envelope: StatusEnvelope, lang: Lang) -> bytes:
-    """Render the staff note for a status received about a sent document."""
+    """Render the text that describes a recipient's status report to staff."""
     lines = [
         ("status", format_status_code(envelope.status_code, lang)),
         ("from", _format_sender(envelope)),
@@ -325,7 +325,10 @@ def render_status_note(envelope: StatusEnvelope, lang: Lang) -> bytes:
 def format_recipients(
     recipients: Iterable[RecipientStatus], names: Mapping[str, str], lang: Lang
 ) -> str:
-    """Return recipients on one line, each with its state and the cause of a delay or failure."""
+    """Format the recipients and their delivery states as one line of text.
+
+    The cause of any delay or failure is included.
+    """
     return ", ".join(_format_recipient(recipient, names, lang) for recipient in recipients)
 
 

@@ -57,7 +57,10 @@ _MAXIMUM_AGE: Final = timedelta(days=30)
 def fetch_office_names(
     client: Client, spool: AgentSpool, codes: Sequence[str]
 ) -> Mapping[str, str]:
-    """Fetch the current names for a limited number of office codes, and cache them."""
+    """Fetch and cache the names of the given offices.
+
+    At most ``_MAX_NAMED_RECIPIENTS`` names are fetched.
+    """
     names = {}
     for code in codes[:_MAX_NAMED_RECIPIENTS]:
         with suppress(ProblemError):
@@ -70,7 +73,10 @@ def fetch_office_names(
 
 
 def list_undelivered_jobs(places: AgentFolders, spool: AgentSpool) -> list[SendJob]:
-    """Return the sent jobs with a blocked delivery, or with a failure notice in ``rejected``."""
+    """Return the completed send jobs that have a blocked or failed delivery.
+
+    A failed delivery counts only while its failure notice is in ``rejected``.
+    """
     # Jobs that are no longer tracked are due at infinity.
     return [
         job
@@ -93,13 +99,13 @@ class DeliveryTracker:
         self._client = client
 
     def refresh_office_name(self) -> None:
-        """Cache this office's name, so that packages can be built without a request."""
+        """Fetch and cache this office's name so that packages can be built offline."""
         fetch_office_names(self._client, self._spool, [self._settings.office])
 
     def check(self, now: datetime) -> int:
-        """Update the notes of packages whose deliveries have changed, and return their number.
+        """Update the status files of sent packages and return how many packages changed.
 
-        The job is saved after its notes, so after a crash they are written again.
+        A job is saved after its files are written, so the files are written again after a crash.
 
         Raises:
             AxisError: the axis does not answer.
@@ -120,7 +126,10 @@ class DeliveryTracker:
         return len(changed[-_MAX_PACKAGES_PER_CHECK:])
 
     def _select_jobs(self, now: datetime) -> list[SendJob]:
-        """Return the jobs to check, and stop tracking the others."""
+        """Return the send jobs that are due for a delivery check.
+
+        Jobs that no longer need checking are removed from tracking.
+        """
         jobs = []
         with self._spool.transaction():
             for job in self._spool.list_due(SendJob, ("done",), now.timestamp()):
@@ -152,7 +161,7 @@ class DeliveryTracker:
             self._save_job(job, due=now.timestamp() + _RECHECK_S)
 
     def _write_notes(self, job: SendJob, sent: Submission) -> SendJob:
-        """Write the notes about the current states, and return the job that records them."""
+        """Write a package's delivery states to files for staff and return the updated job."""
         lang = self._settings.lang
         failed = [each for each in sent.recipients if each.state in _FAILED_STATES]
         blocked = [each for each in sent.recipients if each.state in _BLOCKED_STATES]
@@ -219,7 +228,7 @@ class DeliveryTracker:
 
 
 def _remove_notice(folder: Path) -> None:
-    """Remove a failure note and its folder, unless staff have added files to the folder."""
+    """Remove a failure notice, and remove its folder if nothing else is in it."""
     with suppress(OSError):
         remove_path(folder / _REASON_FILE_NAME)
         folder.rmdir()

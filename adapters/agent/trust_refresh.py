@@ -49,10 +49,13 @@ _WRITE_LOCK: Final = threading.Lock()  #: one thread at a time updates the folde
 
 
 class RefreshingTrust(Trust):
-    """Trust settings that refresh from the axis before refusing a signer or an address."""
+    """Trust settings that are refreshed from the server before a package is refused.
+
+    A refresh is attempted when a signer or a recipient address fails validation.
+    """
 
     def __init__(self, settings: AgentSettings, places: AgentFolders) -> None:
-        """Read the trust folder and the codes that the axis has stated.
+        """Load the trust folder and the office codes last received from the server.
 
         Raises:
             AxisError: ``certificate.unreadable``: a file in a flat trust folder cannot be read.
@@ -101,7 +104,7 @@ class RefreshingTrust(Trust):
 
 
 def refresh_own_trust(settings: AgentSettings, places: AgentFolders) -> None:
-    """Refresh the trust folder with the responses for the office's own certificate, and prune it.
+    """Refresh the trust data for this office's certificate and delete old OCSP responses.
 
     Raises:
         AxisError: as for :func:`refresh_trust`, or the office's certificate cannot be read.
@@ -116,7 +119,7 @@ def refresh_own_trust(settings: AgentSettings, places: AgentFolders) -> None:
 def refresh_trust(
     settings: AgentSettings, places: AgentFolders, certificate_sha256: bytes | None
 ) -> None:
-    """Fetch and save the axis's trust statement and the OCSP responses for a certificate.
+    """Fetch and save the server's trust statement and a certificate's OCSP responses.
 
     Nothing changes if the axis is of an earlier release that has no trust statement.
 
@@ -196,7 +199,7 @@ def _save_authorities(
 
 
 def _save_revocation_data(statement: TrustStatement, folder: Path, client: Client) -> None:
-    """Save the OCSP responses of a trust statement and download the missing CRLs.
+    """Save the OCSP responses from a trust statement and download any missing CRLs.
 
     A failed download does not stop the others.
     """
@@ -217,7 +220,7 @@ def _save_revocation_data(statement: TrustStatement, folder: Path, client: Clien
 
 
 def _read_codes(settings: AgentSettings, places: AgentFolders) -> list[str]:
-    """Return the codes that the axis has stated for the office in the settings."""
+    """Return this office's codes as last received from the server."""
     with suppress(OSError, ValueError):
         office, *codes = (places.state / "codes").read_text(encoding="utf-8").split("\n")
         if settings.trust_from_axis and office == settings.office:
@@ -226,13 +229,16 @@ def _read_codes(settings: AgentSettings, places: AgentFolders) -> list[str]:
 
 
 def _find_folder(settings: AgentSettings, places: AgentFolders, kind: str) -> Path:
-    """Return the trust subfolder for a kind of file, or the trust folder if it is flat."""
+    """Return the folder in which trust files of the given kind are stored.
+
+    This is the trust folder itself unless that folder has an ``anchors`` subfolder.
+    """
     folder = places.home / settings.trust
     return folder / kind if (folder / "anchors").is_dir() else folder
 
 
 def _write_if_changed(path: Path, data: bytes) -> bool:
-    """Write a file only if its content differs, and return whether it was written."""
+    """Write a file if its content has changed and return whether it was written."""
     if path.exists() and path.read_bytes() == data:
         return False
     path.parent.mkdir(parents=True, exist_ok=True)

@@ -31,7 +31,7 @@ def extract_attachments(
     limits: ZipLimits = DEFAULT_ZIP_LIMITS,
     most: int = MAX_NAME_LENGTH,
 ) -> dict[str, FileContent]:
-    """Return the attachments by safe file name, in the order of the manifest.
+    """Return a package's attachments in manifest order, keyed by sanitized file name.
 
     Args:
         body: the package's bytes.
@@ -77,7 +77,7 @@ def _find_child_text(element: etree._Element, name: str) -> str | None:
 
 
 class _AttachmentUnzipper:
-    """A writer that removes the ZIP wrapper that some senders put around each attachment.
+    """Extracts attachments that the sender wrapped in individual ZIP files.
 
     The limits of :mod:`axis.envelope.unzip` apply to all attachments of a package together. An
     attachment that exceeds them is written unchanged.

@@ -19,7 +19,7 @@ SECRET_BYTES: Final = 32
 def resolve_listen_address(
     settings: AgentVxpSettings, *, listen: str | None = None
 ) -> tuple[str, int] | None:
-    """Return host and port to listen on, or None if the VXP API is disabled.
+    """Return the host and port to listen on, or None if the VXP API is disabled.
 
     Args:
         settings: the folder's settings.
@@ -50,7 +50,7 @@ def resolve_listen_address(
 
 
 def get_vxp_system_id(settings: AgentSettings) -> str:
-    """Return the ``systemid`` of the eOffice."""
+    """Return the ``systemid`` that identifies the local eOffice in VXP requests."""
     return settings.vxp.system or settings.office
 
 
@@ -74,7 +74,10 @@ def load_or_create_secret(settings: AgentSettings, home: Path) -> bytes:
 
 
 def renew_secret(settings: AgentSettings, home: Path) -> bytes:
-    """Replace the local eOffice's API secret, with immediate effect on a running agent."""
+    """Replace the local eOffice's API secret.
+
+    A running agent uses the new secret immediately.
+    """
     _create_secret_file(home / settings.vxp.secret_file)
     return load_or_create_secret(settings, home)
 

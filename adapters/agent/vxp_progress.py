@@ -26,7 +26,10 @@ FINAL_STATE_POLL_FACTOR: Final = 60
 
 
 class RecipientStateCache:
-    """A cache of recipient states that is filled from the axis and stored in the spool."""
+    """A cache of the delivery states that the server reports for each recipient.
+
+    The cache is stored in the spool.
+    """
 
     def __init__(self, agent: AgentContext, *, ask_s: float) -> None:
         self._agent = agent

@@ -79,7 +79,7 @@ CHUNK_BYTES: Final = 256 * 1024
 
 
 class SpoolVxpBackend:
-    """The VXP backend that works on the agent's spool.
+    """A VXP API backend that stores its data in the agent's spool.
 
     It implements :class:`adapters.vxp.backend.VxpBackend`.
     """
@@ -132,7 +132,10 @@ class SpoolVxpBackend:
     # --- sending ---
 
     async def check_capacity(self, system_id: str, size_bytes: int) -> None:
-        """Check that the disk has space for the package, its signed copy and its result folder."""
+        """Check that there is enough free disk space to accept a package.
+
+        Space is needed for the package, its signed copy and its result folder.
+        """
         free = shutil.disk_usage(self._agent.places.home).free
         if free < self._own.free_bytes + 3 * size_bytes:
             raise AxisError("agent.no-room", got=free, expected=self._own.free_bytes)
@@ -143,7 +146,7 @@ class SpoolVxpBackend:
         return await self.in_thread(self._spool_package, data)
 
     async def find_package_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return the ids of the eOffice's packages that lie in an id range."""
+        """Return the eOffice's package ids within the given range."""
 
         def look() -> list[UUID]:
             with self._agent.open_spool() as spool:
@@ -182,7 +185,7 @@ class SpoolVxpBackend:
     # --- receiving ---
 
     async def find_delivery_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return the ids of the deliveries offered to the eOffice that lie in an id range."""
+        """Return the eOffice's delivery ids within the given range."""
 
         def look() -> list[UUID]:
             with self._agent.open_spool() as spool:
@@ -198,13 +201,13 @@ class SpoolVxpBackend:
         yield await self.in_thread(self._list_pending)
 
     async def count_pending_deliveries(self, system_id: str, kind: str) -> int:
-        """Count the pending deliveries of a message type."""
+        """Count the pending deliveries that have the given message type."""
         return sum(delivery.kind == kind for delivery in await self.in_thread(self._list_pending))
 
     async def fetch(
         self, system_id: str, delivery_id: UUID, scope: Scope
     ) -> tuple[int, ApiResponse]:
-        """Record in the spool that a delivery was fetched, and return its size and content."""
+        """Mark a delivery as fetched and return its size and content."""
         size = await self.in_thread(self._mark_fetched, delivery_id)
         name = f'attachment; filename="{delivery_id}.edxml"'
         answer = ApiResponse(
@@ -217,29 +220,32 @@ class SpoolVxpBackend:
     async def record_result(
         self, system_id: str, delivery_id: UUID, result: DeliveryResult, why: str | None
     ) -> None:
-        """Save the eOffice's result for a delivery, which another thread forwards to the axis."""
+        """Save the processing result that the eOffice reported for a delivery.
+
+        Another thread forwards the result to the server.
+        """
         if result is not DeliveryResult.PROCESSING:
             await self.in_thread(self._save_result, delivery_id, result, why)
 
     # --- offices ---
 
     async def list_agencies(self) -> OfficeRows:
-        """Return every addressable office."""
+        """Return every office that can receive documents."""
         await self.in_thread(self._refresh_offices)
         return offices.iter_agency_rows(self._offices.iter_entries())
 
     async def list_qd20_agencies(self, level: int | None) -> OfficeRows:
-        """Return the offices that have a Decision 20/2020 code, optionally of one level only."""
+        """Return the offices that have a Decision 20/2020 code, optionally filtered by level."""
         await self.in_thread(self._refresh_offices)
         return offices.iter_qd20_agency_rows(self._offices.iter_entries(), level)
 
     async def list_units(self, since: int) -> OfficeRows:
-        """Return every office, including closed ones, that changed after a version."""
+        """Return the open and closed offices that changed after the given directory version."""
         await self.in_thread(self._refresh_offices)
         return offices.iter_unit_rows(self._offices.iter_entries(since))
 
     async def find_own_office_name(self, system_id: str, code: str) -> str | None:
-        """Return the name of the agent's own office, or None for another code."""
+        """Return the name of the agent's office if the code belongs to it, or None."""
         settings = self._agent.settings
         if code not in (settings.office, *settings.former):
             return None

@@ -153,7 +153,7 @@ def _build_messages() -> tuple[dict[str, Any], dict[str, Any]]:
 
 
 def _build_common_fields() -> dict[str, Any]:
-    """Return the AsyncAPI fields shared by all messages that a system publishes."""
+    """Return the AsyncAPI fields shared by all messages that a client system publishes."""
     return {
         "correlationId": {
             "description": "What the answer is named by; message_id where it is not set",
@@ -226,7 +226,7 @@ def _describe_consume_channel(
 
 
 def _build_operations(messages: dict[str, Any]) -> dict[str, Any]:
-    """Build the AsyncAPI send and receive operations from the system's point of view."""
+    """Build the AsyncAPI send and receive operations as seen by a client system."""
     operations: dict[str, Any] = {
         "submit": {
             "action": "send",

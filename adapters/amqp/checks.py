@@ -28,7 +28,7 @@ T = TypeVar("T")
 
 
 def require_publisher(message: ReceivedMessage, account: str) -> None:
-    """Check that a message's broker-verified ``user_id`` is the expected account.
+    """Check that a message was published by the expected RabbitMQ account.
 
     Raises:
         AxisError: ``amqp.user-missing``: the message has no ``user_id``.
@@ -41,7 +41,7 @@ def require_publisher(message: ReceivedMessage, account: str) -> None:
 
 
 def read_submission(message: ReceivedMessage, *, inline_bytes: int) -> bytes | Reference:
-    """Return the package's bytes, or the reference to bytes that were uploaded before.
+    """Return the package in a submission message, or its reference to an earlier upload.
 
     Raises:
         AxisError: it is not a valid submission.
@@ -64,7 +64,7 @@ def read_submission(message: ReceivedMessage, *, inline_bytes: int) -> bytes | R
 
 
 def read_request(message: ReceivedMessage) -> AmqpRequest:
-    """Parse an AMQP message into the request type that its routing key names.
+    """Parse an AMQP request, using its routing key to determine the request type.
 
     Raises:
         AxisError: it is not a valid request.

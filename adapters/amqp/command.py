@@ -148,7 +148,7 @@ def _print_plan(
 
 
 def _require_amqp_system(session: CommandSession, system_id: str) -> None:
-    """Check that a system is registered in the directory as receiving by AMQP."""
+    """Check that a system is registered and receives its deliveries over AMQP."""
     from axis.directory.values import ReceiveMethod
     from axis.services.deliveries.notices import get_delivery_method
 

@@ -36,7 +36,7 @@ THREAD_POOL_SIZE: Final = 12
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HubContext:
-    """The database, body store and settings shared by all sessions of the hub."""
+    """The database, package store and settings shared by all AMQP hub sessions."""
 
     settings: Settings
     engine: sa.Engine
@@ -48,12 +48,12 @@ class HubContext:
     watch: MessageObserver = ignore_message  #: observes every response and event
 
     def get_account_name(self, system_id: str) -> str:
-        """Return the name of a system's user and virtual host."""
+        """Return the name used for a system's RabbitMQ user and virtual host."""
         return get_amqp_account_name(system_id, self.settings.hub.prefix)
 
 
 class HubBatchExecutors:
-    """The batch executors that combine body lookups and delivery steps of all systems.
+    """The executors that batch package lookups and delivery updates across systems.
 
     Each batch runs in one transaction.
     """
@@ -76,7 +76,7 @@ class HubBatchExecutors:
 
 
 def open_hub_context(settings: Settings, *, watch: MessageObserver = ignore_message) -> HubContext:
-    """Open the database, body store and ledger key that the hub needs.
+    """Open the database, package store and ledger key that the AMQP hub needs.
 
     Raises:
         SchemaOutdatedError: the database schema does not match this version.

@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class RedeliveryLimitError(AxisError):
-    """A message exceeded the redelivery limit and was refused without being accepted."""
+    """A message was refused because it was redelivered too many times."""
 
     code = "amqp.given-up"

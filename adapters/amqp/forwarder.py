@@ -41,7 +41,7 @@ _PRESENCE_INTERVAL: Final = timedelta(minutes=5)
 
 
 class NoticeForwarder:
-    """A task that forwards delivery notices from the axis's queues to one system's queues."""
+    """A task that forwards delivery notices from internal queues to one system's queues."""
 
     def __init__(
         self,
@@ -68,7 +68,7 @@ class NoticeForwarder:
         self._outbox = outbox
 
     async def serve(self, stop: asyncio.Event) -> None:
-        """Forward notices until ``stop`` is set, polling less often while idle.
+        """Forward delivery notices until ``stop`` is set, polling less often while idle.
 
         Raises:
             BusUnavailableError: the connection is lost; unacknowledged notices are forwarded again.
@@ -90,7 +90,10 @@ class NoticeForwarder:
             await sleep_unless_stopped(stop, 0 if forwarded else pause_s)
 
     async def _record_consumer(self, now: datetime) -> None:
-        """Record a system as active if it has a consumer on its queue, even without traffic."""
+        """Record a system as active if its queue has a consumer.
+
+        This applies even if the system sends and receives no messages.
+        """
         target = await self._outer.queue_declare(
             get_deliveries_queue(PriorityLane.NORMAL), passive=True
         )
@@ -98,7 +101,10 @@ class NoticeForwarder:
             self._context.calls.record_request(self._system_id, API_NAME, now)
 
     async def _forward(self, lane: PriorityLane) -> int:
-        """Forward the next notices of a lane if the system has a consumer, and count them."""
+        """Forward the next delivery notices in a priority lane and return their number.
+
+        Nothing is forwarded unless the system's queue has a consumer.
+        """
         source = get_system_queue(self._system_id, lane)
         queued = await self._inner.queue_declare(source, passive=True)
         if not queued.message_count:

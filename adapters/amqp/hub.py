@@ -48,7 +48,7 @@ class AmqpHub:
     _served: dict[str, _RunningSession] = field(default_factory=dict)
 
     def get_outbox(self, system_id: str) -> SystemPublisher | None:
-        """Return the outbox of a system, or None if it is not being served now."""
+        """Return the message publisher for a system, or None if it has no active session."""
         served = self._served.get(system_id)
         return served.session.outbox if served else None
 
@@ -113,7 +113,7 @@ class AmqpHub:
     async def _update_sessions(
         self, inner: AbstractConnection, intake: IntakeResources, executors: HubBatchExecutors
     ) -> None:
-        """Start and stop sessions to match the systems that currently receive by AMQP."""
+        """Start and stop sessions so that each system that uses AMQP has one."""
         try:
             wanted = await asyncio.to_thread(
                 list_systems_by_method, self.context.engine, ReceiveMethod.AMQP
@@ -152,7 +152,7 @@ class AmqpHub:
 
 
 def run_hub(settings: Settings, *, watch: MessageObserver = ignore_message) -> None:
-    """Run the hub in this process until SIGTERM or SIGINT.
+    """Run the AMQP hub until the process receives SIGTERM or SIGINT.
 
     ``watch`` is called for every response and event.
     """

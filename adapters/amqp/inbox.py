@@ -19,7 +19,7 @@ WATCH_INTERVAL_S: Final = 5.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReceivedMessage:
-    """A message that this process holds until it is acknowledged."""
+    """An incoming AMQP message that has not been acknowledged yet."""
 
     body: bytes
     routing_key: str
@@ -35,12 +35,15 @@ class ReceivedMessage:
 
     @property
     def name(self) -> str | None:
-        """The correlation id or message id by which responses refer to this message."""
+        """The id that responses use to refer to this message.
+
+        This is the correlation id if there is one, and otherwise the message id.
+        """
         return self.correlation_id or self.message_id
 
 
 class HubQueueConsumer:
-    """A consumer of one queue that handles at most ``prefetch`` messages concurrently."""
+    """A queue consumer that handles at most ``prefetch`` messages concurrently."""
 
     def __init__(self, channel: Channel, queue: str, *, prefetch: int) -> None:
         self._channel = channel
@@ -51,7 +54,7 @@ class HubQueueConsumer:
     async def serve(
         self, work: Callable[[ReceivedMessage], Awaitable[None]], stop: asyncio.Event
     ) -> None:
-        """Pass every message to ``work`` until ``stop`` is set, then await the running tasks.
+        """Pass each message to a handler until ``stop`` is set, then wait for running handlers.
 
         Raises:
             BusUnavailableError: the channel is closed; unacknowledged messages are redelivered.
@@ -86,7 +89,7 @@ class HubQueueConsumer:
                 task.cancel()
 
     async def acknowledge(self, arrived: ReceivedMessage) -> None:
-        """Acknowledge a message whose handling is complete."""
+        """Acknowledge a message after it has been handled."""
         await self._channel.basic_ack(arrived.delivery_tag)
 
     async def is_empty(self) -> bool:

@@ -15,7 +15,7 @@ _HTTP_NOT_FOUND: Final = 404
 
 
 class RabbitManagementClient:
-    """A client for RabbitMQ's management API, authenticated as one administrator."""
+    """A client that calls RabbitMQ's management API as an administrator."""
 
     def __init__(self, url: str) -> None:
         """Initialize the client from a URL of the form ``http(s)://USER:PASSWORD@HOST:PORT``."""

@@ -34,11 +34,14 @@ def get_request_routing_key(name: str) -> str:
 
 
 def get_deliveries_queue(lane: PriorityLane) -> str:
-    """Return the queue name, which is also the routing key, for a lane's delivery notices."""
+    """Return the name of the delivery notice queue for a priority lane.
+
+    The name is also the routing key.
+    """
     return f"axis.deliveries.{lane.value}"
 
 
 def build_vhost_url(amqp_url: str, vhost: str) -> str:
-    """Return the URL of another virtual host on the same broker, with the same credentials."""
+    """Return a copy of an AMQP URL that points to the given virtual host."""
     parts = urlsplit(amqp_url)
     return urlunsplit(parts._replace(path=f"/{quote(vhost, safe='')}"))

@@ -40,11 +40,14 @@ MessageObserver = Callable[[ReceivedMessage | None, str, bytes], None]
 
 
 def ignore_message(_request: ReceivedMessage | None, _kind: str, _body: bytes) -> None:
-    """Ignore an outgoing message (the default observer)."""
+    """Ignore an outgoing message.
+
+    This is the default message observer.
+    """
 
 
 class SystemPublisher:
-    """A publisher of messages to one system, on a channel with publisher confirms."""
+    """Publishes AMQP messages to one system, using publisher confirms."""
 
     def __init__(
         self, channel: Channel, *, timeout_s: float, watch: MessageObserver = ignore_message
@@ -77,7 +80,10 @@ class SystemPublisher:
         await self._publish(body, queue, message_type="delivery", message_id=name)
 
     async def send_response(self, request: ReceivedMessage, event: AmqpEvent) -> None:
-        """Send a response to the requester, which repeats the request if the response is lost."""
+        """Send the response to a request.
+
+        If the response is lost, the requester must repeat the request.
+        """
         await self._reply(
             request, _encoder.encode(event), JSON_CONTENT_TYPE, event.__struct_config__.tag, {}
         )
@@ -132,7 +138,7 @@ class SystemPublisher:
 
 
 def has_reply_address(request: ReceivedMessage) -> bool:
-    """Return whether a request names an accepted reply address.
+    """Return whether a request has a valid reply address.
 
     Only RabbitMQ's direct reply-to is accepted: if a system could name a queue, it could make the
     axis write to that queue.

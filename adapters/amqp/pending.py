@@ -39,7 +39,7 @@ _decoder: Final = msgspec.json.Decoder(prepare_struct_type(PendingSubmission))
 
 
 async def declare_pending_queue(channel: AbstractChannel) -> None:
-    """Declare the queue of pending submissions, idempotently."""
+    """Declare the pending submissions queue if it does not exist."""
     await channel.queue_declare(
         PENDING_QUEUE,
         durable=True,
@@ -54,7 +54,7 @@ async def declare_pending_queue(channel: AbstractChannel) -> None:
 
 
 def parse_pending_submission(body: bytes) -> PendingSubmission:
-    """Parse an entry of the pending submissions queue.
+    """Parse a message from the pending submissions queue.
 
     Raises:
         msgspec.MsgspecError: it is not a valid entry.

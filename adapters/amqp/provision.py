@@ -34,7 +34,7 @@ MATCH_NOTHING: Final = "^$"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BrokerPermissions:
-    """A set of RabbitMQ permissions, as regular expressions over resource names."""
+    """A user's RabbitMQ permissions, given as patterns that match resource names."""
 
     configure: str
     write: str
@@ -69,7 +69,7 @@ VHOST_LIMITS: Final[Mapping[str, int]] = {"max-connections": 48, "max-queues": 1
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProvisioningStep:
-    """The current state and the planned change of one resource of a RabbitMQ account."""
+    """A planned change to one RabbitMQ resource, with its current and desired state."""
 
     what: str
     action: Literal["create", "change", "remove", "keep"]
@@ -91,12 +91,12 @@ class BrokerAccountSpec:
 
 
 def generate_password() -> str:
-    """Return a new password of 192 random bits."""
+    """Generate a random 192-bit password."""
     return secrets.token_urlsafe(PASSWORD_BYTES)
 
 
 def has_user(management: RabbitManagementClient, name: str) -> bool:
-    """Return whether RabbitMQ has a user of this name.
+    """Return whether a RabbitMQ user with the given name exists.
 
     Raises:
         AxisError: ``amqp.management``: the API does not answer.
@@ -116,7 +116,7 @@ def plan_account(
 
 
 def plan_removal(management: RabbitManagementClient, name: str) -> Sequence[ProvisioningStep]:
-    """Return the steps that delete an account, with the messages in its queues.
+    """Return the steps that delete an account and all its queued messages.
 
     Raises:
         AxisError: ``amqp.management``: the API does not answer.
@@ -241,7 +241,11 @@ def _plan_revocations(
     *,
     entered: bool,
 ) -> Iterator[ProvisioningStep]:
-    """Yield steps that revoke other users' access to a vhost and its user's access elsewhere."""
+    """Yield the steps that revoke unwanted RabbitMQ permissions.
+
+    Other users lose access to the account's virtual host. The account's user loses access to all
+    other virtual hosts.
+    """
     key, own_users = _quote_name(account.name), {account.name, account.axis_user}
     others = set(permissions) - own_users
     if entered and management.user not in own_users:
@@ -271,7 +275,7 @@ def _plan_limits(management: RabbitManagementClient, name: str) -> Iterator[Prov
 
 
 def _plan_queue_size_policy(management: RabbitManagementClient, name: str) -> ProvisioningStep:
-    """Plan a policy that limits the size in bytes of queues that have only a length limit.
+    """Plan a policy that adds a byte limit to queues that only limit their message count.
 
     A policy also applies to existing queues, whose arguments cannot change.
     """

@@ -32,7 +32,7 @@ _PAUSE_S = 1.0
 
 
 class AmqpRequestHandler:
-    """The handler for the AMQP requests of one system."""
+    """The handler for one system's AMQP requests."""
 
     def __init__(
         self,

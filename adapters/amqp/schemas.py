@@ -23,25 +23,34 @@ PACKAGE_CONTENT_TYPE: Final = "application/xml"
 
 
 class _InboundMessage(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The base class of messages from a system, which rejects unknown or misspelt fields."""
+    """The base class for messages that a client system sends.
+
+    Unknown or misspelt fields are rejected.
+    """
 
 
 class _OutboundMessage(Struct, frozen=True, kw_only=True):
-    """The base class of messages from the axis, in which readers must ignore unknown fields."""
+    """The base class for messages that the server sends.
+
+    Readers must ignore unknown fields.
+    """
 
 
 # --- messages from a system, published to axis.in ---
 
 
 class Reference(_InboundMessage, frozen=True):
-    """A submission whose bytes the system brought before, as a part through the HTTP door."""
+    """A submission that refers to a package already uploaded over HTTP as a part."""
 
     sha256: HexDigest
     size_bytes: Annotated[int, Meta(ge=1)]
 
 
 class Fetch(_InboundMessage, frozen=True):
-    """Asks for the bytes of a delivery; a large one is asked for piece by piece."""
+    """A request for a delivery's content.
+
+    Large content is requested one chunk at a time.
+    """
 
     delivery_id: UUID
     offset: Annotated[int, Meta(ge=0, description="Where the piece begins, in bytes")] = 0
@@ -52,20 +61,23 @@ class Fetch(_InboundMessage, frozen=True):
 
 
 class Confirm(_InboundMessage, frozen=True):
-    """Says that the system keeps what it fetched."""
+    """A confirmation that the receiving system has stored a fetched delivery."""
 
     delivery_id: UUID
 
 
 class Refuse(_InboundMessage, frozen=True):
-    """Says that the system cannot take a delivery; what a clerk refuses is status 02 instead."""
+    """A report that the receiving system cannot accept a delivery.
+
+    If a clerk rejects the document, send status 02 instead.
+    """
 
     delivery_id: UUID
     reason: Annotated[str, Meta(min_length=1, max_length=1000)]
 
 
 class Receipt(_InboundMessage, frozen=True):
-    """Asks for the receipt of a package that the system sent."""
+    """A request for the receipt of a sent package."""
 
     package_id: UUID
 
@@ -85,7 +97,7 @@ REQUEST_TYPES: Final[Mapping[str, type[AmqpRequest]]] = {
 
 
 class Place(_OutboundMessage, frozen=True):
-    """Where in the package the trouble stands."""
+    """The location of an error in a package."""
 
     xpath: str | None = None
     line: int | None = None
@@ -93,14 +105,14 @@ class Place(_OutboundMessage, frozen=True):
 
 
 class Text(_OutboundMessage, frozen=True):
-    """A sentence in both languages."""
+    """A message in English and Vietnamese."""
 
     en: str
     vi: str
 
 
 class Why(_OutboundMessage, frozen=True):
-    """A refusal: the code is for programs, the texts are for people."""
+    """The reason for a refusal, with an error code and human-readable messages."""
 
     code: str
     fault: Annotated[
@@ -113,7 +125,10 @@ class Why(_OutboundMessage, frozen=True):
 
 
 class Part(_OutboundMessage, frozen=True):
-    """An attachment that came apart from the package; request.fetch gives its bytes by ``part``."""
+    """An attachment that is transferred separately from its package.
+
+    To download it, send ``request.fetch`` with the ``part`` field.
+    """
 
     content_id: str
     sha256: HexDigest
@@ -123,7 +138,10 @@ class Part(_OutboundMessage, frozen=True):
 
 
 class Delivery(_OutboundMessage, frozen=True, tag="delivery", tag_field="type"):
-    """A package waits for an office of the system; ``request.fetch`` gives its bytes."""
+    """A notice that a package is waiting for one of the receiving system's offices.
+
+    To download the package, send ``request.fetch``.
+    """
 
     delivery_id: UUID
     package_id: UUID
@@ -142,7 +160,7 @@ class Delivery(_OutboundMessage, frozen=True, tag="delivery", tag_field="type"):
 
 
 class Accepted(_OutboundMessage, frozen=True, tag="accepted", tag_field="type"):
-    """The axis has taken a package; from here it answers for it."""
+    """A notice that the server has accepted a package and is now responsible for it."""
 
     package_id: UUID
     sha256: HexDigest
@@ -161,7 +179,10 @@ class Accepted(_OutboundMessage, frozen=True, tag="accepted", tag_field="type"):
 
 
 class Refused(_OutboundMessage, frozen=True, tag="refused", tag_field="type"):
-    """A submission was not taken. ``package_id`` is null where the door itself said no."""
+    """A notice that a submission was refused.
+
+    ``package_id`` is null if the AMQP gateway itself refused the submission.
+    """
 
     why: Why
     package_id: UUID | None = None
@@ -171,21 +192,30 @@ class Refused(_OutboundMessage, frozen=True, tag="refused", tag_field="type"):
 
 
 class RequestRefused(_OutboundMessage, frozen=True, tag="request-refused", tag_field="type"):
-    """A request could not be met; ``correlation_id`` says which."""
+    """A notice that a request was refused.
+
+    ``correlation_id`` identifies the request.
+    """
 
     request: str
     why: Why
 
 
 class Done(_OutboundMessage, frozen=True, tag="done", tag_field="type"):
-    """A confirmation or refusal of a delivery is on record; the same again is no news."""
+    """An acknowledgement that a delivery was recorded as confirmed or refused.
+
+    Repeating the request has no further effect.
+    """
 
     delivery_id: UUID
     state: str
 
 
 class Proof(_OutboundMessage, frozen=True, tag="receipt", tag_field="type"):
-    """The receipt of a package, or null where the notary has not signed for it yet."""
+    """The response to a receipt request.
+
+    ``receipt`` is null if the notary has not signed the receipt yet.
+    """
 
     package_id: UUID
     receipt: str | None

@@ -30,7 +30,10 @@ _MAX_BACKOFF_S = 30.0
 
 
 class SystemSession:
-    """The hub's session with one system, whose errors do not affect other systems."""
+    """The AMQP hub's session with one registered system.
+
+    An error in one session does not affect the others.
+    """
 
     def __init__(
         self,
@@ -48,7 +51,7 @@ class SystemSession:
         self._inner = inner
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Serve until ``stop`` is set or the axis's own connection is lost."""
+        """Serve the system until ``stop`` is set or the hub's internal connection is lost."""
         pause_s = _INITIAL_BACKOFF_S
         logged = None  #: the last reason, which is logged once
         while not stop.is_set() and not self._inner.is_closed:
@@ -121,7 +124,7 @@ class SystemSession:
             self.outbox = None
 
     def _with_activity_tracking(self, handle: _Handler) -> _Handler:
-        """Wrap a handler to record when the system last sent something."""
+        """Wrap a message handler so that it records when the system was last active."""
 
         async def note_and_handle(message: ReceivedMessage) -> None:
             self._context.calls.record_request(self.system_id, API_NAME, self._context.clock())
@@ -131,7 +134,10 @@ class SystemSession:
 
 
 async def run_until_one_ends(stop: asyncio.Event, *works: Coroutine[object, object, None]) -> None:
-    """Run coroutines until one finishes, then stop the others and raise the first error."""
+    """Run coroutines concurrently until one of them finishes.
+
+    The others are then stopped, and the first error, if any, is raised.
+    """
     tasks = [asyncio.ensure_future(work) for work in works]
     try:
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)

@@ -59,7 +59,7 @@ class AmqpSubmissionHandler:
         self._outbox = outbox
 
     async def handle(self, message: ReceivedMessage) -> None:
-        """Pass the package in a message to the relay, or refuse it with an error code.
+        """Pass a submitted package to the relay, or refuse it with an error code.
 
         Raises:
             BusUnavailableError, PublishUnconfirmedError: RabbitMQ redelivers the message.
@@ -100,7 +100,7 @@ class AmqpSubmissionHandler:
         await self._inbox.acknowledge(message)
 
     async def _submit(self, submission: bytes | Reference) -> SubmissionTicket:
-        """Submit a package, retrying temporary errors for a limited time.
+        """Submit a package, retrying for a limited time after temporary errors.
 
         RabbitMQ requeues a message that is not acknowledged within 30 minutes, and the sender needs
         a response.
@@ -134,7 +134,7 @@ class AmqpSubmissionHandler:
         )
 
     def _resolve_reference(self, reference: Reference) -> bytes:
-        """Return the digest of a referenced upload, which must belong to this system.
+        """Check that this system made the referenced upload and return its digest.
 
         Raises:
             AxisError: ``amqp.reference-unknown``: it uploaded no such bytes, or they were deleted.

@@ -32,7 +32,7 @@ MAX_QUEUED_DELIVERIES: Final = 10_000
 
 
 async def declare_account_topology(channel: AbstractChannel) -> None:
-    """Declare a system's exchanges and queues, idempotently.
+    """Declare a system's exchanges and queues if they do not exist.
 
     All queues are bounded and reject publishes when full. A system that sends more than the axis
     accepts sees this in its publisher confirms. A system that consumes nothing fills only its own
@@ -65,7 +65,7 @@ async def declare_account_topology(channel: AbstractChannel) -> None:
 
 
 async def declare_queues(amqp_url: str, vhost: str) -> None:
-    """Declare the queues of an account, so that its system can connect before the hub runs.
+    """Declare an account's queues so that its system can connect before the hub starts.
 
     Raises:
         BusUnavailableError: RabbitMQ cannot be reached.

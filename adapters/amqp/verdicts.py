@@ -63,7 +63,7 @@ class _AwaitedVerdict:
 
 
 class VerdictReporter:
-    """A task that polls the verdicts of all pending submissions and reports them.
+    """A task that polls for verdicts on pending submissions and notifies the senders.
 
     One database query covers all systems.
     """
@@ -131,7 +131,10 @@ class VerdictReporter:
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _report_one(self, answer: _AwaitedVerdict) -> None:
-        """Report a submission's verdict if available, or requeue it after a long wait."""
+        """Send a submission's verdict to its sender if the verdict is available.
+
+        A submission that has waited too long is requeued.
+        """
         now = asyncio.get_running_loop().time()
         event = self._build_event(answer, now)
         outbox = self._outbox_of(answer.pending.system_id)
@@ -182,7 +185,7 @@ class VerdictReporter:
         )
 
     def _is_stale_refusal(self, answer: _AwaitedVerdict, package: Package) -> bool:
-        """Return whether a refusal dates from before the attachments were uploaded.
+        """Return whether a package was refused before its attachments were uploaded.
 
         The relay's clock may differ from ours; after a minute the recorded verdict is accepted as
         it is.

@@ -66,7 +66,10 @@ T = TypeVar("T")
 
 
 class AsyncClient:
-    """An asynchronous HTTP client for one eOffice system, used as a context manager."""
+    """An asynchronous HTTP client that an eOffice system uses to call the server.
+
+    Use it as an asynchronous context manager.
+    """
 
     def __init__(self, url: str, **words: Unpack[ClientOptions]) -> None:
         """Initialize the client without sending a request.
@@ -142,7 +145,7 @@ class AsyncClient:
         *,
         package_id: UUID | None = None,
     ) -> Submission:
-        """Return the state of a sent package and of its delivery to each recipient.
+        """Return a sent package's state and the delivery state for each recipient.
 
         The package is given as ``sent`` or as ``package_id``.
 
@@ -179,7 +182,7 @@ class AsyncClient:
         now: datetime | None = None,
         signer: Signer | None = None,
     ) -> Submission:
-        """Send a status about a received document or message.
+        """Send a status report for a received document or message.
 
         Args:
             received: the document or message.
@@ -230,7 +233,7 @@ class AsyncClient:
     # --- receiving ---
 
     async def waiting(self, *, limit: int = 100) -> MailboxPage:
-        """Return the pending deliveries, urgent ones first and then by age."""
+        """Return the pending deliveries, ordered by urgency and then by age."""
         return await self.run(flows.poll_mailbox(None, wait_s=0, limit=limit))
 
     async def mailbox(
@@ -285,7 +288,10 @@ class AsyncClient:
         return replace(received, parts=found)
 
     async def confirm(self, delivery: Delivery | UUID) -> None:
-        """Confirm that a delivery has been stored, idempotently."""
+        """Confirm that a delivery has been stored.
+
+        Repeating the call has no further effect.
+        """
         await self.run(flows.confirm_delivery(get_delivery_id(delivery)))
 
     async def confirm_all(
@@ -309,7 +315,7 @@ class AsyncClient:
     # --- the ledger ---
 
     async def attachments(self, of: Submission | Delivery | Received) -> Sequence[AttachmentReport]:
-        """Return the axis's reports about the attachments of a sent or received package.
+        """Return the attachment check reports for a sent or received package.
 
         The ``status`` of a PDF file is ``pending`` until the axis has checked its signatures.
         """
@@ -322,7 +328,7 @@ class AsyncClient:
         body: bytes | None = None,
         wait_s: float = 0,
     ) -> Sequence[Receipt]:
-        """Return verified receipts of a sent or received package.
+        """Return the verified receipts for a sent or received package.
 
         Every receipt belongs to the log that continues the last checkpoint that we saw.
 
@@ -348,7 +354,7 @@ class AsyncClient:
         raise AssertionError("unreachable")
 
     async def checkpoint(self) -> Checkpoint:
-        """Fetch the log's newest checkpoint, check that the log only grew, and save it.
+        """Fetch the latest ledger checkpoint, verify that it extends the saved one, and save it.
 
         Raises:
             AxisError: ``client.no-log-key``: no ``log_key`` was given.
@@ -367,18 +373,21 @@ class AsyncClient:
     async def search(
         self, words: str, *, limit: int = 20, closed: bool = False
     ) -> Sequence[dict[str, Any]]:
-        """Search for offices by words, with or without diacritics, or by any code."""
+        """Search for offices by name or code.
+
+        Names match with or without diacritics, and any of an office's codes matches.
+        """
         return await self.run(flows.search_offices(words, limit=limit, closed=closed))
 
     async def office(self, code: str, *, at: str | None = None) -> dict[str, Any]:
-        """Return the office that had a code on a given day, and its current receiver.
+        """Look up an office by code and date, and report who now receives its documents.
 
         The day is written as ``2025-06-30``.
         """
         return await self.run(flows.fetch_office(code, at=at))
 
     async def offices(self, since: int = 0) -> AsyncIterator[OfficePage]:
-        """Yield pages of all offices, or of the offices changed since a directory version.
+        """Yield the office directory in pages, optionally only the changes since a version.
 
         Save the version of the last page for the next call.
         """
@@ -393,7 +402,7 @@ class AsyncClient:
     # --- transport ---
 
     async def run(self, flow: RequestFlow[T]) -> T:
-        """Execute a request-generating flow and return its result."""
+        """Send each HTTP request that a generator yields and return the generator's result."""
         next_step = await in_thread(advance_flow, flow)
         while not isinstance(next_step, FlowResult):
             try:

@@ -7,7 +7,10 @@ from axis.errors import AxisError, FaultCategory, Lang
 
 
 class ProblemError(AxisError):
-    """An error response from the axis, with the server's error code, fault and messages."""
+    """The server returned an error response.
+
+    The error carries the server's error code, fault category and messages.
+    """
 
     code = "client.refused"
 
@@ -30,13 +33,13 @@ class ProblemError(AxisError):
 
 
 class UnreachableError(AxisError):
-    """The axis did not respond, even after retries."""
+    """The server did not respond, even after retries."""
 
     code = "client.unreachable"
 
 
 class NotAddressedError(AxisError):
-    """The address of a delivery is not among the recipients that the sender signed."""
+    """A delivery's address is missing from the package's signed recipient list."""
 
     code = "client.not-addressed"
 
@@ -54,7 +57,10 @@ class ReceiptPendingError(AxisError):
 
 
 def get_message_and_hint(error: AxisError, lang: Lang) -> tuple[str, str]:
-    """Return an error's message and hint, using the server's texts for a server error."""
+    """Return an error's message and hint.
+
+    For an error response, the texts that the server sent are used.
+    """
     if isinstance(error, ProblemError):
         return error.problem.title, error.problem.hint
     return error.refusal.text(lang), error.refusal.hint(lang)

@@ -62,7 +62,7 @@ class DownloadSink:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UploadSource:
-    """A request body, given as a byte range of a file or of an in-memory value."""
+    """A request body that is a byte range of a file or of a byte string."""
 
     what: Path | bytes
     start: int = 0
@@ -71,7 +71,7 @@ class UploadSource:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClientRequest:
-    """An HTTP request that a client flow yields to the transport."""
+    """A description of an HTTP request for the client to send."""
 
     method: str
     path: str
@@ -90,7 +90,7 @@ class ClientRequest:
         return f"{self.method} {self.path}"
 
     def content(self) -> bytes | None:
-        """Return the body if it is in memory, else None."""
+        """Return the request body if it is held in memory, or None."""
         if self.json is not None:
             return msgspec.json.encode(self.json)
         if self.source is not None and isinstance(self.source.what, bytes):
@@ -98,7 +98,7 @@ class ClientRequest:
         return None
 
     def all_headers(self) -> dict[str, str]:
-        """Return all headers for one attempt."""
+        """Return the complete set of HTTP headers to send with the request."""
         found = dict(self.headers)
         if self.json is not None:
             found["Content-Type"] = "application/json"
@@ -111,7 +111,7 @@ class ClientRequest:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClientResponse:
-    """An HTTP response that the transport passes to a client flow."""
+    """The status, headers and body of an HTTP response that the client received."""
 
     status: int
     headers: Mapping[str, str]  #: names are case-insensitive
@@ -137,7 +137,7 @@ RequestFlow: TypeAlias = Generator[ClientRequest, ClientResponse, T]
 
 @dataclass(frozen=True, slots=True)
 class FlowResult(Generic[T]):
-    """The result of a completed client flow."""
+    """The value that a request generator returns when it finishes."""
 
     value: T
 
@@ -145,7 +145,10 @@ class FlowResult(Generic[T]):
 def advance_flow(
     flow: RequestFlow[T], news: ClientResponse | AxisError | None = None
 ) -> ClientRequest | FlowResult[T]:
-    """Resume a flow with a response or an error, and return its next request or result."""
+    """Resume a request generator and return its next request or its final result.
+
+    The previous response is sent into the generator, or the error is thrown into it.
+    """
     try:
         if isinstance(news, AxisError):
             return flow.throw(news)
@@ -191,14 +194,14 @@ def parse_retry_after(headers: Mapping[str, str]) -> timedelta | None:
 
 
 def can_retry_request(request: ClientRequest, error: BaseException) -> bool:
-    """Return whether to repeat a request after an error."""
+    """Return whether a request can be retried after the given error."""
     if isinstance(error, ServerBusyError):  # the request had no effect
         return True
     return request.again and isinstance(error, httpx.TransportError)
 
 
 def build_final_error(url: str, error: Exception) -> Exception:
-    """Return the error to raise after the last attempt."""
+    """Return the error to raise when all retries have failed."""
     if isinstance(error, ServerBusyError):
         return ProblemError(parse_problem(error.answer.status, error.answer.content))
     return UnreachableError(url=url, reason=f"{type(error).__name__} {error}".strip()[:200])

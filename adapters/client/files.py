@@ -15,7 +15,10 @@ from adapters.client.values import Delivery, Received, Submission
 
 @contextmanager
 def open_for_atomic_write(path: Path) -> Iterator[IO[bytes]]:
-    """Open a temporary file that replaces ``path`` durably if the block succeeds."""
+    """Open a temporary file that atomically replaces ``path`` if the block succeeds.
+
+    The new content is flushed to disk first.
+    """
     path.parent.mkdir(parents=True, exist_ok=True)
     part = path.with_name(f"{path.name}.part")
     with part.open("w+b") as file:
@@ -26,7 +29,7 @@ def open_for_atomic_write(path: Path) -> Iterator[IO[bytes]]:
 
 
 def iter_file_chunks(source: UploadSource) -> Iterator[bytes]:
-    """Yield the byte range of a file to upload, in chunks."""
+    """Read the requested byte range of a file and yield it in chunks for upload."""
     assert isinstance(source.what, Path)  # noqa: S101  bytes in memory are sent whole
     left = source.length
     with source.what.open("rb") as file:
@@ -42,14 +45,14 @@ def get_delivery_id(delivery: Delivery | UUID) -> UUID:
 
 
 def get_reporting_office(received: Received) -> str:
-    """Return the code of the office that reports statuses about a received document."""
+    """Return the code of the office that sends status reports for a received document."""
     if received.instead:
         return received.instead.served
     return received.delivery.office or received.delivery.address
 
 
 def get_api_path_and_body(thing: Submission | Delivery | Received) -> tuple[str, bytes | None]:
-    """Return the API path of a package or delivery, and its bytes if they are in memory."""
+    """Return the API path of a package or delivery, and its content if already loaded."""
     match thing:
         case Submission():
             return f"/v1/packages/{thing.package_id}", None

@@ -71,7 +71,9 @@ def submit_package(
     wait_s: float,
     headers: Mapping[str, str] | None = None,
 ) -> RequestFlow[Submission]:
-    """Submit a package and return its verdict, or its state after ``wait_s`` seconds.
+    """Submit a package and wait up to ``wait_s`` seconds for its verdict.
+
+    If there is no verdict by then, the package's current state is returned.
 
     Raises:
         ProblemError: the axis refused it; ``problem.errors`` lists all errors.
@@ -122,7 +124,7 @@ def fetch_verdict(
 
 
 def fetch_sent_body(package_id: UUID, file: IO[bytes]) -> RequestFlow[bytes]:
-    """Fetch a sent package into a file, and return its bytes.
+    """Download a sent package to a file and return its bytes.
 
     Raises:
         ProblemError: the axis has no such package.
@@ -155,7 +157,10 @@ def find_ledger_entry(package_id: UUID, event: str) -> RequestFlow[LedgerEntryPr
 
 
 def fetch_log_name() -> RequestFlow[str]:
-    """Fetch the name of the current ledger log, which is also the name of its key."""
+    """Fetch the name of the current ledger log.
+
+    The log's key has the same name.
+    """
     response = yield ClientRequest(method="GET", path="/v1/ledger/key")
     return response.content.decode("utf-8", "replace").strip().partition("+")[0]
 
@@ -277,7 +282,7 @@ def _parse_upload_offset(response: ClientResponse) -> int:
 
 
 def poll_mailbox(cursor: str | None, *, wait_s: float, limit: int) -> RequestFlow[MailboxPage]:
-    """Fetch a page of pending deliveries, or only those after a cursor if one is given.
+    """Fetch a page of pending deliveries, starting after the cursor if one is given.
 
     Connection checks are confirmed here and are not returned to the caller.
     """
@@ -297,7 +302,7 @@ def poll_mailbox(cursor: str | None, *, wait_s: float, limit: int) -> RequestFlo
 
 
 def list_attachments(path: str) -> RequestFlow[Sequence[AttachmentReport]]:
-    """Return the reports about the attachments of the package or delivery at an API path."""
+    """Fetch the attachment check reports for a package or delivery, given its API path."""
     response = yield ClientRequest(method="GET", path=f"{path}/attachments")
     return response.read(_AttachmentList).items
 
@@ -315,7 +320,7 @@ def get_delivery(delivery_id: UUID) -> RequestFlow[Delivery]:
 def fetch_package(
     delivery: Delivery, file: IO[bytes], trust: Trust, key: LogKey | None, memory: ClientStateStore
 ) -> RequestFlow[Received]:
-    """Fetch a package into a file and return it verified.
+    """Download a package to a file, verify it and return it.
 
     A delivery whose sender addressed another office is accepted if the ledger proves the
     redirection.
@@ -365,7 +370,7 @@ def list_detached_attachments(delivery_id: UUID) -> RequestFlow[Sequence[Detache
 def fetch_detached_attachment(
     delivery_id: UUID, signed: SignedAttachment, file: IO[bytes]
 ) -> RequestFlow[None]:
-    """Fetch a detached attachment and verify it against the digest that its sender signed.
+    """Download a detached attachment and verify it against its signed digest.
 
     Raises:
         AxisError: ``client.digest-mismatch``: the bytes do not match the signed digest.
@@ -385,7 +390,10 @@ def fetch_detached_attachment(
 
 
 def confirm_delivery(delivery_id: UUID) -> RequestFlow[None]:
-    """Confirm that a delivery has been stored, idempotently."""
+    """Confirm that a delivery has been stored.
+
+    Repeating the call has no further effect.
+    """
     yield ClientRequest(method="POST", path=f"/v1/deliveries/{delivery_id}/confirm", json={})
 
 
@@ -412,7 +420,10 @@ def refuse_delivery(delivery_id: UUID, why: str) -> RequestFlow[None]:
 
 
 def search_offices(words: str, *, limit: int, closed: bool) -> RequestFlow[list[dict[str, Any]]]:
-    """Search for offices by words, with or without diacritics, or by any code."""
+    """Search for offices by name or code.
+
+    Names match with or without diacritics, and any of an office's codes matches.
+    """
     query: dict[str, str | int] = {"q": words, "limit": limit}
     if closed:
         query["closed"] = "true"
@@ -421,7 +432,7 @@ def search_offices(words: str, *, limit: int, closed: bool) -> RequestFlow[list[
 
 
 def fetch_office(code: str, *, at: str | None) -> RequestFlow[dict[str, Any]]:
-    """Return the office that had a code on a given day, and its current receiver."""
+    """Look up an office by code and date, and report who now receives its documents."""
     response = yield ClientRequest(
         method="GET", path=f"/v1/offices/{quote(code, safe='')}", query={"at": at} if at else {}
     )
@@ -429,7 +440,7 @@ def fetch_office(code: str, *, at: str | None) -> RequestFlow[dict[str, Any]]:
 
 
 def fetch_office_page(since: int, after: str | None, *, limit: int) -> RequestFlow[OfficePage]:
-    """Return a page of all offices, or of those that changed after a version."""
+    """Fetch a page of the office directory, optionally only the changes since a version."""
     query: dict[str, str | int] = {"since": since, "limit": limit}
     if after:
         query["after"] = after

@@ -24,13 +24,13 @@ _YEAR_SUFFIX: Final = re.compile(r"/[0-9]{4}\Z")
 
 
 class LogKey:
-    """The public key of an axis's log.
+    """The public key that verifies an installation's ledger.
 
     The log's name ends with the year; the key stays the same over the years.
     """
 
     def __init__(self, text: str) -> None:
-        """Parse the line that ``axis ledger key`` prints.
+        """Parse a key in the format that ``axis ledger key`` prints.
 
         Raises:
             VerifierKeyError: it is not a valid key.
@@ -42,16 +42,19 @@ class LogKey:
 
     @property
     def name(self) -> str:
-        """The log's name without the year."""
+        """The name of the ledger log without its year suffix."""
         return _YEAR_SUFFIX.sub("", self._key.name)
 
     @property
     def undated(self) -> VerifierKey:
-        """The verifier key named without the year, used for everything except checkpoints."""
+        """The verifier key with the year removed from its name.
+
+        It verifies everything except checkpoints.
+        """
         return replace(self._key, name=self.name)
 
     def of(self, note: str) -> VerifierKey:
-        """Return the verifier key, named after the log that a checkpoint belongs to.
+        """Return the verifier key for the given checkpoint.
 
         Raises:
             AxisError: ``client.log-name``: the checkpoint belongs to another axis's log.
@@ -71,7 +74,7 @@ def fetch_verified_receipts(
     body: bytes | None = None,
     needed: Collection[str] | None = None,
 ) -> RequestFlow[list[Receipt]]:
-    """Fetch and verify the receipts of a package or delivery, in log order.
+    """Fetch and verify the receipts for a package or delivery, in ledger order.
 
     Args:
         path: API path of a package or a delivery.
@@ -119,7 +122,7 @@ def fetch_verified_receipts(
 def update_trusted_checkpoint(
     key: LogKey | None, memory: ClientStateStore, note: str | None = None
 ) -> RequestFlow[Checkpoint]:
-    """Verify that a checkpoint is consistent with the saved one, and save the larger.
+    """Verify that a checkpoint is consistent with the saved one and keep the newer one.
 
     By default the newest checkpoint is fetched from the axis.
 

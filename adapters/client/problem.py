@@ -18,7 +18,7 @@ class PackageErrorDetail(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ProblemDetails(msgspec.Struct, frozen=True, kw_only=True):
-    """The RFC 9457 problem details that explain why the axis refused a request."""
+    """The RFC 9457 problem details that explain why the server refused a request."""
 
     status: int = 0
     code: str = ""
@@ -31,7 +31,7 @@ class ProblemDetails(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def refusal_to_problem(refusal: PackageErrorDetail) -> ProblemDetails:
-    """Convert the refusal of a package to RFC 9457 problem details."""
+    """Convert a package refusal to RFC 9457 problem details."""
     return ProblemDetails(
         status=422,
         code=refusal.code,

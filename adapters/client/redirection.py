@@ -31,7 +31,7 @@ ROUTING_EVENTS: Final = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProvenRedirection:
-    """The reason, proved by the ledger, why an office gets a package not addressed to it."""
+    """Ledger evidence that a package was rerouted from its addressee to another office."""
 
     written: str  #: the office that the sender addressed
     served: str  #: the office that receives it
@@ -55,7 +55,7 @@ def find_proven_redirection(
     named: Collection[str],
     offices: Collection[str],
 ) -> ProvenRedirection | None:
-    """Return the redirection of a delivery, or None if the ledger does not prove every step.
+    """Return a delivery's redirection, or None if the ledger does not fully prove it.
 
     Args:
         receipts: the delivery's receipts, verified and matched with the package.
@@ -101,7 +101,10 @@ def find_proven_redirection(
 
 
 def _get_receiver_reason(receipt: VerifiedReceipt) -> str | None:
-    """Return the reason why a ledger entry routes to an unaddressed office, or None."""
+    """Return the recorded reason for delivering to an office that was not addressed.
+
+    The result is None if the ledger entry gives no such reason.
+    """
     reason = (receipt.leaf.facts or {}).get(RECEIVER_FACT)
     return str(reason) if reason in {RECEIVER_ADDED, RECEIVER_HOLDER} else None
 

@@ -81,7 +81,7 @@ class ClientConfig:
         }
 
     def timeout(self, wait_s: float) -> httpx.Timeout:
-        """Return the timeouts of an attempt that the axis may hold open for ``wait_s`` seconds."""
+        """Return the HTTP timeouts for a request that long-polls for ``wait_s`` seconds."""
         return httpx.Timeout(
             READ_TIMEOUT_S, connect=CONNECT_TIMEOUT_S, read=READ_TIMEOUT_S + wait_s
         )
@@ -114,7 +114,7 @@ class ClientOptions(TypedDict, total=False):
 
 
 def build_client_config(url: str, words: ClientOptions) -> ClientConfig:
-    """Return the settings for a URL and the client's keyword arguments.
+    """Build the client configuration from a URL and keyword arguments.
 
     Raises:
         AxisError: ``client.plain-http``: a token would be sent unencrypted.
@@ -139,7 +139,10 @@ def build_client_config(url: str, words: ClientOptions) -> ClientConfig:
 
 
 def build_retry_options(setup: ClientConfig, request: ClientRequest) -> Mapping[str, Any]:
-    """Return tenacity arguments that limit a request's total retry time, not its attempts."""
+    """Return the tenacity arguments for retrying a request.
+
+    They limit the total retry time rather than the number of attempts.
+    """
     return {
         "name": request.call,
         "retry": retry_if_exception(partial(can_retry_request, request)),
@@ -155,7 +158,7 @@ PROOF_WAIT_S: Final = 10.0
 
 
 def build_receipt_retry_options(wait_s: float) -> Mapping[str, Any]:
-    """Return tenacity arguments for retrying until the receipts have their proofs."""
+    """Return the tenacity arguments for retrying until the receipts have been signed."""
     return {
         "retry": retry_if_exception_type(ReceiptPendingError),
         "stop": stop_after_delay(wait_s),
@@ -165,18 +168,25 @@ def build_receipt_retry_options(wait_s: float) -> Mapping[str, Any]:
 
 
 def _should_stop_retrying(patience_s: float, state: RetryCallState) -> bool:
-    """Return whether the retry time limit has passed or is shorter than the requested wait."""
+    """Return whether to stop retrying a request.
+
+    Retrying stops when the time limit has passed or the server asks for a delay longer than that
+    limit.
+    """
     return stop_after_delay(patience_s)(state) or (_get_requested_wait(state) or 0) > patience_s
 
 
 def _compute_retry_wait(state: RetryCallState) -> float:
-    """Return the seconds until the next attempt, from Retry-After or exponential backoff."""
+    """Return the number of seconds to wait before the next attempt.
+
+    The Retry-After header is used if present, and exponential backoff otherwise.
+    """
     requested = _get_requested_wait(state)
     return _BACKOFF(state) if requested is None else requested
 
 
 def _get_requested_wait(state: RetryCallState) -> float | None:
-    """Return the wait in seconds that the last response requested, or None."""
+    """Return the Retry-After delay of the last response in seconds, or None."""
     error = state.outcome.exception() if state.outcome is not None else None
     if isinstance(error, ServerBusyError) and error.wait is not None:
         return error.wait.total_seconds()

@@ -15,7 +15,7 @@ class ClientStateStore(Protocol):
     """
 
     def checkpoint(self, origin: str) -> str | None:
-        """Return the last verified checkpoint of a log, or None."""
+        """Return the last verified ledger checkpoint for the given origin, or None."""
 
     def keep_checkpoint(self, origin: str, note: str) -> None:
         """Save a ledger checkpoint durably."""
@@ -34,7 +34,7 @@ class InMemoryStateStore:
         self._kept: dict[str, str] = {}
 
     def checkpoint(self, origin: str) -> str | None:
-        """Return the last verified checkpoint of a log, or None."""
+        """Return the last verified ledger checkpoint for the given origin, or None."""
         return self._kept.get(f"log {origin}")
 
     def keep_checkpoint(self, origin: str, note: str) -> None:
@@ -54,14 +54,17 @@ class InMemoryStateStore:
 
 
 class FolderStateStore:
-    """A client state store that keeps each value in an atomically replaced file."""
+    """A client state store that keeps each value in its own file.
+
+    Files are replaced atomically.
+    """
 
     def __init__(self, folder: Path | str) -> None:
         self._folder = Path(folder)
         self._folder.mkdir(parents=True, exist_ok=True)
 
     def checkpoint(self, origin: str) -> str | None:
-        """Return the last verified checkpoint of a log, or None."""
+        """Return the last verified ledger checkpoint for the given origin, or None."""
         return self._read(origin, "checkpoint")
 
     def keep_checkpoint(self, origin: str, note: str) -> None:

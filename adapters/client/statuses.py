@@ -100,6 +100,6 @@ def build_recall_package(sent: bytes, reason: str, signer: Signer) -> bytes:
 
 
 def _find_reporter_name(about: DocumentEnvelope | CustomMessage, reporter: str) -> str:
-    """Return the name that the sender gave our office, or else its code."""
+    """Return the reporting office's name as written in the document, or its code."""
     names = {office.organ_id: office.organ_name for office in about.recipients}
     return names.get(OrganId(reporter)) or reporter

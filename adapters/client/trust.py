@@ -37,7 +37,7 @@ _PATH_RULES: Final = PathRules(accept_later_responses=True)
 
 
 class Trust:
-    """Trusted authorities, pinned certificates, and the codes of our own offices."""
+    """The trusted CAs, pinned certificates and office codes used to verify packages."""
 
     def __init__(
         self,
@@ -119,7 +119,10 @@ class Trust:
     def _validate_signer(
         self, envelope: Envelope, signature: VerifiedSignature, at: datetime
     ) -> VerifiedSignature:
-        """Validate the signer and return the signature, marked as weak if its CA is weak."""
+        """Validate the signer's certificate and return the signature.
+
+        The signature is marked as weak if its CA is weak.
+        """
         if signature.weak is SignatureWeakness.UNSIGNED:
             return signature  # allowed by the setting above; there is no certificate to check
         sender = envelope.sender.organ_id
@@ -140,7 +143,7 @@ class Trust:
         return signature
 
     def demand_addressed(self, envelope: Envelope, delivery: Delivery) -> None:
-        """Check that the sender signed the delivery's address, and that it is our office.
+        """Check that a delivery's address is a signed recipient and one of our offices.
 
         Raises:
             NotAddressedError: the sender did not address this office.
@@ -158,7 +161,7 @@ class Trust:
     def instead(
         self, envelope: Envelope, delivery: Delivery, receipts: Iterable[VerifiedReceipt]
     ) -> ProvenRedirection | None:
-        """Return the redirection that makes a delivery ours, or None if the ledger has none."""
+        """Return ledger evidence that a delivery was redirected to our office, or None."""
         return find_proven_redirection(
             receipts,
             delivery_id=delivery.delivery_id,
@@ -168,7 +171,7 @@ class Trust:
         )
 
     def _list_group_addresses(self, envelope: Envelope, delivery: Delivery) -> list[str]:
-        """Return the delivery's address if the sender addressed one of our address groups."""
+        """Return the delivery's address if the package was sent to one of our address groups."""
         return [] if self._groups.isdisjoint(list_addressees(envelope)) else [delivery.address]
 
 

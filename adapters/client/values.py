@@ -19,7 +19,7 @@ from axis.trust.values import VerifiedSignature
 
 
 class RecipientStatus(msgspec.Struct, frozen=True, kw_only=True):
-    """The state of a package at one addressee."""
+    """The delivery state of a package for one recipient."""
 
     delivery_id: UUID
     address: str
@@ -33,7 +33,7 @@ class RecipientStatus(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Submission(msgspec.Struct, frozen=True, kw_only=True):
-    """A submitted package, whose ``state`` is waiting, accepted or refused."""
+    """A submitted package and its state (waiting, accepted or refused)."""
 
     package_id: UUID
     state: str
@@ -52,7 +52,7 @@ class Submission(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Delivery(msgspec.Struct, frozen=True, kw_only=True):
-    """The delivery of a package to one office, identified by ``delivery_id``."""
+    """The delivery of a package to one office."""
 
     delivery_id: UUID
     package_id: UUID
@@ -98,7 +98,7 @@ class DetachedAttachmentInfo(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ConfirmationResult(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of confirming one delivery, with the refusal if the confirmation failed."""
+    """The result of confirming one delivery, including the error if it failed."""
 
     delivery_id: UUID
     state: str | None = None
@@ -107,7 +107,7 @@ class ConfirmationResult(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class LedgerEntryProof(msgspec.Struct, frozen=True, kw_only=True):
-    """A ledger entry with its receipt, which is present once the entry is signed."""
+    """A ledger entry and, once it has been signed, its receipt."""
 
     event: str
     receipt: str | None = None
@@ -116,14 +116,14 @@ class LedgerEntryProof(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class LedgerProofPage(msgspec.Struct, frozen=True, kw_only=True):
-    """A page of the ledger entries of a package or delivery, with their total count."""
+    """A page of ledger entries for a package or delivery, with the total entry count."""
 
     items: list[LedgerEntryProof]
     count: int
 
 
 class ConsistencyProofResponse(msgspec.Struct, frozen=True, kw_only=True):
-    """A consistency proof between two sizes of a log, as a list of Base64 hashes."""
+    """A Merkle consistency proof between two ledger sizes, as a list of Base64 hashes."""
 
     path: list[str]
 
@@ -142,7 +142,7 @@ class SystemIdentity(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Received:
-    """A fetched package, with digest, signature and addressee verified."""
+    """A fetched package whose digest, signature and addressee have been verified."""
 
     delivery: Delivery
     body: bytes

@@ -46,12 +46,12 @@ _YEAR_S: Final = 365 * 24 * 3600
 
 
 def create_console_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:
-    """Create the ASGI application of the web console."""
+    """Create the ASGI application for the web console."""
     return ConsoleApp(installation, limits)
 
 
 class ConsoleApp:
-    """The ASGI application of the web console in one gateway process."""
+    """The ASGI application that serves the web console in a gateway process."""
 
     def __init__(self, installation: GatewayServices, limits: GatewayRateLimiter) -> None:
         self._installation = installation

@@ -22,7 +22,7 @@ _EXPIRY_THRESHOLDS: Final = ((7, "bad"), (30, "bad"), (60, "warn"))
 
 
 def show_certificates(visit: ConsoleRequest) -> ConsoleResponse:
-    """Show the certificates by expiry date, including any that expired in the past month."""
+    """List the certificates by expiry date, including those that expired in the past month."""
     now = visit.now
     known, directory = list_certificates(
         visit.installation.engine,

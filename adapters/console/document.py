@@ -69,7 +69,7 @@ _STATE_SORT_ORDER: Final = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AddresseeRow:
-    """An addressee of a package, with its delivery and the reason for any delay."""
+    """A table row that shows one addressee's delivery and the reason for any delay."""
 
     delivery: Delivery
     name: OfficeLabel
@@ -78,7 +78,7 @@ class AddresseeRow:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UnconfirmedGroup:
-    """A group of addressees that have not confirmed a package, all for the same reason."""
+    """A group of addressees whose deliveries are unconfirmed for the same reason."""
 
     why: str
     names: Sequence[OfficeLabel]  #: the first few addressees of the group
@@ -87,7 +87,7 @@ class UnconfirmedGroup:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PackageSection:
-    """The display data of one package in a document's history."""
+    """The data shown for one package on the document history page."""
 
     chapter: PackageTimeline
     sender: OfficeLabel | None
@@ -217,7 +217,10 @@ def _group_by_reason(
 
 
 def download_proof(visit: ConsoleRequest) -> ConsoleResponse:
-    """Return the data, inclusion path and signed checkpoint of a ledger entry as a file."""
+    """Return the proof of a ledger entry as a file download.
+
+    The file contains the entry's data, its inclusion path and the signed checkpoint.
+    """
     receipt = get_entry_receipt(visit.installation.receipts, visit.get_path_uuid("entry_id"))
     visit.log_access(text=str(receipt.entry.package_id))
     return build_download_response(str(receipt.proof), receipt.name)

@@ -99,7 +99,7 @@ def get_label(key: object, lang: Lang) -> str:
 
 
 def get_level_label(level: str, lang: Lang) -> str:
-    """Return the display label of an office's administrative level."""
+    """Return the display label for an administrative level."""
     return get_label(OfficeLevel(level), lang) if level in list(OfficeLevel) else (level or "–")
 
 
@@ -143,7 +143,7 @@ _PAGE_LABELS: Final[Mapping[str, LabelPair]] = {
 
 
 def get_page_label(action: str, lang: Lang) -> str:
-    """Return the label of the page in an access log entry, or "" for a CLI command."""
+    """Return the label of the page named in an access log entry, or "" for a CLI command."""
     pair = _PAGE_LABELS.get(action)
     if pair is None:
         return action if action.startswith("/") else ""

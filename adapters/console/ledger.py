@@ -10,7 +10,7 @@ from axis.services.ledger.status import get_ledger_status
 
 
 def show_ledger_status(visit: ConsoleRequest) -> ConsoleResponse:
-    """Show the status of the ledger's most recent log."""
+    """Show the status of the most recent ledger log."""
     settings = visit.installation.settings
     witnesses = settings.notary.witnesses
     status = get_ledger_status(visit.installation.engine, settings, witnesses=witnesses)

@@ -21,7 +21,7 @@ class OfficeLabel(NamedTuple):
 
 
 def get_current_directory(visit: ConsoleRequest) -> Directory:
-    """Return the current directory of offices.
+    """Return the current office directory.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -30,7 +30,10 @@ def get_current_directory(visit: ConsoleRequest) -> Directory:
 
 
 def make_office_lookup_by_code(directory: Directory, at: datetime) -> Callable[[str], OfficeLabel]:
-    """Return a function that maps a code to the name of its current or last office."""
+    """Return a function that looks up an office's name by its code.
+
+    If no office has the code at the given time, the last office that had it is used.
+    """
 
     def name(code: str) -> OfficeLabel:
         office = directory.find(code, at)

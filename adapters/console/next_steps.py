@@ -73,7 +73,10 @@ _FIELD_ERROR_MESSAGES: Final[Mapping[str, tuple[str, str]]] = {
 
 
 def get_error_message(visit: ConsoleRequest, refusal: Refusal) -> str:
-    """Return a user-facing error message that avoids the names of URL parameters."""
+    """Return an error message for console users.
+
+    The message avoids mentioning URL parameter names.
+    """
     if refusal.code == "http.parameter":
         for fact in ("reason", "name"):
             if pair := _FIELD_ERROR_MESSAGES.get(str(refusal.facts.get(fact))):
@@ -82,7 +85,7 @@ def get_error_message(visit: ConsoleRequest, refusal: Refusal) -> str:
 
 
 def find_next_step(visit: ConsoleRequest, refusal: Refusal) -> NextStepLink | None:
-    """Return the suggested next step for an error or alarm, or None if it has only a hint."""
+    """Return the suggested next step for an error or alarm, or None if none is defined."""
     step = _STEPS_BY_ERROR_CODE.get(refusal.code)
     if step is None:
         return None

@@ -56,7 +56,7 @@ _LEVEL_SORT_ORDER: Final = {level: number for number, level in enumerate(OfficeL
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SuccessionRow:
-    """The display data of the succession of one office by another."""
+    """A table row that shows which office succeeded another."""
 
     at: datetime
     kind: SuccessionKind
@@ -75,7 +75,10 @@ class ChangeDate:
 
 
 def show_offices(visit: ConsoleRequest) -> ConsoleResponse:
-    """Show the top-level offices or search results, and the successions on a given day."""
+    """Show the office directory page for a given date.
+
+    The page lists the top-level offices or the search results, and that day's successions.
+    """
     snapshot = visit.installation.offices.current()
     directory, at = snapshot.directory, _parse_requested_time(visit)
     text = visit.text("q")
@@ -218,7 +221,7 @@ def _list_root_offices(directory: Directory, at: datetime) -> list[Office]:
 
 @lru_cache(maxsize=2)
 def _list_root_candidates(directory: Directory) -> tuple[OfficeRecord, ...]:
-    """Return the few offices that had no parent office at some time."""
+    """Return the offices that have ever been top-level offices."""
     return tuple(
         record
         for record in directory.iter_records()
@@ -304,7 +307,7 @@ def _list_succession_dates(directory: Directory) -> list[ChangeDate]:
 def _describe_fact(
     fact: SnapshotFact, lang: Lang, name: Callable[[str], OfficeLabel], system: Callable[[str], str]
 ) -> str:
-    """Describe a directory fact about an office in one line of text."""
+    """Format one recorded attribute of an office as a line of text."""
     match fact:
         case OfficeFact():
             pair, text = ("loại", "kind"), get_label(OfficeKind(fact.kind), lang)

@@ -33,7 +33,7 @@ _MAX_WALL_DISPLAY_CAUSES = 5
 
 
 class AlarmRow(NamedTuple):
-    """An alarm with its message and a link to the page that helps to resolve it."""
+    """A table row with an alarm's message and a link to a page for resolving it."""
 
     record: AlarmRecord
     refusal: Refusal
@@ -41,7 +41,10 @@ class AlarmRow(NamedTuple):
 
 
 def show_overview(visit: ConsoleRequest) -> ConsoleResponse:
-    """Show the overview page, or redirect users with the viewer role to the search page."""
+    """Show the overview page.
+
+    Users with the viewer role are redirected to the search page.
+    """
     if visit.person.kind is ConsoleAccountKind.VIEWER:
         return redirect(visit.link("/search"))
     return _render_overview(visit, "overview.html", most=_MAX_CAUSES)
@@ -83,7 +86,7 @@ def _render_overview(request: ConsoleRequest, template: str, *, most: int) -> Co
 
 
 def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -> list[AlarmRow]:
-    """Return the alarms sorted newest first, with warnings after all other alarms.
+    """Build the alarm table rows, ordered newest first with warnings at the end.
 
     The time of an alarm's last occurrence is ignored, so that the order is stable while users read.
     """
@@ -113,7 +116,10 @@ def _list_top_refusal_reasons(
 
 
 def aggregate_traffic(rows: Iterable[TrafficCount]) -> dict[str, dict[str, TrafficTotals]]:
-    """Sum up traffic by sender level and priority lane, with totals under the key ``*``."""
+    """Sum the traffic by the sender's administrative level and by priority lane.
+
+    Totals are stored under the key ``*``.
+    """
     flows = {
         level: {lane: TrafficTotals() for lane in ("*", *PriorityLane)}
         for level in ("*", *OfficeLevel)

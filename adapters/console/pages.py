@@ -32,7 +32,7 @@ _OPERATOR_AND_AUDITOR: Final = (ConsoleAccountKind.OPERATOR, ConsoleAccountKind.
 
 @dataclass(frozen=True, slots=True)
 class PageRoute:
-    """The route of a console page.
+    """A URL route to a console page.
 
     If ``kinds`` is empty, every signed-in user may see the page.
     """
@@ -45,7 +45,7 @@ class PageRoute:
     _pattern: re.Pattern[str] = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
-        """Compile the path's pattern."""
+        """Compile the path template to a regular expression."""
         pattern = re.sub(r"\{(\w+)\}", r"(?P<\1>[^/]{1,200})", self.path)
         object.__setattr__(self, "_pattern", re.compile(pattern))
 

@@ -31,7 +31,7 @@ MAX_OFFICES_SHOWN: Final = 500
 
 @dataclass(frozen=True, slots=True)
 class ReachabilityTile:
-    """A map tile with the reachability of its province's offices.
+    """A map tile that shows whether a province's offices are reachable.
 
     ``seen`` is None if the province is not in the directory.
     """
@@ -53,7 +53,7 @@ class ReachabilityTile:
 
 @dataclass(frozen=True, slots=True)
 class UnresponsiveSystem:
-    """An unresponsive system with its offices and a contact to call."""
+    """An unresponsive system, the offices that it serves, and a contact person."""
 
     system_id: str
     offices: Sequence[OfficeReachability]
@@ -62,7 +62,10 @@ class UnresponsiveSystem:
 
 
 def show_reachability(visit: ConsoleRequest) -> ConsoleResponse:
-    """Show the reachability map and unreachable offices, or a filtered list of offices."""
+    """Show which offices are reachable, as a map or as a filtered list.
+
+    The map is followed by the unreachable offices.
+    """
     installation = visit.installation
     query = ReachabilityQuery(
         clock=installation.settings.clock, now=visit.now, directory=get_current_directory(visit)
@@ -125,7 +128,10 @@ def _group_by_system(
 
 
 def _build_map_tiles(provinces: Sequence[ProvinceReachability]) -> Iterator[ReachabilityTile]:
-    """Match each map tile to its province by a code in QĐ 20 or QCVN 102 format."""
+    """Pair each map tile with its province's reachability data.
+
+    Provinces are matched by their code in QĐ 20 or QCVN 102 format.
+    """
     by_code = {
         seen.province.code.rpartition(".")[2]: seen
         for seen in provinces

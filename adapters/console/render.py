@@ -92,7 +92,7 @@ def _get_user_office_name(visit: ConsoleRequest) -> str:
 
 
 def render_error_page(visit: ConsoleRequest, refusal: Refusal) -> ConsoleResponse:
-    """Return an error page with the reason and the next step."""
+    """Render a page that explains an error and suggests what to do next."""
     visible = redact_refusal(refusal)
     status = get_http_status(refusal)
     response = render_page(
@@ -114,7 +114,7 @@ def render_error_page(visit: ConsoleRequest, refusal: Refusal) -> ConsoleRespons
 
 
 def get_signin_form_token(secret: str) -> str:
-    """Return the CSRF token of the sign-in form."""
+    """Return the CSRF token for the sign-in form."""
     return derive_csrf_token(secret)
 
 
@@ -142,7 +142,10 @@ def format_date(on: date | datetime | None) -> str:
 
 @pass_context
 def format_number(context: Context, value: float | None) -> str:
-    """Format a number with the digit groups of the page's language: ``12.345`` or ``12,345``."""
+    """Format a number with the thousands separator for the page's language.
+
+    Vietnamese uses ``12.345`` and English uses ``12,345``.
+    """
     if value is None:
         return "–"
     grouped = f"{value:,.0f}"
@@ -160,7 +163,10 @@ _OMIT_SECONDS_FROM_S: Final = 600
 
 
 def format_duration(value: timedelta | float | None, lang: Lang) -> str:
-    """Format a duration in its two largest units, omitting seconds from ten minutes up."""
+    """Format a duration using its two largest units.
+
+    Seconds are omitted for durations of ten minutes or more.
+    """
     if value is None:
         return "–"
     seconds = value.total_seconds() if isinstance(value, timedelta) else float(value)

@@ -96,7 +96,7 @@ def show_traffic_reports(visit: ConsoleRequest) -> ConsoleResponse:
 def _find_latest_daily_report(
     request: ConsoleRequest, last: date
 ) -> tuple[date, ReportSheet | None]:
-    """Return the latest finalised daily report (as of 17:00) by message type, and its date.
+    """Return the latest finalised daily report and its date.
 
     Until 17:00 this is the report of the day before ``last``. The report is None if neither day has
     been finalised.
@@ -130,7 +130,10 @@ def build_heat_map_rows(
 
 
 def compute_shade(count: int, most: int) -> int:
-    """Return the shade of a heat map cell, from 1 (lightest) up, or 0 for an empty cell."""
+    """Return the shade of a heat map cell as an integer.
+
+    An empty cell is 0. Other cells start at 1, the lightest shade.
+    """
     if not count or not most:
         return 0
     return 1 + min(HEAT_MAP_SHADES - 2, (HEAT_MAP_SHADES - 1) * count // (most + 1))

@@ -113,7 +113,7 @@ class ConsoleRequest:
     # --- fields ---
 
     def text(self, name: str, *, most: int = 200) -> str:
-        """Return a text field from the form or else the query string, or "" if absent.
+        """Return a text field from the form or the query string, or "" if it is missing.
 
         Raises:
             AxisError: ``http.parameter``: the value is too long or has control characters.
@@ -147,9 +147,10 @@ class ConsoleRequest:
         return found
 
     def get_day_boundary(self, name: str, *, after: bool = False) -> datetime | None:
-        """Return the start (with ``after``, the end) of the day in a date field.
+        """Return the timestamp at which the day in a date field starts or ends.
 
-        Days are in Vietnam's time zone. The result is None if the field is empty.
+        The end of the day is returned if ``after`` is true. Days are in Vietnam's time zone. The
+        result is None if the field is empty.
         """
         day = self.get_date(name)
         if day is None:
@@ -202,13 +203,16 @@ class ConsoleRequest:
 
     @property
     def root(self) -> str:
-        """The path of the console as the browser sees it."""
+        """The console's base URL path as seen by the browser."""
         return f"{self.installation.settings.gateway.prefix}/console"
 
     def build_cookie(
         self, name: str, value: str, *, strict: bool = False, lives_s: int | None = None
     ) -> tuple[str, str]:
-        """Return the header that sets a cookie; ``lives_s=0`` deletes it."""
+        """Return a ``Set-Cookie`` header.
+
+        If ``lives_s`` is 0, the header deletes the cookie.
+        """
         words = [f"{name}={value}", f"Path={self.root}"]
         words += [f"SameSite={'Strict' if strict else 'Lax'}", "HttpOnly"]
         if self.secure:
@@ -218,7 +222,10 @@ class ConsoleRequest:
         return "set-cookie", "; ".join(words)
 
     def link(self, path: str, **changes: str | int | None) -> str:
-        """Return the URL of a console page with the given non-empty query parameters."""
+        """Build the URL of a console page from a path and query parameters.
+
+        Empty parameters are omitted.
+        """
         fields = {name: str(value) for name, value in changes.items() if value not in (None, "")}
         return f"{self.root}{quote(path)}" + (f"?{urlencode(fields)}" if fields else "")
 
@@ -274,7 +281,7 @@ def parse_form_fields(raw: bytes) -> dict[str, list[str]]:
 
 
 def parse_cookies(scope: Scope) -> dict[str, str]:
-    """Return the cookies of a request; malformed ones are ignored."""
+    """Parse a request's cookies, ignoring malformed ones."""
     found: dict[str, str] = {}
     for name, value in scope["headers"]:
         if name == b"cookie":

@@ -25,7 +25,7 @@ SECURITY_HEADERS: Final = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ConsoleResponse:
-    """An HTTP response of the web console."""
+    """An HTTP response from the web console."""
 
     body: bytes = b""
     status: int = 200
@@ -51,14 +51,14 @@ class ConsoleResponse:
 
 
 def redirect(where: str, *headers: tuple[str, str]) -> ConsoleResponse:
-    """Return a redirect to another page, which the browser requests by GET."""
+    """Return a 303 redirect to another page."""
     return ConsoleResponse(status=303, headers=(("location", where), *headers))
 
 
 def build_download_response(
     text: str, name: str, media: str = "text/plain; charset=utf-8"
 ) -> ConsoleResponse:
-    """Return a response that downloads text as a file."""
+    """Return a response that offers the given text as a file download."""
     safe_name = "".join(
         letter if letter.isascii() and (letter.isalnum() or letter in "-_.") else "-"
         for letter in name

@@ -29,7 +29,10 @@ FORM_COOKIE: Final = "axis-form"
 
 
 def get_session_cookie_name(*, secure: bool) -> str:
-    """Return the session cookie's name; browsers accept a ``__Secure-`` name only over TLS."""
+    """Return the name of the session cookie.
+
+    The name has the ``__Secure-`` prefix only over TLS, because browsers reject it otherwise.
+    """
     return "__Secure-axis-console" if secure else "axis-console"
 
 
@@ -141,7 +144,7 @@ def handle_account_page(visit: ConsoleRequest) -> ConsoleResponse:
 
 
 def sanitize_redirect_target(root: str, where: str) -> str:
-    """Return a redirect target if it is a path within the console, and otherwise ""."""
+    """Return the redirect target if it is a path within the console, or "" otherwise."""
     is_internal = where == root or where.startswith((f"{root}/", f"{root}?"))
     is_plain = where.isascii() and where.isprintable() and not set(where) & set("\\; ")
     return where if is_internal and is_plain and "//" not in where else ""

@@ -86,7 +86,7 @@ class StuckDeliveryRow:
 
 
 def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
-    """Show totals of the deliveries that need an operator, and list the oldest.
+    """Show the number of stuck deliveries and list the oldest ones.
 
     With a filter, the matching deliveries are listed, oldest first.
     """
@@ -161,7 +161,7 @@ def _parse_filter(request: ConsoleRequest) -> DeliveryFilter:
 
 
 def _list_hidden_filters(request: ConsoleRequest) -> list[tuple[str, str, str]]:
-    """Return the active filters that have no input in the page's form.
+    """Return the active filters that have no visible field in the filter form.
 
     Each item is the field's name, its value and its display label.
     """
@@ -175,7 +175,10 @@ def _list_hidden_filters(request: ConsoleRequest) -> list[tuple[str, str, str]]:
 
 
 def _find_common_reason(rows: Sequence[StuckDeliveryRow]) -> DeliveryExplanation | None:
-    """Return the delay reason that all rows share, so that it can be shown only once."""
+    """Return the delay reason if all rows have the same one, or None.
+
+    A shared reason is shown once instead of in every row.
+    """
     reasons = {row.addressee.why for row in rows}
     return reasons.pop() if len(rows) > 1 and len(reasons) == 1 else None
 
@@ -217,7 +220,7 @@ def _build_contact_row(office: OfficeBacklog) -> Sequence[object]:
 
 
 def _resolve_system_id(request: ConsoleRequest) -> str | None:
-    """Return the id of the system that a request selects by id or by part of its name.
+    """Resolve the request's system filter (an id or part of a name) to a system id.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system, or several.
@@ -239,7 +242,7 @@ def _resolve_system_id(request: ConsoleRequest) -> str | None:
 
 
 def _resolve_office_ids(request: ConsoleRequest, name: str) -> tuple[str, ...]:
-    """Return the ids of the offices that a request selects by code, province or name.
+    """Resolve the request's office filters (code, province or name) to office ids.
 
     Raises:
         OfficeUnknownError: there is no such office.
@@ -299,7 +302,7 @@ def show_action_preview(visit: ConsoleRequest) -> ConsoleResponse:
 
 
 def _list_successors(request: ConsoleRequest, selection: DeliverySelection) -> list[OfficeLabel]:
-    """Return the successors of the addressed offices, the usual targets of a redirect."""
+    """Return the successors of the addressed offices as suggested redirect targets."""
     directory = get_current_directory(request)
     records = map(
         directory.get_record, {match.delivery.office_id for match in selection.deliveries}
@@ -318,7 +321,10 @@ def _list_successors(request: ConsoleRequest, selection: DeliverySelection) -> l
 def _list_polling_system_names(
     request: ConsoleRequest, order: ActionRequest, selection: DeliverySelection
 ) -> list[str]:
-    """Return the names of the selected polling systems, which a retry cannot notify."""
+    """Return the names of the affected systems that poll for their deliveries.
+
+    A retry cannot notify these systems.
+    """
     if order.act is not OperatorAction.RETRY:
         return []
     systems = {match.delivery.system_id for match in selection.deliveries} - {None}
@@ -403,7 +409,7 @@ class DeliverySelection:
 
 
 def _select_deliveries(request: ConsoleRequest) -> DeliverySelection:
-    """Return the checked deliveries or, if there are none, all that match the filter.
+    """Return the deliveries that the user selected, or else all that match the filter.
 
     Raises:
         AxisError: ``http.parameter``: the request has neither checked deliveries nor a filter, or

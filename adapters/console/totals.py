@@ -21,7 +21,7 @@ from axis.services.deliveries.totals import (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StuckGroupRow:
-    """A group of stuck deliveries, with links to list them and to act on all of them.
+    """A table row for a group of stuck deliveries, with links to view and handle them.
 
     If only the receivers can act, the row links to a list of their contacts instead.
     """
@@ -35,7 +35,10 @@ class StuckGroupRow:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StuckTotalsTable:
-    """The largest groups of stuck deliveries, the number of other groups, and the total."""
+    """A summary table of stuck deliveries.
+
+    It holds the largest groups, the number of remaining groups and the overall total.
+    """
 
     by: DeliveryGrouping
     lines: Sequence[StuckGroupRow]
@@ -51,7 +54,10 @@ def build_stuck_totals(
     most: int,
     is_brief: bool = False,
 ) -> StuckTotalsTable:
-    """Count the deliveries that match a filter or, by default, that need an operator."""
+    """Build the summary table for the deliveries that match a filter.
+
+    By default, it counts the deliveries that need an operator's attention.
+    """
     installation = visit.installation
     found = count_stuck_deliveries(
         installation.engine,
@@ -74,7 +80,7 @@ def build_stuck_totals(
 
 
 def get_filter_fields(visit: ConsoleRequest) -> dict[str, str]:
-    """Return the non-empty delivery filter fields of a request."""
+    """Return the delivery filters that are set in a request."""
     found = {name: visit.text(name, most=255) for name in _FILTER_FIELDS}
     return {name: value for name, value in found.items() if value}
 

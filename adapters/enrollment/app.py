@@ -55,7 +55,7 @@ class EnrollmentResponseBody(msgspec.Struct, frozen=True, kw_only=True, omit_def
 
 
 def create_enrollment_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:
-    """Create the ASGI application of the enrollment API."""
+    """Create the ASGI application for the enrollment API."""
 
     async def app(scope: Scope, receive: Receive, send: Send) -> None:
         if scope["method"] != "POST":

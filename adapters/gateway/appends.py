@@ -14,7 +14,7 @@ APPEND_WAIT_TIMEOUT_S: Final = 5.0
 
 
 class UploadAppendTracker:
-    """A tracker of in-flight upload appends, so that a resuming sender gets a final offset.
+    """Tracks the requests that are currently appending data to an upload.
 
     After a broken connection, the old request may still be storing its last bytes when the sender
     asks for the offset. With a stale offset the sender's next chunk would be refused, and sent
@@ -38,6 +38,6 @@ class UploadAppendTracker:
                 del self._running[upload_id]
 
     async def wait(self, upload_id: UUID) -> None:
-        """Wait until the current appends to an upload have ended, or until a timeout."""
+        """Wait until the requests that are appending to an upload finish or a timeout expires."""
         if running := self._running.get(upload_id):
             await asyncio.wait(running, timeout=APPEND_WAIT_TIMEOUT_S)

@@ -21,7 +21,7 @@ MailboxPositionQuery = Callable[[Collection[str]], Awaitable[Mapping[str, Mailbo
 
 
 class MailboxWatcher:
-    """A watcher that wakes the long-polling requests of systems with new deliveries."""
+    """Wakes a system's long-polling requests when it has new deliveries."""
 
     def __init__(self, query_marks: MailboxPositionQuery, *, every_s: float) -> None:
         """Initialize the watcher with its query and polling interval.
@@ -39,7 +39,7 @@ class MailboxWatcher:
         self._closed = False
 
     async def wait(self, system_id: str, *, timeout_s: float) -> bool:
-        """Wait until a delivery may have arrived for a system, returning False on timeout."""
+        """Wait for a signal that a system may have a new delivery, or return False on timeout."""
         if self._closed:
             return False
         event = asyncio.Event()
@@ -64,7 +64,10 @@ class MailboxWatcher:
         self._query_due.set()
 
     def close(self) -> None:
-        """Wake all current and future waiting requests, for process shutdown."""
+        """Wake all waiting requests so that the process can shut down.
+
+        Later calls to :meth:`wait` return immediately.
+        """
         self._closed = True
         for events in self._waiting.values():
             for event in events:

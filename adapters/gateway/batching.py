@@ -20,7 +20,10 @@ MAX_BATCH_SIZE: Final = 200
 
 
 class BatchExecutor(Generic[RequestT, ResultT]):
-    """An executor that runs individual requests in batches and returns each one's result."""
+    """An executor that combines individual requests into batches.
+
+    Each caller receives the result of its own request.
+    """
 
     def __init__(
         self, work: Callable[[Sequence[RequestT]], Awaitable[Sequence[ResultT | AxisError]]]

@@ -34,7 +34,10 @@ CHANNEL_CHECK_INTERVAL_S: Final = 0.5
 
 
 class BrokerConnection:
-    """The gateway's link to RabbitMQ, with a publisher, backpressure and a verdict queue."""
+    """The gateway's connection to RabbitMQ.
+
+    It provides a publisher, a backpressure check and a queue on which verdicts arrive.
+    """
 
     def __init__(
         self,
@@ -42,7 +45,7 @@ class BrokerConnection:
         ledger: LedgerHealth,
         on_verdict: Callable[[VerdictNotice], None],
     ) -> None:
-        """Initialize the object without connecting, which :meth:`run_gateway` does later.
+        """Initialize the object without connecting to RabbitMQ.
 
         Args:
             settings: the address of RabbitMQ, and the limits from which senders must retry later.
@@ -59,7 +62,7 @@ class BrokerConnection:
 
     @property
     def publisher(self) -> NoticePublisher:
-        """The current publisher.
+        """The message publisher for the current RabbitMQ connection.
 
         Raises:
             IntakeBusyError: RabbitMQ is unavailable; nothing was accepted.
@@ -85,7 +88,7 @@ class BrokerConnection:
         return self._reply_to
 
     async def wait_until_ready(self, *, timeout_s: float) -> bool:
-        """Wait until RabbitMQ is connected, and return False on timeout."""
+        """Wait for the RabbitMQ connection to be established, or return False on timeout."""
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 await self._ready.wait()

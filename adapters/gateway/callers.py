@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class CallerAuthenticator:
-    """An authenticator that identifies calling systems by their cached credentials."""
+    """Authenticates calling systems against a cache of their credentials."""
 
     def __init__(self, engine: sa.Engine, secret_key: Callable[[], bytes]) -> None:
         """Initialize the credential cache.
@@ -37,7 +37,7 @@ class CallerAuthenticator:
 
     @property
     def is_fresh(self) -> bool:
-        """Whether the credentials are new enough to be used without a query."""
+        """Whether the cached credentials are recent enough to use without a database query."""
         return self._cache.is_fresh
 
     def refresh(self) -> None:
@@ -60,7 +60,7 @@ class CallerAuthenticator:
         return self._require_active(self._credentials.by_token(text, at))
 
     def authenticate_certificate(self, sha256: bytes, at: datetime) -> AuthenticatedCaller:
-        """Return the caller identified by a client certificate that TLS has verified.
+        """Return the caller that a verified TLS client certificate identifies.
 
         Raises:
             AxisError: the certificate is not valid now.
@@ -87,7 +87,7 @@ class CallerAuthenticator:
         return found
 
     def authenticate_secret(self, system_id: str, secret_id: str) -> AuthenticatedCaller:
-        """Return the caller whose request an API has verified with this shared secret.
+        """Return the caller for a request that was already verified with a shared secret.
 
         Raises:
             AxisError: ``access.system-stopped``: the system is stopped.

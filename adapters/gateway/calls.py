@@ -26,7 +26,7 @@ FLUSH_INTERVAL_S: Final = 5.0
 
 
 class SystemActivityRecorder:
-    """A recorder of each system's most recent requests to this process."""
+    """Records when each registered system last sent a request to this process."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -65,7 +65,10 @@ class SystemActivityRecorder:
         self._fresh.add(system_id)
 
     def flush(self) -> None:
-        """Flush the recorded activity to the database, keeping it for a retry on failure."""
+        """Write the recorded activity to the database.
+
+        If the write fails, the activity is kept for the next attempt.
+        """
         fresh, self._fresh = self._fresh, set()
         try:
             record_last_requests(

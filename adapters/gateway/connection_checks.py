@@ -31,7 +31,10 @@ class PendingConnectionChecks:
         self._offered: dict[str, tuple[datetime, datetime]] = {}  #: system → check, and when
 
     def offer(self, system_id: str, now: datetime) -> datetime | None:
-        """Offer a system its pending connection check, and return its send time or None."""
+        """Mark a system's pending connection check as offered and return when it was sent.
+
+        The result is None if no check is pending or the check was offered recently.
+        """
         sent_at = self._waiting.get(system_id)
         if sent_at is None:
             return None

@@ -71,7 +71,7 @@ class _ReadinessProbe:
 
 
 def make_health_app(_installation: GatewayServices, _limits: GatewayRateLimiter) -> ASGIApp:
-    """Return the application for ``/health``."""
+    """Create the ASGI application for the ``/health`` endpoint."""
 
     async def app(scope: Scope, _receive: Receive, send: Send) -> None:
         _check_request(scope)
@@ -81,7 +81,7 @@ def make_health_app(_installation: GatewayServices, _limits: GatewayRateLimiter)
 
 
 def make_readiness_app(installation: GatewayServices, _limits: GatewayRateLimiter) -> ASGIApp:
-    """Return the application for ``/ready``."""
+    """Create the ASGI application for the ``/ready`` endpoint."""
     readiness = _ReadinessProbe(installation)
 
     async def app(scope: Scope, _receive: Receive, send: Send) -> None:

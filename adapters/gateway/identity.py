@@ -85,7 +85,9 @@ def _authenticate(
 
 
 def get_client_certificate(scope: ASGIScope, settings: GatewaySettings) -> bytes | None:
-    """Return the client's certificate (DER), whose key the client has proved to hold.
+    """Return the client's TLS certificate in DER format, or None.
+
+    The client has proved that it holds the certificate's private key.
 
     Raises:
         AxisError: ``access.denied``: the proxy's header cannot be read.
@@ -101,13 +103,16 @@ def get_client_certificate(scope: ASGIScope, settings: GatewaySettings) -> bytes
 
 
 def get_client_address(scope: ASGIScope) -> str:
-    """Return the client's address, by which failed attempts are counted."""
+    """Return the client's IP address.
+
+    Failed authentication attempts are counted per address.
+    """
     client = scope.get("client")
     return str(client[0]) if client else "unknown"
 
 
 def parse_networks(words: Iterable[str]) -> Sequence[Network]:
-    """Parse addresses and networks of proxies.
+    """Parse a list of proxy IP addresses and networks.
 
     Raises:
         ValueError: one is neither an address nor a network.

@@ -87,14 +87,14 @@ R = TypeVar("R")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SubmissionHandle:
-    """A submitted package's ticket and a future for its verdict."""
+    """A handle for awaiting the verdict on a submitted package."""
 
     ticket: SubmissionTicket
     verdict: asyncio.Future[VerdictWithDeliveries]
 
 
 class CachedBodyInfo(NamedTuple):
-    """Digest and size of a delivery's body."""
+    """The cached digest and size of a delivery's content."""
 
     package_id: UUID
     digest: bytes
@@ -144,7 +144,7 @@ class GatewayServices:
 
     @cached_property
     def sealer(self) -> EntrySealer:
-        """The sealer for ledger entries.
+        """The object that seals new ledger entries.
 
         Raises:
             AxisError: ``ledger.key-unreadable``: the salt key is missing; ``axis ledger init``
@@ -191,7 +191,7 @@ class GatewayServices:
     # --- sending ---
 
     async def check_capacity(self) -> None:
-        """Check that the axis can accept more packages, before a request body is read.
+        """Check that the server can accept more packages before reading a request body.
 
         Raises:
             IntakeBusyError: the axis is busy, and the sender must retry later.
@@ -207,7 +207,7 @@ class GatewayServices:
         admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
         relayed: str | None = None,
     ) -> SubmissionHandle:
-        """Submit an authenticated system's package, and return a future for its verdict.
+        """Submit a package for an authenticated system and return a handle for its verdict.
 
         Args:
             pieces: the exact bytes.
@@ -265,7 +265,7 @@ class GatewayServices:
         return verdict
 
     def list_all_errors(self, package: Package) -> Sequence[Refusal]:
-        """Return all errors of a refused package, so that they can be corrected at once.
+        """List all validation errors in a refused package so that they can be fixed together.
 
         Call it in a thread, because it reads the package.
         """
@@ -278,7 +278,7 @@ class GatewayServices:
         )
 
     async def get_sender_receipts(self, request: ReceiptsRequest) -> ReceiptPage:
-        """Return receipts of a package for its sender.
+        """Return a page of a package's receipts to its sender.
 
         Raises:
             AxisError: ``package.unknown``: the system sent no such package.
@@ -289,7 +289,7 @@ class GatewayServices:
     async def wait_for_signed_receipts(
         self, request: ReceiptsRequest, since: object, *, timeout_s: float
     ) -> ReceiptPage:
-        """Return a package's receipts for its sender once all are signed, or on timeout.
+        """Wait up to ``timeout_s`` for a package's receipts to be signed, then return them.
 
         Args:
             request: the package.
@@ -312,7 +312,7 @@ class GatewayServices:
                 return page
 
     async def get_checkpoint_marker(self) -> object:
-        """Return a marker that changes with each published checkpoint.
+        """Return a value that changes whenever a new ledger checkpoint is published.
 
         One read serves all waiting requests.
         """
@@ -325,7 +325,7 @@ class GatewayServices:
     # --- receiving ---
 
     async def list_pending_deliveries(self, system_id: str, *, limit: int) -> list[ListedDelivery]:
-        """Return a system's pending deliveries, express ones first and then by age.
+        """Return a system's pending deliveries, ordered by urgency and then by age.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -333,7 +333,7 @@ class GatewayServices:
         return await self._list_requests.submit(MailboxListRequest(system_id, limit))
 
     def cache_bodies(self, system_id: str, waiting: Iterable[ListedDelivery]) -> None:
-        """Cache digest and size of the bodies of deliveries that were just listed."""
+        """Cache the content digest and size of each listed delivery."""
         for listed in waiting:
             self._listed_bodies[system_id, listed.delivery.id] = CachedBodyInfo(
                 listed.delivery.package_id, listed.digest, listed.size_bytes
@@ -342,11 +342,14 @@ class GatewayServices:
             self._listed_bodies.popitem(last=False)
 
     def get_cached_body(self, system_id: str, delivery_id: UUID) -> CachedBodyInfo | None:
-        """Return the cached digest and size of a delivery's body without checking access."""
+        """Return a delivery's cached content digest and size, or None.
+
+        This does not check access rights.
+        """
         return self._listed_bodies.get((system_id, delivery_id))
 
     async def find_body(self, system_id: str, delivery_id: UUID) -> DeliveryWithBody:
-        """Check that a system may fetch a delivery, and return it with its body's digest.
+        """Check that a system may fetch a delivery and return the delivery with its digest.
 
         Raises:
             DeliveryUnknownError, DeliveryEndedError, TransitionRefusedError, AxisError: the
@@ -364,7 +367,7 @@ class GatewayServices:
         *,
         why: str | None = None,
     ) -> Delivery:
-        """Record a system's fetch, confirmation or refusal of a delivery, idempotently.
+        """Idempotently record that a system fetched, confirmed or refused a delivery.
 
         Raises:
             DeliveryUnknownError, DeliveryEndedError, TransitionRefusedError: it is not allowed.
@@ -397,7 +400,7 @@ class GatewayServices:
 
 
 def open_gateway_services(settings: Settings) -> GatewayServices:
-    """Open the installation that the settings describe.
+    """Connect to the database and create the gateway's shared services.
 
     Raises:
         SchemaOutdatedError: the database schema is of another version.
@@ -411,7 +414,7 @@ def open_gateway_services(settings: Settings) -> GatewayServices:
 
 
 async def _keep_running(run: Callable[[], Awaitable[None]]) -> None:
-    """Run a task until cancelled, logging unexpected errors and restarting it."""
+    """Run a task until cancelled, restarting it after logging any unexpected error."""
     while True:
         try:
             await run()

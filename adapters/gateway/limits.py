@@ -36,7 +36,7 @@ class _WindowCounts(NamedTuple):
 
 
 class _SlidingWindowStorage(MemoryStorage):
-    """A lightweight in-memory storage for sliding window counters.
+    """A lightweight in-memory store for sliding window counters.
 
     The library's own storage takes a seventh of the gateway's time for a submission, and starts a
     thread on nearly every hit.
@@ -63,7 +63,7 @@ class _SlidingWindowStorage(MemoryStorage):
             return True
 
     def get_sliding_window(self, key: str, expiry: int) -> tuple[int, float, int, float]:
-        """Return the previous and current window counts, each with its remaining seconds."""
+        """Return the hit count and remaining lifetime of the previous and current windows."""
         now = time.time()
         windows, left = (
             self._get_current_windows(key, expiry, now),
@@ -141,7 +141,9 @@ class GatewayRateLimiter:
             )
 
     def record_failed_auth(self, *names: str) -> None:
-        """Count a failed authentication for an address, or for an address and a system.
+        """Count a failed authentication attempt against the caller's rate limit.
+
+        Attempts are counted per address, or per address and system.
 
         Raises:
             AxisError: ``http.rate``: there were too many failed attempts.
@@ -151,7 +153,9 @@ class GatewayRateLimiter:
             raise AxisError("http.rate", limit=str(self._anonymous), retry_after_s=after)
 
     def check_auth_throttle(self, *names: str) -> None:
-        """Refuse a caller with too many failed authentications, before checking its secret.
+        """Refuse a caller that has too many failed authentication attempts.
+
+        Call this before checking the caller's secret.
 
         Raises:
             AxisError: ``http.rate``: too many failed authentications were counted for these names.
@@ -161,7 +165,7 @@ class GatewayRateLimiter:
             raise AxisError("http.rate", limit=str(self._anonymous), retry_after_s=after)
 
     def enforce_quota(self, system_id: str, size_bytes: int) -> None:
-        """Count a package against a system's quota, and check that its size still fits.
+        """Count a package against a system's package quota and check its byte quota.
 
         The bytes are counted by :meth:`meter_chunks` as they arrive.
 

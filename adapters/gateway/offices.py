@@ -46,7 +46,7 @@ class GatewayDirectoryCache:
         return listed if changed is None else _build_indexed_directory(changed)
 
     def get_changes_since(self, since: int) -> tuple[Directory, Mapping[str, int]]:
-        """Return the current directory and the offices that changed after a version.
+        """Return the current directory and the offices changed since the given version.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.

@@ -44,7 +44,7 @@ MAX_LINGER_BYTES: Final = 256 * 1024 * 1024
 
 
 class GuardedHttpProtocol(HttpToolsProtocol):
-    """An HTTP/1.1 connection that enforces limits on header size, framing and time.
+    """An HTTP/1.1 protocol handler that enforces size limits and timeouts.
 
     :func:`create_protocol_class` creates a subclass for given settings.
     """
@@ -117,7 +117,7 @@ class GuardedHttpProtocol(HttpToolsProtocol):
             self.send_400_response("")
 
     def _ignore_upgrade(self, rest: bytes) -> None:
-        """Continue parsing a request that offers a protocol upgrade, ignoring the offer."""
+        """Ignore a request's protocol upgrade offer and continue parsing it as HTTP/1.1."""
         framing = (b"content-length", b"transfer-encoding")
         head = [
             b"POST / HTTP/1.1",
@@ -184,7 +184,7 @@ class GuardedHttpProtocol(HttpToolsProtocol):
         self._body_fed = self._body_bytes = 0
 
     def on_response_complete(self) -> None:
-        """Finish the response, and discard any remaining request body within limits."""
+        """Finish the response and discard a limited amount of unread request body."""
         super().on_response_complete()
         if self.transport.is_closing() or not self.cycle.response_complete:
             return
@@ -209,7 +209,7 @@ class GuardedHttpProtocol(HttpToolsProtocol):
             self._linger_timer = self.loop.call_later(pause_s, self.transport.close)
 
     def _end_lingering(self) -> None:
-        """Close or keep alive the connection once the leftover request body is discarded.
+        """Close the connection or keep it alive after discarding the unread request body.
 
         With no unread bytes left, the response reaches the caller.
         """
@@ -225,7 +225,7 @@ class GuardedHttpProtocol(HttpToolsProtocol):
             )
 
     async def _run_app(self, app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> None:
-        """Run the ASGI application, making sure the caller can detect a truncated response."""
+        """Run the ASGI application and ensure that clients can detect a truncated response."""
         cycle: RequestResponseCycle = send.__self__  # type: ignore[attr-defined]
         ends_with_connection = False
 
@@ -319,7 +319,7 @@ def create_protocol_class(settings: GatewaySettings) -> type[GuardedHttpProtocol
 
 
 def _reset_connection(transport: asyncio.Transport) -> None:
-    """Abort a connection, so that the other side sees a failure and not a normal end."""
+    """Abort a connection with a TCP reset so that the client sees an error."""
     known = transport.get_extra_info("socket")
     with socket.fromfd(known.fileno(), known.family, known.type) as same:
         same.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -327,7 +327,7 @@ def _reset_connection(transport: asyncio.Transport) -> None:
 
 
 def _build_tls_extension(transport: asyncio.Transport) -> dict[str, Any] | None:
-    """Return the data of the ASGI TLS extension, or None without TLS.
+    """Build the ASGI TLS extension data, or return None for a connection without TLS.
 
     The chain contains only the client's own certificate: Python 3.11 does not provide the others.
     """

@@ -90,7 +90,7 @@ def redact_refusal(refusal: Refusal) -> Refusal:
 
 
 def get_http_status(refusal: Refusal) -> int:
-    """Return the HTTP status of a refusal."""
+    """Return the HTTP status code for a refusal."""
     return HTTP_STATUS_BY_CODE.get(refusal.code) or _HTTP_STATUS_BY_FAULT[refusal.fault]
 
 
@@ -166,7 +166,7 @@ def refusal_to_dict(refusal: Refusal, lang: Lang) -> dict[str, Any]:
 
 
 def iter_refusal_headers(refusal: Refusal) -> Iterable[tuple[str, str]]:
-    """Yield the headers that go with a refusal."""
+    """Yield the HTTP headers for an error response."""
     yield "content-type", PROBLEM_MEDIA_TYPE
     status = get_http_status(refusal)
     if status in (429, 503):

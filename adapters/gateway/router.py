@@ -97,12 +97,15 @@ class GatewayRouter:
             await send_problem_response(scope, response.send, as_refusal(error))
 
     def _remove_prefix(self, path: str) -> str:
-        """Return a path without the public prefix, which a proxy may or may not have removed."""
+        """Remove the public URL prefix from a path unless a proxy has already removed it."""
         rest = path.removeprefix(unquote(self._prefix))
         return rest if rest.startswith("/") and self._get_api_name(rest) != "none" else path
 
     def _get_api_name(self, path: str) -> str:
-        """Return the API name of a path as a metric label, which the caller cannot choose."""
+        """Return the name of the API that serves a path, for use as a metric label.
+
+        Unknown paths yield ``none``, so callers cannot create arbitrary labels.
+        """
         mount = "/" + path[1:].partition("/")[0]
         return mount[1:] if mount in self._apis else "none"
 

@@ -125,7 +125,7 @@ async def serve_asgi_apps(
 
 
 def check_address(settings: GatewaySettings) -> None:
-    """Check that the configured address is free.
+    """Check that the configured listen address is not in use.
 
     Raises:
         AxisError: ``gateway.address``: something else listens there.
@@ -154,7 +154,10 @@ def _create_listen_socket(settings: GatewaySettings) -> socket.socket:
 
 
 class _GatewayServer(uvicorn.Server):
-    """A server that leaves signal handling to its process, and seldom wakes up while idle."""
+    """A Uvicorn server that does not install signal handlers.
+
+    It also wakes up less often while idle.
+    """
 
     def __init__(self, config: uvicorn.Config) -> None:
         super().__init__(config)
@@ -177,7 +180,7 @@ class _GatewayServer(uvicorn.Server):
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
-        """Install no signal handlers, because :func:`run_gateway` handles signals."""
+        """Skip installing signal handlers because :func:`run_gateway` handles signals."""
         yield
 
 

@@ -28,7 +28,7 @@ VerdictLoader = Callable[[Collection[UUID]], Awaitable[Mapping[UUID, VerdictWith
 
 
 class VerdictWaiter:
-    """A registry of futures that are resolved when the verdicts on packages arrive."""
+    """A registry of futures that are resolved when package verdicts arrive."""
 
     def __init__(self, load: VerdictLoader) -> None:
         """Initialize the registry with the function that loads verdicts.
@@ -45,7 +45,7 @@ class VerdictWaiter:
     def expect(
         self, package_id: UUID, *, since: datetime | None = None
     ) -> asyncio.Future[VerdictWithDeliveries]:
-        """Register a future for a package's verdict, before the package is published.
+        """Register a future for the verdict on a package that is about to be published.
 
         A refusal from before ``since`` belongs to an earlier submission and is ignored.
         """
@@ -67,7 +67,10 @@ class VerdictWaiter:
             return None
 
     def notify(self, package_id: UUID, verdict: VerdictWithDeliveries | None = None) -> None:
-        """Handle a verdict notice, scheduling a database read if it lacks the verdict itself."""
+        """Handle a notification that a package has a verdict.
+
+        If the notification does not include the verdict, a database read is scheduled.
+        """
         if verdict is not None:
             self._resolve(package_id, verdict)
         elif package_id in self._waiting:
@@ -75,7 +78,7 @@ class VerdictWaiter:
             self._has_notified.set()
 
     async def run(self) -> None:
-        """Read verdicts for waiting requests until cancelled."""
+        """Keep loading the verdicts that requests are waiting for until cancelled."""
         while True:
             try:
                 async with asyncio.timeout(POLL_AFTER_S):
@@ -99,7 +102,10 @@ class VerdictWaiter:
     def _resolve(
         self, package_id: UUID, verdict: VerdictWithDeliveries, *, is_new: bool = True
     ) -> None:
-        """Resolve the futures of a package, skipping polled verdicts that may be outdated."""
+        """Resolve the futures that are waiting for a package's verdict.
+
+        A verdict that was polled from the database is skipped if it may be outdated.
+        """
         for future in list(self._waiting.get(package_id, ())):
             is_old = not is_new and is_stale_refusal(verdict.package, self._since.get(future))
             if not future.done() and not is_old:

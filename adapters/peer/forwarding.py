@@ -50,7 +50,7 @@ MAX_CONCURRENT_FORWARDS: Final = 8
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerForwarder:
-    """A worker that forwards packages to one peer axis."""
+    """A worker that forwards packages to one peer."""
 
     engine: sa.Engine
     bodies: BodyStore
@@ -60,7 +60,7 @@ class PeerForwarder:
     clock: Callable[[], datetime]
 
     async def run_once(self, client: AsyncClient) -> int:
-        """Forward the pending packages, and return how many deliveries the peer decided on.
+        """Forward the pending packages and count the deliveries the peer accepted or refused.
 
         Raises:
             UnreachableError: it does not answer; nothing is lost, and the rest stays queued.
@@ -133,7 +133,7 @@ class PeerForwarder:
             return 0
 
     async def send(self, client: AsyncClient, bundle: ForwardingBundle, their_origin: str) -> int:
-        """Forward one package, for all its deliveries to offices of that axis.
+        """Forward one package to the peer for all recipients that the peer serves.
 
         Raises:
             AxisError: ``peer.not-judged``: the other axis gave no verdict in time.
@@ -177,7 +177,10 @@ class PeerForwarder:
     async def _fetch_acceptance_entry(
         self, client: AsyncClient, package_id: UUID, their_origin: str
     ) -> str:
-        """Return the peer's acceptance entry as its log name and entry id, space-separated."""
+        """Fetch a reference to the ledger entry in which the peer accepted a package.
+
+        The reference is the log name and the entry id, separated by a space.
+        """
         step = await client.run(
             find_ledger_entry(package_id, LedgerEvent.SUBMISSION_ACCEPTANCE.value)
         )

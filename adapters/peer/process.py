@@ -42,14 +42,14 @@ PEER_REFRESH_INTERVAL_S: Final = 5.0  #: how often the list of peers is reloaded
 
 
 class LinkDirection(StrEnum):
-    """The two independent directions of a link."""
+    """The direction of a peer link (forwarding packages or polling their progress)."""
 
     ONWARD = "onward"  #: forwards waiting packages
     BACK = "back"  #: queries their progress
 
 
 class PeerLinkManager:
-    """The manager of the links from this axis to all its peers."""
+    """Manages the links between this installation and its peers."""
 
     def __init__(
         self,
@@ -67,7 +67,7 @@ class PeerLinkManager:
         self._failures: dict[str, dict[LinkDirection, str]] = {}  #: by system id
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Keep a link to every other axis until ``stop`` is set."""
+        """Maintain a link to every peer until ``stop`` is set."""
         running: dict[tuple[PeerRecord, LinkDirection], asyncio.Task[None]] = {}
         try:
             while not stop.is_set():
@@ -90,7 +90,7 @@ class PeerLinkManager:
             await asyncio.gather(*running.values(), return_exceptions=True)
 
     async def run_once(self, peer: PeerRecord) -> int:
-        """Run one pass in both directions of a link, and return how many deliveries advanced.
+        """Forward packages to a peer, poll their progress, and count the updated deliveries.
 
         Raises:
             AxisError: the link is down or another error occurred; it has been recorded.
@@ -143,7 +143,10 @@ class PeerLinkManager:
     async def _record_link_state(
         self, peer: PeerRecord, way: LinkDirection, failure: str | None, at: datetime
     ) -> None:
-        """Record the state of one direction of a link, which is up only if both directions are."""
+        """Record whether one direction of a peer link is working.
+
+        The link counts as up only if both directions are working.
+        """
         failures = self._failures.setdefault(peer.system_id, {})
         if failure is None:
             failures.pop(way, None)
@@ -153,7 +156,7 @@ class PeerLinkManager:
         await asyncio.to_thread(record_link_status, self._engine, peer.system_id, reason, at)
 
     def create_client(self, peer: PeerRecord) -> AsyncClient:
-        """Return a client for another axis.
+        """Create an API client for a peer.
 
         Raises:
             AxisError: ``peer.token-unreadable``: our token cannot be read.
@@ -171,7 +174,7 @@ class PeerLinkManager:
         return AsyncClient(peer.url, **options)
 
     def create_forwarder(self, peer: PeerRecord) -> PeerForwarder:
-        """Return the forwarder for another axis."""
+        """Create the package forwarder for a peer."""
         return PeerForwarder(
             engine=self._engine,
             bodies=self._bodies,
@@ -188,12 +191,12 @@ class PeerLinkManager:
 
 
 def _strip_link_state(peer: PeerRecord) -> PeerRecord:
-    """Return a copy of a peer without its frequently changing link state."""
+    """Return a copy of a peer record with its connection status fields cleared."""
     return replace(peer, answered_at=None, failed_at=None, failure=None)
 
 
 def run_peer_links(settings: Settings) -> None:
-    """Maintain the links to peer axes in this process until SIGTERM or SIGINT."""
+    """Maintain the peer links until the process receives SIGTERM or SIGINT."""
     engine = open_database(settings.database_url)
     try:
         run_until_signal(PeerLinkManager(engine, settings, open_sealer(settings)).run)

@@ -33,7 +33,7 @@ _LINK_ERROR_STATUSES: Final = frozenset({401, 403, 429, 502, 503, 504})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerProgressPoller:
-    """A worker that polls one peer axis for the progress of forwarded deliveries."""
+    """A worker that polls one peer for the progress of forwarded deliveries."""
 
     engine: sa.Engine
     sealer: EntrySealer
@@ -41,7 +41,7 @@ class PeerProgressPoller:
     clock: Callable[[], datetime]
 
     async def run_once(self, client: AsyncClient) -> int:
-        """Poll the deliveries that are due, and return how many have ended at the peer.
+        """Poll the peer for the deliveries that are due and return how many have finished.
 
         If one package's state cannot be read, it is queried again later; the others continue.
 
@@ -85,7 +85,7 @@ class PeerProgressPoller:
 def _resolve_final_states(
     recipients: Sequence[RecipientStatus],
 ) -> Mapping[str, tuple[str, str | None]]:
-    """Map each address to its delivery state and hold reason at the peer.
+    """Map each recipient address to the delivery state and hold reason the peer reports.
 
     After a redirection, the state of the final recipient is used.
     """

@@ -42,7 +42,7 @@ _RETRYABLE_CODES: Final = frozenset({"attachment.missing", "signature.verifiers-
 
 
 def is_permanent_peer_refusal(error: Exception) -> bool:
-    """Return whether the peer axis has permanently refused a package's content.
+    """Return whether a peer has permanently refused a package because of its content.
 
     A response without an axis error code, such as a proxy's page, proves nothing.
     """
@@ -50,7 +50,7 @@ def is_permanent_peer_refusal(error: Exception) -> bool:
 
 
 def is_permanent_refusal_code(code: str) -> bool:
-    """Return whether a refusal code is permanent because the package content causes it."""
+    """Return whether a refusal code indicates a permanent problem with the package itself."""
     return code not in _RETRYABLE_CODES and (
         code in _PERMANENT_CODES or code.partition(".")[0] in _PERMANENT_CODES
     )

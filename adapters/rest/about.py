@@ -14,7 +14,7 @@ from axis.errors import AxisError, Refusal, load_error_catalogue
 
 
 class Me(ApiSchema, frozen=True):
-    """Who the caller is, and what it may."""
+    """The caller's identity, permissions and limits."""
 
     system_id: str
     proof: str  #: ``token`` or ``certificate``
@@ -32,7 +32,7 @@ class Me(ApiSchema, frozen=True):
 
 
 class Explained(ApiSchema, frozen=True):
-    """What a code means, in both languages."""
+    """The explanation of an error code in English and Vietnamese."""
 
     code: str
     fault: str

@@ -43,12 +43,12 @@ OPENAPI_PATH: Final = "/openapi.json"
 
 
 def make_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:
-    """Create the ASGI application of the REST API."""
+    """Create the ASGI application for the REST API."""
     return RestApp(installation, limits)
 
 
 def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[ApiOperation, ...]:
-    """Return the table of operations.
+    """Build the list of all REST API operations.
 
     Args:
         submitting: how many packages are read at once.
@@ -102,7 +102,7 @@ def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[Api
 
 
 class RestApp:
-    """The ASGI application of the REST API in one gateway process."""
+    """The ASGI application that serves the REST API in a gateway process."""
 
     def __init__(self, installation: GatewayServices, limits: GatewayRateLimiter) -> None:
         self._installation = installation
@@ -149,7 +149,7 @@ class _PathEndpoint:
         self._allowed = ", ".join(sorted({*methods, *(["HEAD"] if "GET" in methods else [])}))
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Check the caller's scope and run the operation's handler for one request."""
+        """Check the caller's permissions and run the handler for the requested operation."""
         method = _get_request_method(scope)
         operation = self._methods.get("GET" if method == "HEAD" else method)
         if operation is None:

@@ -17,18 +17,21 @@ from axis.trust.attachments import AttachmentReport
 
 
 class AttachmentReports(ApiSchema, frozen=True):
-    """The attachments of a package: the inline ones first, then the detached ones."""
+    """The check reports for a package's attachments.
+
+    Inline attachments are listed before detached ones.
+    """
 
     items: list[AttachmentReport]
 
 
 async def list_sent_attachments(call: RestRequest) -> ApiResponse:
-    """Return the attachment reports of a package that the caller sent."""
+    """Return the attachment check reports for a package that the caller sent."""
     return await _list_reports(call, (await load_own_package(call)).package.id)
 
 
 async def list_received_attachments(call: RestRequest) -> ApiResponse:
-    """Return the attachment reports of a delivery to the caller."""
+    """Return the attachment check reports for a delivery that the caller received."""
     return await _list_reports(call, (await load_own_delivery(call)).delivery.package_id)
 
 

@@ -50,7 +50,7 @@ def decode_list_cursor(text: str) -> tuple[datetime, UUID]:
 def encode_mailbox_cursor(
     since: datetime, lanes: Mapping[PriorityLane, tuple[datetime, UUID]]
 ) -> str:
-    """Encode a mailbox cursor from the first read time and the position in each lane."""
+    """Encode the polling start time and each priority lane's position as a mailbox cursor."""
     places = {
         lane: _ListPosition(_to_micros(at), identifier) for lane, (at, identifier) in lanes.items()
     }
@@ -58,7 +58,7 @@ def encode_mailbox_cursor(
 
 
 def decode_mailbox_cursor(text: str) -> tuple[datetime, dict[PriorityLane, tuple[datetime, UUID]]]:
-    """Decode a mailbox cursor into the first read time and the position in each lane.
+    """Decode a mailbox cursor into the polling start time and each priority lane's position.
 
     Raises:
         AxisError: ``http.parameter``: the cursor is invalid.

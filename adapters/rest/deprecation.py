@@ -22,7 +22,7 @@ DEPRECATION_POLICY: Final = (
 
 
 class Going(ApiSchema, frozen=True):
-    """An operation that goes."""
+    """A deprecated API operation that is scheduled for removal."""
 
     operation: str  #: its operationId
     method: str
@@ -33,14 +33,14 @@ class Going(ApiSchema, frozen=True):
 
 
 class Deprecations(ApiSchema, frozen=True):
-    """What goes, and the policy."""
+    """The deprecation policy and the list of deprecated API operations."""
 
     policy: str
     items: list[Going]
 
 
 def list_deprecations(operations: Iterable[ApiOperation]) -> Deprecations:
-    """Return the deprecated operations of a table, the earliest removal first."""
+    """Return the deprecated API operations, ordered by removal date."""
     marked = [
         (operation, operation.deprecated)
         for operation in operations

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 class DeliveredPart(ApiSchema, frozen=True):
-    """An attachment of a delivery that came apart from the envelope."""
+    """An attachment that is delivered separately from its envelope."""
 
     content_id: str
     name: str | None  #: as the envelope signs it; for people, never a path
@@ -42,13 +42,13 @@ class DeliveredPart(ApiSchema, frozen=True):
 
 
 class DeliveredParts(ApiSchema, frozen=True):
-    """The attachments of a delivery that came apart, in the order of the manifest."""
+    """A delivery's detached attachments in manifest order."""
 
     items: list[DeliveredPart]
 
 
 async def put_attachment(call: RestRequest) -> ApiResponse:
-    """Store an attachment sent in one request."""
+    """Store an attachment that is uploaded in a single request."""
     installation = call.installation
     digest = call.get_path_digest("sha256")
     call.require_media_type(BINARY_MEDIA_TYPE)
@@ -67,7 +67,7 @@ async def put_attachment(call: RestRequest) -> ApiResponse:
 
 
 async def get_uploaded_attachment(call: RestRequest) -> ApiResponse:
-    """Return whether the system has uploaded an attachment."""
+    """Report whether the caller has already uploaded the attachment with a given digest."""
     digest = call.get_path_digest("sha256")
     installation = call.installation
     part = await installation.in_thread(
@@ -101,7 +101,10 @@ async def list_detached_attachments(call: RestRequest) -> ApiResponse:
 
 
 async def download_attachment(call: RestRequest) -> ApiResponse:
-    """Return one detached attachment of a delivery without changing the delivery's state."""
+    """Return the content of a detached attachment.
+
+    The delivery's state does not change.
+    """
     delivery_id, content_id = call.get_path_uuid("delivery_id"), call.get_path_text("content_id")
     # As with the body: not available after a recall, refusal or purge.
     await call.installation.find_body(call.caller.system_id, delivery_id)

@@ -50,7 +50,9 @@ def get_idempotency_key(call: RestRequest) -> str | None:
 
 
 def get_relayed_entry(call: RestRequest) -> str | None:
-    """Return the Axis-Relayed header, which names a forwarding peer's ledger entry.
+    """Return the Axis-Relayed header, or None.
+
+    The header identifies the ledger entry of the peer that forwarded the package.
 
     Raises:
         AxisError: ``http.header``: it is not a log's origin and an entry's id.
@@ -64,7 +66,7 @@ def get_relayed_entry(call: RestRequest) -> str | None:
 
 
 class ContentDigestVerifier:
-    """A verifier of a request body against its optional Content-Digest header (RFC 9530)."""
+    """Verifies a request body against its optional Content-Digest header (RFC 9530)."""
 
     def __init__(self, call: RestRequest) -> None:
         """Parse the Content-Digest header of a request.
@@ -82,7 +84,7 @@ class ContentDigestVerifier:
             self._sha512.update(piece)
 
     def check(self, sha256: bytes) -> None:
-        """Compare the announced digest with that of the complete body.
+        """Check that the complete request body matches the Content-Digest header.
 
         The caller passes the body's SHA-256, which it computes anyway.
 

@@ -39,7 +39,7 @@ SNAPSHOT_MAX_AGE: Final = timedelta(hours=1)
 
 
 class OfficeList(ApiSchema, frozen=True):
-    """A page of the list, or of what changed."""
+    """A page of the office directory, or of the offices changed since a version."""
 
     items: list[Entry]
     version: int  #: ask with it as ``since`` next time, once ``next`` is null
@@ -47,13 +47,16 @@ class OfficeList(ApiSchema, frozen=True):
 
 
 class Found(ApiSchema, frozen=True):
-    """Offices that fit, the best first."""
+    """The offices that match a search, best match first."""
 
     items: list[Entry]
 
 
 class Way(ApiSchema, frozen=True, omit_defaults=True):
-    """Who is served for a letter to a code now, or why a person must decide."""
+    """The office that currently receives documents addressed to an office code.
+
+    If an operator must choose the office, the reason and the candidates are given instead.
+    """
 
     served: Entry | None = None
     held: str | None = None
@@ -61,7 +64,7 @@ class Way(ApiSchema, frozen=True, omit_defaults=True):
 
 
 class Lookup(ApiSchema, frozen=True):
-    """The office that has or had a code."""
+    """The result of looking up an office by its current or former code."""
 
     at: datetime
     office: Entry
@@ -70,7 +73,7 @@ class Lookup(ApiSchema, frozen=True):
 
 
 async def list_offices(call: RestRequest) -> ApiResponse:
-    """Return a page of all offices, or of those changed since a version."""
+    """Return a page of the office directory, optionally only the changes since a version."""
     since = call.get_query_int("since", 0, most=2**53)
     limit = call.get_query_int("limit", 1000, least=1, most=10_000)
     after = call.get_query_text("after")
@@ -105,7 +108,7 @@ async def stream_offices(call: RestRequest) -> ApiResponse:
 
 
 async def search_offices(call: RestRequest) -> ApiResponse:
-    """Return the offices that match a text."""
+    """Return the offices that match a search query."""
     text = call.get_query_text("q", most=200)
     limit = call.get_query_int("limit", 20, least=1, most=200)
     at, closed = call.get_query_time("at") or call.now, call.get_query_flag("closed")
@@ -121,7 +124,7 @@ async def search_offices(call: RestRequest) -> ApiResponse:
 
 
 async def look_up_office(call: RestRequest) -> ApiResponse:
-    """Return the office that has or had a code, and who receives for it now."""
+    """Look up an office by current or former code and report who now receives its documents."""
     code, at, now = (
         call.get_path_text("code", most=64),
         call.get_query_time("at") or call.now,
@@ -186,7 +189,10 @@ async def _stream_file(call: RestRequest, path: Path) -> AsyncIterator[bytes]:
 
 
 def _ensure_snapshot(call: RestRequest) -> tuple[Path, int]:
-    """Return the path and version of the signed directory snapshot, renewing it if old."""
+    """Return the path and version of the signed directory snapshot.
+
+    An outdated snapshot is regenerated first.
+    """
     settings, now = call.installation.settings, call.now.replace(microsecond=0)
     listed = call.installation.offices.current()
     version = listed.directory.version
@@ -210,7 +216,7 @@ def _build_entry(listed: IndexedDirectory, office_id: str, at: datetime) -> Entr
 
 
 def _find_last_code_holder(directory: Directory, code: str, at: datetime) -> str:
-    """Return the id of the office that last had a code before a given time."""
+    """Return the id of the last office that used a code before the given time."""
     try:
         return directory.resolve(code, at).written_office_id
     except (RecipientUnknownError, RecipientNotYetError) as error:

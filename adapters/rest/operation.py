@@ -15,7 +15,7 @@ from axis.trust.access.values import AccessScope
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ApiParameter:
-    """The description of a query parameter or header of a REST operation."""
+    """The OpenAPI description of a query parameter or header."""
 
     name: str
     meaning: str
@@ -26,7 +26,7 @@ class ApiParameter:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ApiContent:
-    """The description of a request or response body of a REST operation."""
+    """The OpenAPI description of a request or response body."""
 
     meaning: str
     shape: Any = None  #: a type with a msgspec schema; None for bytes, text or no body

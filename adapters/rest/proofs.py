@@ -35,7 +35,7 @@ TEXT_MEDIA_TYPE: Final = "text/plain"
 
 
 class Told(ApiSchema, frozen=True):
-    """One thing that happened, as a sentence."""
+    """One event in a package's history, with a human-readable description."""
 
     at: datetime
     event: str
@@ -45,14 +45,14 @@ class Told(ApiSchema, frozen=True):
 
 
 class History(ApiSchema, frozen=True):
-    """What happened to a package, in the order of time."""
+    """A package's events in chronological order."""
 
     title: str
     items: list[Told]
 
 
 class Growth(ApiSchema, frozen=True):
-    """A proof that the log only grew (RFC 9162 §2.1.4)."""
+    """A consistency proof that shows that the ledger is append-only (RFC 9162 §2.1.4)."""
 
     log: int
     old: int
@@ -61,7 +61,7 @@ class Growth(ApiSchema, frozen=True):
 
 
 async def list_package_receipts(call: RestRequest) -> ApiResponse:
-    """Return the ledger entries of a package that the caller sent."""
+    """Return the ledger entries for a package that the caller sent."""
     skip, limit = _parse_page_parameters(call)
     request = ReceiptsRequest(
         package_id=call.get_path_uuid("package_id"),
@@ -73,7 +73,10 @@ async def list_package_receipts(call: RestRequest) -> ApiResponse:
 
 
 async def list_delivery_receipts(call: RestRequest) -> ApiResponse:
-    """Return the ledger entries of a delivery to the caller, and its package's acceptance."""
+    """Return the ledger entries for a delivery that the caller received.
+
+    The entry that records the package's acceptance is included.
+    """
     skip, limit = _parse_page_parameters(call)
     delivery = (await load_own_delivery(call)).delivery
     installation = call.installation
@@ -108,7 +111,7 @@ async def get_package_history(call: RestRequest) -> ApiResponse:
 
 
 async def get_receipt(call: RestRequest) -> ApiResponse:
-    """Return one receipt, if the caller is a party to its entry."""
+    """Return the receipt for a ledger entry that involves the caller."""
     entry_id, system_id = call.get_path_uuid("entry_id"), call.caller.system_id
     installation = call.installation
 
@@ -119,7 +122,10 @@ async def get_receipt(call: RestRequest) -> ApiResponse:
 
 
 async def get_checkpoint(call: RestRequest) -> ApiResponse:
-    """Return the newest checkpoint, with cosignatures if enough witnesses have signed."""
+    """Return the latest ledger checkpoint.
+
+    It includes cosignatures if enough witnesses have signed.
+    """
     installation = call.installation
     note = await installation.in_thread(
         get_latest_checkpoint_note, installation.engine, installation.settings

@@ -101,7 +101,7 @@ async def get_delivery_status(call: RestRequest) -> ApiResponse:
 
 
 async def download_delivery_body(call: RestRequest) -> ApiResponse:
-    """Return the exact bytes of a delivery, and record that they were fetched."""
+    """Return a delivery's package unchanged and mark the delivery as fetched."""
     delivery_id = call.get_path_uuid("delivery_id")
     system_id = call.caller.system_id
     # 1. Find the bytes. Whether they may be fetched is checked by the step below; if that is not
@@ -230,7 +230,7 @@ def _build_connection_check(call: RestRequest) -> Item | None:
 def _read_mailbox_cursor(
     call: RestRequest, again: timedelta
 ) -> tuple[datetime, dict[PriorityLane, tuple[datetime, UUID]]]:
-    """Return the start time and lane positions from the mailbox cursor, unless it expired.
+    """Return the polling start time and priority lane positions from a request's cursor.
 
     An expired cursor restarts the listing. That offers unconfirmed deliveries again, as well as
     deliveries that were recorded late.
@@ -283,7 +283,7 @@ def _resolve_office_id(call: RestRequest, code: str) -> str:
 
 
 def _list_receiving_codes(call: RestRequest, shown: Sequence[ListedDelivery]) -> list[str]:
-    """Return for each delivery the code that the receiving office has now.
+    """Return the current code of each delivery's receiving office.
 
     It is the address as the sender wrote it, unless that is the code of a closed office.
     """

@@ -33,7 +33,10 @@ T = TypeVar("T")
 
 @dataclass(slots=True)
 class RestRequest:
-    """A request to the REST API, with an authenticated caller unless the path is public."""
+    """A request to the REST API.
+
+    The caller is authenticated unless the path is public.
+    """
 
     scope: Scope
     receive: Receive
@@ -47,7 +50,10 @@ class RestRequest:
 
     @property
     def caller(self) -> AuthenticatedCaller:
-        """The authenticated caller, which is not available in public operations."""
+        """The authenticated caller.
+
+        It is not available in public operations.
+        """
         assert self._caller is not None  # noqa: S101  operations that are not public always have a caller
         return self._caller
 
@@ -63,7 +69,7 @@ class RestRequest:
         return b", ".join(values).decode("latin-1") if values else None
 
     def build_url(self, path: str) -> str:
-        """Return the URL of a path of this API."""
+        """Build the public URL for an API path."""
         return f"{self.installation.settings.gateway.url.rstrip('/')}{path}"
 
     # --- parameters ---
@@ -113,7 +119,7 @@ class RestRequest:
         return text == "true"
 
     def get_query_time(self, name: str) -> datetime | None:
-        """Parse a query parameter as a timestamp, or as a date meaning midnight in Vietnam.
+        """Parse a query parameter as a timestamp or a date (midnight, Vietnam time).
 
         Raises:
             AxisError: ``http.parameter``: it is neither.
@@ -156,7 +162,7 @@ class RestRequest:
         return _validate_text(name, self.path[name], most)
 
     def get_wait_s(self, most: float) -> float:
-        """Return how many seconds the caller wants to wait, from the query parameter ``wait``.
+        """Return the long-polling timeout in seconds from the ``wait`` query parameter.
 
         Raises:
             AxisError: ``http.parameter``: it is not a whole number.
@@ -172,7 +178,7 @@ class RestRequest:
 
     @property
     def length(self) -> int | None:
-        """The body's announced length in bytes, or None."""
+        """The request's Content-Length in bytes, or None."""
         return get_content_length(self.scope)
 
     def require_media_type(self, *expected: str) -> None:
@@ -260,7 +266,7 @@ class RestRequest:
 
 
 def parse_sha256_parameter(name: str, text: str) -> bytes:
-    """Parse a SHA-256 in hex.
+    """Parse a request parameter as a hexadecimal SHA-256 digest.
 
     Raises:
         AxisError: ``http.parameter``: it is invalid.

@@ -116,7 +116,7 @@ async def make_body_response(
     media_type: str,
     headers: Mapping[str, str] | None = None,
 ) -> ApiResponse:
-    """Build a streaming response for a stored body or the requested range of it.
+    """Build a response that streams stored content or the requested byte range of it.
 
     The bytes are first read through and compared with their digest, so that damaged ones are not
     sent.
@@ -160,7 +160,7 @@ def format_etag(digest: bytes) -> str:
 
 
 def format_digest_header(digest: bytes) -> str:
-    """Return a SHA-256 in the format of RFC 9530."""
+    """Format a SHA-256 digest as an RFC 9530 header value."""
     return f"sha-256=:{base64.b64encode(digest).decode()}:"
 
 

@@ -24,7 +24,7 @@ class ApiSchema(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Recipient(ApiSchema, frozen=True):
-    """One addressee of a package, and how far it got."""
+    """One recipient of a package and the state of its delivery."""
 
     delivery_id: UUID
     address: str  #: the OrganId as the sender wrote it
@@ -40,7 +40,7 @@ class Recipient(ApiSchema, frozen=True):
 
 
 class Problem(ApiSchema, frozen=True, omit_defaults=True):
-    """A refusal (RFC 9457)."""
+    """An error response in RFC 9457 problem details format."""
 
     type: str
     title: str
@@ -55,7 +55,7 @@ class Problem(ApiSchema, frozen=True, omit_defaults=True):
 
 
 class Place(ApiSchema, frozen=True, omit_defaults=True):
-    """Where in a package the trouble stands."""
+    """The location of an error in a package."""
 
     xpath: str | None = None
     line: int | None = None
@@ -63,7 +63,7 @@ class Place(ApiSchema, frozen=True, omit_defaults=True):
 
 
 class Fault(ApiSchema, frozen=True, omit_defaults=True):
-    """One of the things that are wrong."""
+    """A single error, with its code, message and hint."""
 
     code: str
     fault: str
@@ -73,7 +73,7 @@ class Fault(ApiSchema, frozen=True, omit_defaults=True):
 
 
 class Step(ApiSchema, frozen=True):
-    """One step of a package or delivery as the ledger has it."""
+    """A ledger entry that records one event for a package or delivery."""
 
     entry_id: UUID
     event: str
@@ -85,7 +85,7 @@ class Step(ApiSchema, frozen=True):
 
 
 class Steps(ApiSchema, frozen=True):
-    """The steps, in the order of the log."""
+    """A page of ledger entries in ledger order."""
 
     items: list[Step]
     count: int  #: of all, of which ``skip`` and ``limit`` choose some
@@ -118,14 +118,14 @@ class Package(ApiSchema, frozen=True, omit_defaults=True):
 
 
 class PackageList(ApiSchema, frozen=True):
-    """What a system sent, the newest first."""
+    """A page of the packages that a system sent, newest first."""
 
     items: list[Package]
     cursor: str | None  #: where the list goes on; null at its end
 
 
 class Item(ApiSchema, frozen=True):
-    """A delivery that waits for a system, or is being worked on by it."""
+    """A mailbox entry for a delivery that the receiving system has not confirmed yet."""
 
     delivery_id: UUID
     package_id: UUID
@@ -149,7 +149,7 @@ class Item(ApiSchema, frozen=True):
 
 
 class Mailbox(ApiSchema, frozen=True):
-    """What waits for a system: urgent first, then oldest."""
+    """A page of a system's pending deliveries, ordered by urgency and then by age."""
 
     items: list[Item]
     cursor: str  #: give it with the next question, to get what came since
@@ -157,7 +157,7 @@ class Mailbox(ApiSchema, frozen=True):
 
 
 class Delivery(ApiSchema, frozen=True):
-    """How far one delivery is."""
+    """The current state of one delivery."""
 
     delivery_id: UUID
     package_id: UUID
@@ -173,7 +173,10 @@ class Delivery(ApiSchema, frozen=True):
 
 
 class Stepped(ApiSchema, frozen=True, omit_defaults=True):
-    """A delivery after a step; ``refusal`` says why there was none."""
+    """The result of confirming or refusing a delivery.
+
+    If the request failed, ``refusal`` gives the reason.
+    """
 
     delivery_id: UUID
     state: str | None = None
@@ -182,19 +185,19 @@ class Stepped(ApiSchema, frozen=True, omit_defaults=True):
 
 
 class SteppedList(ApiSchema, frozen=True):
-    """The deliveries after their steps, in the order asked."""
+    """The results of confirming several deliveries, in request order."""
 
     items: list[Stepped]
 
 
 class Confirming(ApiSchema, frozen=True, forbid_unknown_fields=True):
-    """Deliveries that a system keeps."""
+    """A request to confirm that the given deliveries have been stored."""
 
     delivery_ids: list[UUID]
 
 
 class Refusing(ApiSchema, frozen=True, forbid_unknown_fields=True):
-    """Why a system cannot take a delivery."""
+    """A request to refuse a delivery, with the reason."""
 
     why: str
 
@@ -234,7 +237,10 @@ def to_api_package(
 
 
 def to_api_recipient(delivery: values.Delivery, why: str | None = None) -> Recipient:
-    """Convert a delivery to the sender's view of it, which omits the receiving system."""
+    """Convert a delivery to the recipient status that the sender sees.
+
+    The receiving system is omitted.
+    """
     return Recipient(
         delivery_id=delivery.id,
         address=delivery.address,
@@ -276,7 +282,7 @@ def to_mailbox_item(waiting: values.ListedDelivery, office: str) -> Item:
 
 
 def to_api_delivery(delivery: values.Delivery, digest: bytes, size_bytes: int) -> Delivery:
-    """Convert a delivery to the receiver's view of it in the REST API."""
+    """Convert a delivery to the REST API object that the receiver sees."""
     return Delivery(
         delivery_id=delivery.id,
         package_id=delivery.package_id,
@@ -293,7 +299,7 @@ def to_api_delivery(delivery: values.Delivery, digest: bytes, size_bytes: int) -
 
 
 def to_api_receipts(page: ReceiptPage) -> Steps:
-    """Convert a page of receipts to the REST API's list of ledger steps."""
+    """Convert a page of receipts to the REST API's list of ledger entries."""
     return Steps(count=page.count, items=[_to_api_receipt(receipt) for receipt in page.receipts])
 
 

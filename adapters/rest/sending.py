@@ -60,13 +60,16 @@ MAX_RECEIPTS_WAIT_S: Final = 5.0
 
 
 class RestSubmissionHandler:
-    """The REST handler for submissions, which limits concurrent uploads in one process."""
+    """The REST handler for package submissions.
+
+    It limits the number of concurrent uploads in one process.
+    """
 
     def __init__(self, most: int) -> None:
         self._upload_slots = asyncio.Semaphore(most)
 
     async def submit(self, call: RestRequest) -> ApiResponse:
-        """Submit a package, and respond with its verdict if that is ready in time."""
+        """Submit a package and respond with its verdict if one is ready in time."""
         installation, caller = call.installation, call.caller
         call.require_media_type(XML_MEDIA_TYPE, EDXML_MEDIA_TYPE, BINARY_MEDIA_TYPE, "text/xml")
         max_bytes = installation.settings.limits.package_bytes
@@ -172,7 +175,7 @@ async def download_package_body(call: RestRequest) -> ApiResponse:
 
 
 async def load_own_package(call: RestRequest) -> VerdictWithDeliveries:
-    """Load the verdict on the package in the request path, which the caller must have sent.
+    """Load the verdict on one of the caller's packages, identified by the request path.
 
     Raises:
         AxisError: ``package.unknown``: there is none, or another system sent it.
@@ -190,7 +193,7 @@ def to_api_error(refusal: Refusal, lang: Lang) -> Fault:
 
 
 def _find_pending_package(call: RestRequest, package_id: UUID) -> PendingVerdict:
-    """Look up a package that the caller submitted and that has no verdict yet.
+    """Look up one of the caller's packages that has no verdict yet.
 
     Raises:
         AxisError: ``package.unknown``: the caller did not submit the package.
@@ -291,7 +294,7 @@ def _build_api_package(
 
 
 def _record_idempotency_key(call: RestRequest, key: str, package_id: UUID) -> None:
-    """Check that an idempotency key was not used for another package, and record it."""
+    """Record an idempotency key, or raise an error if it was used for another package."""
     known = claim_submission_key(
         call.installation.engine, call.caller.system_id, key, package_id, now=call.now
     )

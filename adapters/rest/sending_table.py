@@ -41,7 +41,7 @@ _PACKAGE_EXAMPLE: Final = {
 
 
 def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOperation, ...]:
-    """Build the definitions of the REST operations for sending packages."""
+    """Define the REST operations for sending packages."""
     return (
         ApiOperation(
             method="POST",

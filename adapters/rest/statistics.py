@@ -25,7 +25,7 @@ CSV_MEDIA_TYPE: Final = "text/csv"
 
 
 class Statistics(ApiSchema, frozen=True):
-    """The counts of whole hours."""
+    """Traffic statistics for a time range, counted in whole hours."""
 
     since: datetime
     until: datetime

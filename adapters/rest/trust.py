@@ -40,7 +40,7 @@ async def get_trust_statement(call: RestRequest) -> ApiResponse:
 
 
 async def download_crl(call: RestRequest) -> ApiResponse:
-    """Return a CRL that the trust statement lists."""
+    """Return a certificate revocation list (CRL) that is named in the trust statement."""
     installation = call.installation
     der = await installation.in_thread(
         find_current_crl, installation.trust, call.get_path_digest("sha256")

@@ -16,14 +16,14 @@ from axis.trust.access.values import AccessScope
 
 
 class Text(ApiSchema, frozen=True):
-    """A text in both languages."""
+    """A text in English and Vietnamese."""
 
     en: str
     vi: str
 
 
 class Type(ApiSchema, frozen=True):
-    """One version of a type."""
+    """One version of a message type."""
 
     type: str
     version: str
@@ -38,13 +38,13 @@ class Type(ApiSchema, frozen=True):
 
 
 class Types(ApiSchema, frozen=True):
-    """What is carried."""
+    """The message types that the server supports."""
 
     items: list[Type]
 
 
 class Taken(ApiSchema, frozen=True):
-    """What a system has said of a type."""
+    """A system's declaration of whether it accepts a message type."""
 
     type: str  #: with its version
     takes: bool
@@ -52,7 +52,7 @@ class Taken(ApiSchema, frozen=True):
 
 
 async def list_message_types(call: RestRequest) -> ApiResponse:
-    """Return the message types that the axis accepts."""
+    """Return the message types that the server accepts."""
     registry = await call.installation.in_thread(call.installation.types.get_value)
     return make_json_response(
         Types(items=[_to_api_type(registry.rules(*name.split("/"))) for name in registry.active()])
@@ -60,7 +60,7 @@ async def list_message_types(call: RestRequest) -> ApiResponse:
 
 
 async def get_type_schema(call: RestRequest) -> ApiResponse:
-    """Return the XML schema of a message type version, exactly as it was added."""
+    """Return the unmodified XML schema for one version of a message type."""
     name, version = call.get_path_text("type", most=16), call.get_path_text("version", most=16)
     registry = await call.installation.in_thread(call.installation.types.get_value)
     found = registry.type_of(name, version)

@@ -32,14 +32,17 @@ _EXTRA_DIGEST_NAMES: Final = ("sha384", "sha512")
 
 
 class Part(ApiSchema, frozen=True):
-    """A part that is durable: packages of the system that brought it may name it."""
+    """A durably stored attachment.
+
+    The system that uploaded it may refer to it in its packages.
+    """
 
     sha256: str
     size_bytes: int
 
 
 async def get_tus_options(call: RestRequest) -> ApiResponse:
-    """Return the supported tus protocol version and extensions."""
+    """Return the supported version and extensions of the tus upload protocol."""
     return ApiResponse(
         status=204,
         headers=_TUS_HEADERS
@@ -93,7 +96,10 @@ async def get_upload_status(call: RestRequest) -> ApiResponse:
 
 
 async def append_upload_chunk(call: RestRequest) -> ApiResponse:
-    """Append bytes to an upload, and complete it when the last byte has arrived."""
+    """Append a chunk to a resumable upload.
+
+    The upload is completed when its last byte arrives.
+    """
     _require_tus_version(call)
     call.require_media_type(TUS_CHUNK_MEDIA_TYPE)
     installation, upload_id = call.installation, call.get_path_uuid("upload_id")
@@ -117,7 +123,10 @@ async def append_upload_chunk(call: RestRequest) -> ApiResponse:
 
 
 async def finish_upload(call: RestRequest) -> ApiResponse:
-    """Complete an upload and store it as an attachment, idempotently."""
+    """Complete an upload and store it as an attachment.
+
+    This operation is idempotent.
+    """
     expected = call.get_query_text("sha256")
     digest = parse_sha256_parameter("sha256", expected) if expected is not None else None
     return make_attachment_response(
@@ -166,7 +175,7 @@ def _require_tus_version(call: RestRequest) -> None:
 
 
 async def _build_status_headers(call: RestRequest, upload: UploadState) -> dict[str, str]:
-    """Return the tus headers for an upload, completing it first if it has all its bytes.
+    """Return an upload's tus headers, first completing it if all bytes have arrived.
 
     A tus client stops at this point and sends nothing more, even if the last response was lost.
     """
@@ -191,7 +200,10 @@ def _parse_byte_count(name: str, text: str) -> int:
 
 
 def get_extra_digest_names(call: RestRequest) -> list[str]:
-    """Return the extra digest algorithms by which an envelope may refer to an attachment."""
+    """Return the additional digest algorithms that the request specifies.
+
+    An envelope may use these digests to refer to the attachment.
+    """
     return [
         name
         for name in (call.get_query_text("also") or "").split(",")
@@ -200,7 +212,10 @@ def get_extra_digest_names(call: RestRequest) -> list[str]:
 
 
 def _parse_metadata_digest(call: RestRequest) -> bytes | None:
-    """Parse the Base64-encoded hex ``sha256`` value in the Upload-Metadata header."""
+    """Parse the SHA-256 digest from the Upload-Metadata header.
+
+    The ``sha256`` value is a hex string that is encoded in Base64.
+    """
     for item in (call.get_header("upload-metadata") or "").split(","):
         name, _, value = item.strip().partition(" ")
         if name == "sha256":

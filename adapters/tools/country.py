@@ -30,7 +30,7 @@ _ACTOR: Final = "test"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ConnectedSystem:
-    """An eOffice installation that acts for offices."""
+    """An eOffice system and the offices that it serves."""
 
     system_id: str
     offices: Sequence[str]  #: codes
@@ -41,7 +41,7 @@ class ConnectedSystem:
 def populate_directory(
     engine: sa.Engine, offices: str, systems: Iterable[ConnectedSystem], *, now: datetime
 ) -> None:
-    """Record the offices of a CSV file, and connect their systems."""
+    """Import offices from CSV text and register their systems."""
     update_directory(
         engine,
         lambda directory: plan_office_import(directory, offices.encode(), now, source=_ACTOR),
@@ -77,7 +77,7 @@ def issue_certificates(
     now: datetime,
     kind: KeyKind = KeyKind.RSA2048,
 ) -> dict[str, tuple[Path, Path]]:
-    """Create a certificate authority and issue certificates that may sign for offices.
+    """Create a certificate authority and issue signing certificates for offices.
 
     ``signing`` maps the name in each certificate to the codes of its offices. The result contains
     the PEM files of each certificate and its key.
@@ -111,7 +111,7 @@ def bind_certificates(
 
 
 def read_signer(certificate: Path, key: Path) -> Signer:
-    """Create a signer from the PEM files of a certificate and its key."""
+    """Create a signer from a PEM certificate file and its key file."""
     return create_signer(
         load_key(key), parse_leaf_certificate(certificate.read_bytes(), source=str(certificate))
     )

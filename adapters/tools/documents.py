@@ -36,7 +36,10 @@ def build_document_envelope(
     priority: int = 0,
     business: BusinessInfo = BusinessInfo(),  # noqa: B008  it is immutable
 ) -> DocumentEnvelope:
-    """Return the envelope of a document with one attachment, whose content id is ``1``."""
+    """Build an envelope for a document with one attachment.
+
+    The attachment's content id is ``1``.
+    """
     code = DocumentNumber(number=str(number), notation="VPCP-TTĐT")
     return DocumentEnvelope(
         sender=EnvelopeOrganization(organ_id=OrganId(sender), organ_name="Nơi gửi"),
@@ -68,7 +71,10 @@ def build_status_envelope(
     text: str = "Đã đến",
     at: datetime = datetime(2015, 10, 1, 1, tzinfo=UTC),
 ) -> StatusEnvelope:
-    """Return a status about a document, addressed to ``target`` or else to its sender."""
+    """Build an envelope that reports the status of a document.
+
+    It is addressed to ``target`` if given, and otherwise to the document's sender.
+    """
     return StatusEnvelope(
         sender=EnvelopeOrganization(organ_id=OrganId(reporter), organ_name="Nơi báo"),
         response_for=ResponseFor(

@@ -71,7 +71,7 @@ def sign_pdf(
 
 
 def resave_pdf(pdf: bytes) -> bytes:
-    """Rewrite a PDF file from its objects, as "Save as" does, destroying its signatures."""
+    """Rewrite a PDF file the way "Save as" does, which invalidates its signatures."""
     written = io.BytesIO()
     copy_into_new_writer(PdfFileReader(io.BytesIO(pdf), strict=False)).write(written)  # type: ignore[no-untyped-call]
     return written.getvalue()

@@ -34,7 +34,10 @@ _MAX_IGNORED_BODY_BYTES: Final = 64 * 1024
 
 
 class VxpApp:
-    """The ASGI application of the VXP API, for an axis or an office agent."""
+    """The ASGI application that serves the VXP API.
+
+    Both the server and the office agent use it.
+    """
 
     def __init__(self, backend: VxpBackend) -> None:
         self._backend = backend
@@ -114,5 +117,5 @@ class VxpApp:
 
 
 def make_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:
-    """Create the ASGI application of the VXP API for an axis installation."""
+    """Create the ASGI application that serves the VXP API for an installation."""
     return VxpApp(AxisVxpBackend(installation, limits))

@@ -69,7 +69,7 @@ VALIDATION_PENDING_TEXT: Final = "Đã tiếp nhận, đang kiểm tra"
 
 
 class AxisVxpBackend:
-    """The VXP backend that works on an axis installation, in one gateway process.
+    """The server-side VXP backend for one gateway process.
 
     It implements :class:`adapters.vxp.backend.VxpBackend`.
     """
@@ -96,7 +96,10 @@ class AxisVxpBackend:
         return await self._installation.in_thread(function, *args, **kwargs)
 
     async def identify(self, scope: Scope) -> SignedParameters:
-        """Authenticate a request by the system's shared secret, and return the signed values."""
+        """Authenticate a request and return its signed parameters.
+
+        The request is verified with the calling system's shared secret.
+        """
         callers, now = self._installation.callers, self.now()
         if not callers.is_fresh:
             await self.in_thread(callers.refresh)
@@ -125,12 +128,12 @@ class AxisVxpBackend:
     # --- sending ---
 
     async def check_capacity(self, system_id: str, size_bytes: int) -> None:
-        """Check that the axis accepts packages now, and that the system's quota is not used up."""
+        """Check that the server can accept a package and that the system is within its quota."""
         await self._installation.check_capacity()
         self._limits.enforce_quota(system_id, size_bytes)
 
     async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> VxpSubmissionResult:
-        """Accept a package, and wait some time for its verdict."""
+        """Submit a package and wait a limited time for its verdict."""
         installation = self._installation
         # 1. Store the bytes, publish the notice. Crashes: see axis/services/packages/intake.py.
         counted = self._limits.meter_chunks(system_id, pieces)
@@ -149,13 +152,13 @@ class AxisVxpBackend:
         return VxpSubmissionResult(package_id=package_id, refused=to_vxp_error(refusal, also))
 
     async def find_package_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return the ids of a system's packages that lie in an id range."""
+        """Return a system's package ids within the given range."""
         return await self.in_thread(find_package_ids_in_range, self._engine, system_id, first, last)
 
     async def get_sent_packages(
         self, system_id: str, package_ids: Sequence[UUID]
     ) -> Sequence[VxpSentPackage]:
-        """Return packages with the state of each recipient."""
+        """Return the given sent packages with each recipient's delivery state."""
 
         def read() -> list[VxpSentPackage]:
             # A package may get its verdict between the two queries, so read the verdicts last.
@@ -176,7 +179,10 @@ class AxisVxpBackend:
     async def iter_sent_packages(
         self, system_id: str, since: datetime
     ) -> AsyncIterator[Sequence[VxpSentPackage]]:
-        """Yield pages of sent packages, pending packages first and then newest first."""
+        """Yield a system's sent packages in pages.
+
+        Pending packages come first. The others follow from newest to oldest.
+        """
         pending = await self.in_thread(list_undecided_packages, self._engine, system_id)
         if pending_page := [
             _pending_to_sent_package(package)
@@ -197,7 +203,7 @@ class AxisVxpBackend:
     # --- receiving ---
 
     async def find_delivery_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return the ids of a system's deliveries that lie in an id range."""
+        """Return a system's delivery ids within the given range."""
         return await self.in_thread(
             find_delivery_ids_in_range, self._engine, system_id, first, last
         )
@@ -205,7 +211,7 @@ class AxisVxpBackend:
     async def iter_pending_deliveries(
         self, system_id: str
     ) -> AsyncIterator[Sequence[VxpPendingDelivery]]:
-        """Yield pages of a system's pending deliveries."""
+        """Yield a system's pending deliveries in pages."""
         after: dict[PriorityLane, tuple[datetime, UUID]] = {}
         while page := await self.in_thread(
             list_pending_page, self._engine, system_id, after, limit=RECEIVED_PAGE_SIZE
@@ -227,7 +233,7 @@ class AxisVxpBackend:
                 return
 
     async def count_pending_deliveries(self, system_id: str, kind: str) -> int:
-        """Count the pending deliveries of a message type."""
+        """Count a system's pending deliveries for one message type."""
         return (await self.in_thread(count_pending_deliveries, self._engine, system_id)).get(
             kind, 0
         )
@@ -235,7 +241,7 @@ class AxisVxpBackend:
     async def fetch(
         self, system_id: str, delivery_id: UUID, scope: Scope
     ) -> tuple[int, ApiResponse]:
-        """Record that a delivery was fetched, and return its bytes."""
+        """Mark a delivery as fetched and return its size and content."""
         # 1. Check that the delivery can be fetched, and by this API.
         held = await self._installation.find_body(system_id, delivery_id)
         parts = await self.in_thread(self._load_detached_attachments, held)
@@ -279,12 +285,15 @@ class AxisVxpBackend:
         return directory.iter_qd20_agency_rows(await self._load_directory(), self.now(), level)
 
     async def list_units(self, since: int) -> OfficeRows:
-        """Return every office, including closed ones, that changed after a version."""
+        """Return the offices that changed after the given directory version.
+
+        Closed offices are included.
+        """
         found, touched = await self.in_thread(self._installation.offices.get_changes_since, since)
         return directory.iter_unit_rows(found, touched, self.now())
 
     async def find_own_office_name(self, system_id: str, code: str) -> str | None:
-        """Return the name of an office that the system acts for, or None."""
+        """Return an office's name, or None if the system does not act for that office."""
         found, at = await self._load_directory(), self.now()
         office = found.find(code, at)
         if office is None or not found.can_act_for(system_id, office.office_id, at):
@@ -322,7 +331,10 @@ class AxisVxpBackend:
     def _build_delivery_note(
         self, waiting: ListedDelivery, parts: Sequence[PackageAttachmentRecord]
     ) -> str | None:
-        """Return a note for the receiver of a delivery."""
+        """Return a warning for the recipient of a delivery, or None.
+
+        The warning reports oversized attachments or a duplicate DocumentId.
+        """
         try:
             check_inlined_size(waiting.size_bytes, parts, limit=self.bounds.package_bytes)
         except AttachmentsTooLargeError as error:

@@ -53,7 +53,7 @@ class VxpSubmissionResult:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecipientState:
-    """The state of a package at one addressee."""
+    """The delivery state of a package for one recipient."""
 
     delivery_id: UUID
     address: str
@@ -66,7 +66,7 @@ class RecipientState:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VxpSentPackage:
-    """A sent package with the state of each recipient, as the VXP API lists it."""
+    """An entry in the VXP list of sent packages, with each recipient's delivery state."""
 
     package_id: UUID
     kind: str | None  #: the message type; None where it could not be read
@@ -82,7 +82,7 @@ class VxpSentPackage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VxpPendingDelivery:
-    """A pending delivery, as the VXP API lists it."""
+    """An entry in the VXP list of pending deliveries."""
 
     delivery_id: UUID
     kind: str
@@ -106,7 +106,7 @@ class VxpBackendOptions:
 
 
 class VxpBackend(Protocol):
-    """The data source of the VXP operations.
+    """The interface through which the VXP operations access packages and offices.
 
     Every method may raise ``AxisError``.
     """
@@ -122,7 +122,7 @@ class VxpBackend(Protocol):
         """Run a blocking or slow function in a worker thread."""
 
     async def identify(self, scope: Scope) -> SignedParameters:
-        """Authenticate a request by the caller's secret, and return the signed values.
+        """Authenticate a request with the caller's secret and return its signed parameters.
 
         Raises:
             AxisError: no valid signature.
@@ -138,18 +138,24 @@ class VxpBackend(Protocol):
         """
 
     async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> VxpSubmissionResult:
-        """Submit a package, which is stored durably when this method returns."""
+        """Submit a package.
+
+        The package has been stored durably by the time this method returns.
+        """
 
     async def find_package_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return the ids of a system's packages that lie in an id range."""
+        """Return a system's package ids within the given range."""
 
     async def find_delivery_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return the ids of a system's deliveries that lie in an id range."""
+        """Return a system's delivery ids within the given range."""
 
     async def get_sent_packages(
         self, system_id: str, package_ids: Sequence[UUID]
     ) -> Sequence[VxpSentPackage]:
-        """Return a system's packages with their current state, in the order of the given ids."""
+        """Return the given sent packages with their current state.
+
+        The results are in the same order as the ids.
+        """
 
     def iter_sent_packages(
         self, system_id: str, since: datetime
@@ -159,15 +165,18 @@ class VxpBackend(Protocol):
     def iter_pending_deliveries(
         self, system_id: str
     ) -> AsyncIterator[Sequence[VxpPendingDelivery]]:
-        """Yield pages of a system's pending deliveries, urgent ones first and then by age."""
+        """Yield a system's pending deliveries in pages.
+
+        They are ordered by urgency and then by age.
+        """
 
     async def count_pending_deliveries(self, system_id: str, kind: str) -> int:
-        """Count the pending deliveries of a message type."""
+        """Count a system's pending deliveries for one message type."""
 
     async def fetch(
         self, system_id: str, delivery_id: UUID, scope: Scope
     ) -> tuple[int, ApiResponse]:
-        """Record that a delivery was fetched, and return its size and exact bytes.
+        """Mark a delivery as fetched and return its size and content.
 
         Raises:
             DeliveryUnknownError, DeliveryEndedError, AxisError: it cannot be fetched.
@@ -187,10 +196,13 @@ class VxpBackend(Protocol):
         """Return every addressable office."""
 
     async def list_qd20_agencies(self, level: int | None) -> OfficeRows:
-        """Return the offices that have a Decision 20/2020 code, optionally of one level only."""
+        """Return the offices that have a Decision 20/2020 code, optionally filtered by level."""
 
     async def list_units(self, since: int) -> OfficeRows:
-        """Return every office, including closed ones, that changed after a version."""
+        """Return the offices that changed after the given directory version.
+
+        Closed offices are included.
+        """
 
     async def find_own_office_name(self, system_id: str, code: str) -> str | None:
-        """Return the name of an office that the system acts for, or None."""
+        """Return an office's name, or None if the system does not act for that office."""

@@ -72,7 +72,7 @@ def get_vxp_error_number(refusal: Refusal) -> str:
 
 
 def describe_refusal(refusal: Refusal, also: Sequence[Refusal] = ()) -> str:
-    """Build the ErrorDesc text of a refusal from its reasons, hint and error code.
+    """Format a refusal's reasons, hint and error code as VXP ErrorDesc text.
 
     Each reason includes its location in the package.
     """

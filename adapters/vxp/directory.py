@@ -38,7 +38,7 @@ def iter_agency_rows(directory: Directory, at: datetime) -> Iterator[dict[str, A
 def iter_qd20_agency_rows(
     directory: Directory, at: datetime, level: int | None
 ) -> Iterator[dict[str, Any]]:
-    """Yield the offices that have a Decision 20/2020 code, optionally of one level only."""
+    """Yield the offices that have a Decision 20/2020 code, optionally filtered by level."""
     t = to_micros(at)
     for record in _filter_addressable(directory.iter_records(), t):
         code = next(

@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class AttachmentsTooLargeError(AxisError):
-    """The detached attachments of a delivery are too large to be inlined by the VXP API."""
+    """A delivery's detached attachments are too large to embed in a VXP response."""
 
     code = "vxp.parts-too-large"

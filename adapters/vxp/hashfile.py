@@ -18,12 +18,18 @@ _TRAILING_CRLF: Final = b"\r\n"
 
 
 def format_short_hex(digest: bytes) -> str:
-    """Format a digest as VXP clients do, in hex without the leading zero of each byte."""
+    """Format a digest in the shortened hex form that VXP clients use.
+
+    The leading zero of each byte is omitted.
+    """
     return "".join(f"{byte:x}" for byte in digest)
 
 
 def is_matching_hash(digest: bytes, announced: str) -> bool:
-    """Return whether a hash from a client matches a digest, in shortened or full form."""
+    """Return whether the hash that a client sent matches a digest.
+
+    The hash may be in shortened or full hex form.
+    """
     given = announced.strip().lower().encode("latin-1", "replace")
     return hmac.compare_digest(digest.hex().encode(), given) or hmac.compare_digest(
         format_short_hex(digest).encode(), given
@@ -53,7 +59,7 @@ class UploadBodyDecoder:
         return sure
 
     def finish(self) -> bytes:
-        """Verify the hash and return the remaining bytes of the file after the last chunk.
+        """Verify the uploaded file's hash and return any remaining buffered bytes.
 
         Raises:
             AxisError: ``vxp.hash-file``: the hash matches neither the body nor the body without its

@@ -33,7 +33,7 @@ _BASE64_GROUP_CHARS: Final = 4
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _FileSegment:
-    """A contiguous section of an assembled package file, with a function that reads it."""
+    """A contiguous section of a package file and a function that reads it."""
 
     size_bytes: int
     read: Callable[[int], Iterator[bytes]]  #: reads from an offset on
@@ -42,7 +42,7 @@ class _FileSegment:
 def check_inlined_size(
     size_bytes: int, parts: Sequence[PackageAttachmentRecord], *, limit: int
 ) -> None:
-    """Check that a package with its attachments inside does not exceed the API's limit.
+    """Check that a package stays within the size limit once its attachments are inlined.
 
     Raises:
         AttachmentsTooLargeError: it is too large.
@@ -60,7 +60,7 @@ async def make_inlined_response(
     *,
     headers: Mapping[str, str],
 ) -> tuple[int, ApiResponse]:
-    """Return the size and the response for a package with its attachments inlined.
+    """Inline a package's attachments and return the total size and the HTTP response.
 
     The response contains the whole file or the requested range. All stored bytes are read and
     compared with their digests first.

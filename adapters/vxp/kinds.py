@@ -27,5 +27,8 @@ def to_vxp_message_type(kind: str | None) -> str:
 
 
 def get_type_or_default(kind: str | None) -> str:
-    """Return the given message type, defaulting to documents for an unreadable package."""
+    """Return the given message type, or the document type if it is None.
+
+    A package has no message type if it could not be read.
+    """
     return kind or VXP_MESSAGE_TYPES[DEFAULT_VXP_TYPE]

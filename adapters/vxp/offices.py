@@ -43,7 +43,7 @@ async def list_agencies(request: VxpRequest) -> ApiResponse:
 
 
 async def list_qd20_agencies(request: VxpRequest) -> ApiResponse:
-    """Return the offices that have a Decision 20/2020 code, optionally of one level only."""
+    """Return the offices that have a Decision 20/2020 code, optionally filtered by level."""
     text = request.signed.get_optional("level")
     if text is not None and not (text.isascii() and text.isdecimal() and 1 <= int(text[:3]) <= 9):
         raise AxisError("vxp.parameter", name="level", reason="a whole number from 1 to 9")
@@ -52,7 +52,10 @@ async def list_qd20_agencies(request: VxpRequest) -> ApiResponse:
 
 
 async def synchronize_units(request: VxpRequest) -> ApiResponse:
-    """List all offices including closed ones, or only the changes after ``fromVersion``."""
+    """List all offices, or only those that changed after ``fromVersion``.
+
+    Closed offices are included.
+    """
     text = request.signed.get_optional("fromVersion")
     if text is not None and not (text.isascii() and text.isdecimal() and len(text) <= 18):
         raise AxisError("vxp.parameter", name="fromVersion", reason="a whole number")
@@ -62,7 +65,7 @@ async def synchronize_units(request: VxpRequest) -> ApiResponse:
 
 
 async def register_agency(request: VxpRequest) -> ApiResponse:
-    """Handle ``registerAgency``, which succeeds only if the directory already matches.
+    """Handle ``registerAgency``, which succeeds only if the office is already registered.
 
     Systems cannot change the directory.
     """
@@ -76,7 +79,7 @@ async def register_agency(request: VxpRequest) -> ApiResponse:
 
 
 async def delete_agency(request: VxpRequest) -> ApiResponse:
-    """Handle ``deleteAgency`` by refusing it, because only the operator can close offices."""
+    """Refuse a ``deleteAgency`` request, because only the operator can close offices."""
     code = request.signed.get_required("AgencyCode")
     await _require_own_office_name(request, code)
     _log_change_request(request, "delete", code)
@@ -111,7 +114,7 @@ async def _parse_registration(request: VxpRequest) -> RegisterAgencyRequest:
 
 
 def _log_change_request(request: VxpRequest, action: str, code: str) -> None:
-    """Log a system's refused request to change the directory, for the operator."""
+    """Log a refused directory change request so that the operator can review it."""
     extra = {"system": request.system_id, "asked": action, "office": code[:64]}
     log.info("a system asks for a change of the directory", extra=extra)
 
@@ -119,7 +122,10 @@ def _log_change_request(request: VxpRequest, action: str, code: str) -> None:
 async def _iter_pages(
     request: VxpRequest, rows: OfficeRows
 ) -> AsyncIterator[Sequence[dict[str, Any]]]:
-    """Yield rows in pages, each built in a thread, so that other requests are served in between."""
+    """Yield rows in pages without blocking other requests.
+
+    Each page is built in a worker thread.
+    """
     take: Callable[[], list[dict[str, Any]]] = lambda: list(islice(rows, PAGE_SIZE))  # noqa: E731
     while page := await request.backend.in_thread(take):
         yield page

@@ -31,7 +31,7 @@ _BASE64_GROUP_BYTES: Final = 3
 
 
 async def list_received_documents(request: VxpRequest) -> ApiResponse:
-    """List the unconfirmed deliveries, urgent ones first and then by age."""
+    """List the unconfirmed deliveries, sorted by urgency and then by age."""
     kind = request.get_message_type()
     since, until = request.get_time_range()
     offset, limit = request.get_offset_and_limit()
@@ -39,7 +39,10 @@ async def list_received_documents(request: VxpRequest) -> ApiResponse:
 
 
 async def get_document_base64(request: VxpRequest) -> ApiResponse:
-    """Return the bytes of a delivery as Base64 in JSON, using constant memory."""
+    """Stream a delivered package as Base64 inside a JSON response.
+
+    Memory use does not depend on the size of the package.
+    """
     size, response = await _fetch_delivery(request)
     length = len(_build_json_prefix()) + 4 * ((size + 2) // _BASE64_GROUP_BYTES) + len(_JSON_SUFFIX)
     return ApiResponse(
@@ -48,13 +51,16 @@ async def get_document_base64(request: VxpRequest) -> ApiResponse:
 
 
 async def download_document(request: VxpRequest) -> ApiResponse:
-    """Return the exact bytes of a delivery."""
+    """Return a delivered package exactly as it was submitted."""
     _, response = await _fetch_delivery(request)
     return response
 
 
 async def update_delivery_status(request: VxpRequest) -> ApiResponse:
-    """Handle ``updateStatus``, where ``done`` confirms a delivery and ``fail`` refuses it."""
+    """Confirm or refuse a delivery in response to an ``updateStatus`` request.
+
+    The status ``done`` confirms the delivery, and ``fail`` refuses it.
+    """
     delivery_id = await request.resolve_doc_id(request.backend.find_delivery_ids)
     try:
         result = DeliveryResult(request.signed.get_required("status").lower())

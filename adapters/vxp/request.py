@@ -51,7 +51,7 @@ class VxpRequest:
 
     @property
     def length(self) -> int | None:
-        """The body's announced length in bytes, or None."""
+        """The declared length of the request body in bytes, or None."""
         return get_content_length(self.scope)
 
     def iter_body(self, *, limit: int) -> AsyncIterator[bytes]:
@@ -72,11 +72,13 @@ class VxpRequest:
         return b"".join([piece async for piece in self.iter_body(limit=limit)])
 
     def format_id(self, value: UUID) -> str:
-        """Return an id in the format that this installation's clients use."""
+        """Format a package or delivery id for VXP clients."""
         return format_doc_id(value, short=self.backend.bounds.short_ids)
 
     async def resolve_doc_id(self, between: IdRangeLookup) -> UUID:
-        """Resolve the ``docId`` parameter to the id of one of the caller's packages or deliveries.
+        """Resolve the ``docId`` parameter to a package id or a delivery id.
+
+        Only the caller's own packages and deliveries are searched.
 
         Raises:
             AxisError: it is missing, or came with two values.
@@ -90,7 +92,7 @@ class VxpRequest:
         return next(iter(found))
 
     def get_message_type(self) -> str:
-        """Return the message type that ``messagetype`` names.
+        """Return the message type given in the ``messagetype`` parameter.
 
         Raises:
             AxisError: ``vxp.parameter``: it is neither ``edoc`` nor ``status``.
@@ -111,7 +113,9 @@ class VxpRequest:
         return self._parse_time("fromDate", end=False), self._parse_time("toDate", end=True)
 
     def get_offset_and_limit(self) -> tuple[int, int | None]:
-        """Return the row offset and the row limit, which is None if there is no page size.
+        """Return the offset and limit for pagination.
+
+        The limit is None if the request has no page size.
 
         Raises:
             AxisError: ``vxp.parameter``: they are not whole numbers.

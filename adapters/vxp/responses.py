@@ -28,14 +28,19 @@ def make_success_response(desc: str = SUCCESS_TEXT, **more: Any) -> ApiResponse:
 
 
 def make_failure_response(error: VxpErrorInfo, **more: Any) -> ApiResponse:
-    """Build the VXP response for a refused operation, with all reasons."""
+    """Build the VXP error response for a refused operation.
+
+    The response lists all reasons for the refusal.
+    """
     return _make_json_response(
         {"status": "FAIL", "ErrorCode": error.number, "ErrorDesc": error.desc, **more}
     )
 
 
 async def make_list_response(rows: RowPages) -> ApiResponse:
-    """Build a VXP list response that is streamed page by page, using constant memory.
+    """Build a VXP list response that streams its rows page by page.
+
+    Memory use does not depend on the number of rows.
 
     The first page is read before the response begins, so that an error can still be reported as a
     refusal.

@@ -59,13 +59,16 @@ _STATUS_CODE_TEXTS: Final[Mapping[str, str]] = {
 
 
 class VxpSubmissionHandler:
-    """The VXP handler for submissions, which limits concurrent uploads in one process."""
+    """The handler for packages that are submitted through the VXP API.
+
+    It limits the number of concurrent uploads in each process.
+    """
 
     def __init__(self, most: int) -> None:
         self._upload_slots = asyncio.Semaphore(most)
 
     async def send(self, request: VxpRequest) -> ApiResponse:
-        """Submit a package and respond with its verdict.
+        """Submit a package and respond with the validation result.
 
         A refusal also has the key ``DocId``. Without it the client fails with an internal error and
         loses the reason.
@@ -109,7 +112,10 @@ class VxpSubmissionHandler:
 
 
 async def list_sent_documents(request: VxpRequest) -> ApiResponse:
-    """Return the sent packages, one row for each recipient, newest first."""
+    """List the sent packages, newest first.
+
+    The list has one row for each recipient of a package.
+    """
     kind = request.get_message_type()
     if request.signed.values.get("docid"):
         package_id = await request.resolve_doc_id(request.backend.find_package_ids)

@@ -34,7 +34,7 @@ SecretLookup = Callable[[str], Sequence[tuple[str, bytes]]]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SignedParameters:
-    """The header parameters that a VXP client signed, with the system that signed them."""
+    """The signed header parameters of a VXP request, and the id of the signing system."""
 
     system_id: str
     secret_id: str
@@ -120,7 +120,10 @@ def verify_signed_headers(headers: RawHeaders, secrets: SecretLookup) -> SignedP
 
 
 def compute_header_hmac(secret: bytes, text: bytes) -> str:
-    """Return the value of ``hash-header`` for a ``sign-header`` (64 lower-case hex digits)."""
+    """Compute the HMAC-SHA256 of a ``sign-header`` value.
+
+    The result has 64 lower-case hexadecimal digits and is sent as ``hash-header``.
+    """
     return hmac.new(secret, text, hashlib.sha256).hexdigest()
 
 

@@ -27,7 +27,7 @@ class ConfirmWindow:
 
     @property
     def failures(self) -> list[BaseException | None]:
-        """The error of each message in order, or None for a message that was confirmed."""
+        """The publish errors in message order, with None for each confirmed message."""
         return [
             TimeoutError("no answer") if isinstance(answer, _Unconfirmed) else answer
             for answer in self._outcomes
@@ -47,14 +47,14 @@ class ConfirmWindow:
             self.ends.set_result(None)
 
     def fail_pending(self, failure: BaseException) -> None:
-        """Stop waiting and fail every unconfirmed message with ``failure``."""
+        """Mark every unconfirmed message as failed with the given error."""
         self.ends = None
         for index in range(len(self._outcomes)):
             self.set_outcome(index, failure)
 
 
 class ConfirmSlot:
-    """A future-like object on which the AMQP library sets one message's publisher confirm."""
+    """A future-like object that receives the publisher confirm for one message."""
 
     __slots__ = ("_index", "_window")
 
@@ -67,7 +67,10 @@ class ConfirmSlot:
         return not self._window.is_pending(self._index)
 
     def cancelled(self) -> bool:
-        """Return True once the result is set, so that the library ignores later results."""
+        """Return whether the result is already set.
+
+        The AMQP library then ignores later results.
+        """
         return self.done()
 
     def set_result(self, _: Any) -> None:

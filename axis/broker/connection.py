@@ -39,7 +39,9 @@ CONNECTION_ERRORS: Final = (
 
 @asynccontextmanager
 async def open_connection(url: str, *, name: str) -> AsyncIterator[AbstractConnection]:
-    """Open a connection named ``name`` (shown in RabbitMQ's list of connections).
+    """Open a named connection to RabbitMQ.
+
+    The name appears in RabbitMQ's connection list.
 
     If the URL names several nodes of a cluster, the first node that responds is used.
 
@@ -80,7 +82,11 @@ def split_node_urls(url: str) -> list[str]:
 
 
 async def open_channel(connection: AbstractConnection, *, confirms: bool) -> Channel:
-    """Open a channel; with ``confirms``, publishing an unroutable message is an error."""
+    """Open an AMQP channel.
+
+    If ``confirms`` is true, publisher confirms are enabled and publishing an unroutable message is
+    an error.
+    """
     channel = await connection.channel(publisher_confirms=confirms)
     assert isinstance(channel, Channel)  # noqa: S101  the library has no other
     return channel

@@ -83,7 +83,10 @@ class BatchConsumer:
     async def iter_batches(
         self, *, size: int, gather_s: float, stop: asyncio.Event
     ) -> AsyncIterator[Sequence[ConsumedMessage]]:
-        """Yield batches of at most ``size`` messages; wait ``gather_s`` for a batch to fill.
+        """Yield the queue's messages in batches.
+
+        A batch holds at most ``size`` messages. The consumer waits up to ``gather_s`` for it to
+        fill.
 
         A message that arrives after an idle time longer than ``gather_s`` is yielded at once. So is
         a single message that follows another single message, because its sender is waiting for it.
@@ -101,7 +104,7 @@ class BatchConsumer:
             waking.cancel()
 
     async def _wake(self, stop: asyncio.Event) -> None:
-        """Wake the waiting consumer at regular intervals, and when the caller stops.
+        """Wake the waiting consumer at regular intervals and on shutdown.
 
         One shared timer costs less than a timer per message.
         """
@@ -171,7 +174,10 @@ class BatchConsumer:
         return message
 
     async def acknowledge_one(self, taken: ConsumedMessage) -> None:
-        """Acknowledge a single message, in any order."""
+        """Acknowledge a single message.
+
+        Messages may be acknowledged in any order.
+        """
         await self._channel.basic_ack(taken.delivery_tag)
 
     async def acknowledge(
@@ -194,7 +200,10 @@ class BatchConsumer:
             await self._channel.basic_ack(done[-1], multiple=True)
 
     async def park(self, taken: ConsumedMessage) -> None:
-        """Reject a message into the parking queue; it is not retried automatically."""
+        """Move a message to the parking (dead-letter) queue.
+
+        The message is not retried automatically.
+        """
         self._postponed_tags.discard(taken.delivery_tag)
         await self._channel.basic_reject(taken.delivery_tag, requeue=False)
 

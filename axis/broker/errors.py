@@ -6,27 +6,30 @@ from axis.errors import AxisError
 
 
 class BusUnavailableError(AxisError):
-    """RabbitMQ is unreachable or the connection was lost; work in progress is retried."""
+    """RabbitMQ is unreachable, or the connection was lost.
+
+    Work in progress is retried.
+    """
 
     code = "bus.unavailable"
 
 
 class PublishUnconfirmedError(AxisError):
-    """RabbitMQ did not confirm a published notice, so the notice is published again.
+    """RabbitMQ did not confirm a published message.
 
-    It is unknown whether RabbitMQ received the notice.
+    It is unknown whether RabbitMQ received the message, so it is published again.
     """
 
     code = "bus.publish-unconfirmed"
 
 
 class NoticeUnreadableError(AxisError):
-    """A message in a queue is not a valid axis notice."""
+    """A RabbitMQ message cannot be parsed as a notice."""
 
     code = "bus.notice-unreadable"
 
 
 class UnsafeQueueError(AxisError):
-    """A queue or exchange exists with different properties that could lose messages."""
+    """An existing queue or exchange is configured in a way that could lose messages."""
 
     code = "bus.unsafe"

@@ -40,7 +40,10 @@ def build_publish_frame(
 
 @lru_cache(maxsize=16)
 def _build_header_fragments(channel: int) -> tuple[bytes, bytes, bytes]:
-    """Return the constant bytes of the header frame around the body size and message id."""
+    """Return the constant parts of an AMQP header frame.
+
+    The body size and the message id are inserted between the parts.
+    """
     placeholder = "0" * ID_DIGITS
     properties = commands.Basic.Properties(
         delivery_mode=PERSISTENT, content_type="application/json", message_id=placeholder
@@ -60,7 +63,7 @@ def iter_notice_frames(
     largest: int,
     mandatory: bool = True,
 ) -> Iterator[bytes]:
-    """Yield the frames that publish one persistent JSON notice.
+    """Yield the AMQP frames that publish a notice as a persistent JSON message.
 
     Args:
         channel: channel number.

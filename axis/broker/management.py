@@ -18,7 +18,10 @@ MANAGEMENT_PORT: Final = 15672
 
 
 def build_management_url(amqp_url: str) -> str:
-    """Return the default URL of the management API: port 15672 on the first node, over HTTP."""
+    """Derive the default URL of RabbitMQ's management API from an AMQP URL.
+
+    The result uses HTTP and port 15672 on the first node.
+    """
     parts = urlsplit(split_node_urls(amqp_url)[0])
     credentials, _, _ = parts.netloc.rpartition("@")
     host = f"{credentials}@{parts.hostname}:{MANAGEMENT_PORT}"
@@ -26,7 +29,7 @@ def build_management_url(amqp_url: str) -> str:
 
 
 def redact_url(url: str) -> str:
-    """Return a URL without user name, password and path."""
+    """Remove the user name, password and path from a URL."""
     parts = urlsplit(url)
     host = f"[{parts.hostname}]" if ":" in (parts.hostname or "") else parts.hostname
     port = f":{parts.port}" if parts.port else ""
@@ -34,7 +37,7 @@ def redact_url(url: str) -> str:
 
 
 def get_tls_verify_option(scheme: str) -> ssl.SSLContext | bool:
-    """Return the ``verify`` argument of an HTTP client for a URL scheme.
+    """Return the HTTP client's TLS ``verify`` option for the given URL scheme.
 
     Without TLS, the CA certificates are not loaded, because loading them is slow.
     """
@@ -47,7 +50,10 @@ def parse_vhost(amqp_url: str) -> str:
 
 
 class ManagementClient:
-    """A read-only client of RabbitMQ's management API, used as a context manager."""
+    """A read-only client for RabbitMQ's management API.
+
+    Use it as a context manager.
+    """
 
     def __init__(self, url: str, *, timeout_s: float) -> None:
         """Create a client for ``http(s)://USER:PASSWORD@HOST:PORT``."""

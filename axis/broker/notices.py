@@ -24,7 +24,7 @@ _JSON_NULL: Final = msgspec.Raw(b"null")
 
 
 class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_field="type"):
-    """A notice that an API has stored an uploaded package that needs validation."""
+    """A notice that an uploaded package has been stored and awaits validation."""
 
     package_id: UUID
     system_id: str
@@ -110,7 +110,7 @@ def encode_result(result: VerdictResult) -> msgspec.Raw:
 
 
 def decode_result(notice: VerdictNotice) -> VerdictResult | None:
-    """Decode the package and deliveries in a verdict notice; None if they are missing.
+    """Decode the package and deliveries in a verdict notice, or return None if missing.
 
     The caller then reads them from the database. They are decoded separately from the notice,
     because a relay of another version may write another format.

@@ -19,7 +19,9 @@ RECONNECT_MAX_S: Final = 15.0
 async def run_with_reconnect(
     session: Callable[[asyncio.Event], Awaitable[None]], stop: asyncio.Event
 ) -> None:
-    """Run ``session`` until ``stop`` is set, restarting it with backoff after outages.
+    """Run a RabbitMQ session, and restart it with backoff after each outage.
+
+    The loop ends when ``stop`` is set.
 
     Raises:
         AxisError: with fault AXIS or INPUT, for errors that waiting does not resolve.
@@ -38,12 +40,15 @@ async def run_with_reconnect(
 
 
 def add_jitter(seconds: float) -> float:
-    """Multiply a delay by a random 0.5 to 1.5, so that processes do not reconnect together."""
+    """Multiply a delay by a random factor between 0.5 and 1.5.
+
+    This keeps processes from reconnecting at the same time.
+    """
     return seconds * (0.5 + secrets.randbelow(1000) / 1000)
 
 
 async def sleep_unless_stopped(stop: asyncio.Event, seconds: float) -> None:
-    """Wait for ``seconds``, or until ``stop`` is set."""
+    """Sleep for the given number of seconds, or until the stop event is set."""
     try:
         async with asyncio.timeout(seconds):
             await stop.wait()

@@ -33,7 +33,10 @@ OutgoingMessage = tuple[str, str, bytes]
 
 
 class NoticePublisher:
-    """A publisher on one AMQP channel, with a limited window of unconfirmed messages."""
+    """A publisher that sends notices to RabbitMQ over one channel.
+
+    It limits the number of unconfirmed messages.
+    """
 
     def __init__(
         self,
@@ -62,7 +65,7 @@ class NoticePublisher:
         return self._channel.is_closed
 
     async def publish(self, body: bytes, *, routing_key: str, exchange: str = "") -> None:
-        """Publish one persistent notice and wait for its confirm.
+        """Publish one persistent notice and wait for RabbitMQ to confirm it.
 
         Raises:
             PublishUnconfirmedError: refused, returned as unroutable, or not confirmed in time.
@@ -74,7 +77,9 @@ class NoticePublisher:
     async def publish_all(
         self, notices: Iterable[OutgoingMessage]
     ) -> Sequence[PublishUnconfirmedError | None]:
-        """Publish notices and wait for their confirms; return the error of each, or None, in order.
+        """Publish notices and wait for RabbitMQ to confirm them.
+
+        The result lists the error for each notice in order, or None if it was confirmed.
 
         Notices to the same queue arrive in the order given.
         """
@@ -90,7 +95,7 @@ class NoticePublisher:
         return failures
 
     def publish_unconfirmed(self, notices: Iterable[OutgoingMessage]) -> None:
-        """Publish notices that may be lost, without confirms.
+        """Publish notices on a best-effort basis, without publisher confirms.
 
         Their consumers also read the database, so a lost notice only delays them.
         """
@@ -117,7 +122,10 @@ class NoticePublisher:
     async def _publish(
         self, messages: Sequence[OutgoingMessage]
     ) -> list[PublishUnconfirmedError | None]:
-        """Publish at most one window of notices and wait for all their confirms."""
+        """Publish one batch of notices and wait for RabbitMQ to confirm them all.
+
+        The batch must not exceed the confirm window.
+        """
         channel = self._channel
         window = ConfirmWindow(len(messages))
         ids = [f"{getrandbits(128):0{ID_DIGITS}x}" for _ in messages]

@@ -51,12 +51,18 @@ def get_delay_queue(lane: PriorityLane, waited_s: float) -> str:
 
 
 def get_system_queue(system_id: str, lane: PriorityLane) -> str:
-    """Return the name of a system's queue for a lane, which is also the routing key."""
+    """Return the name of a system's queue for a priority lane.
+
+    The name is also the routing key.
+    """
     return f"axis.system.{system_id}.{lane.value}"
 
 
 def get_amqp_account_name(system_id: str, prefix: str = "") -> str:
-    """Return the RabbitMQ user and virtual host name of a system that uses the AMQP API."""
+    """Return the RabbitMQ account name for a system that uses the AMQP API.
+
+    The name is used for both the user and the virtual host.
+    """
     return f"{prefix}system.{system_id}"
 
 
@@ -89,7 +95,9 @@ PARKING_ARGUMENTS: Final[Mapping[str, str | int]] = {"x-queue-type": "quorum"}
 
 
 async def declare_topology(channel: AbstractChannel) -> None:
-    """Declare the exchanges and queues that every installation has. Idempotent.
+    """Declare the exchanges and queues that every installation needs.
+
+    This function is idempotent.
 
     Raises:
         UnsafeQueueError: a queue or exchange exists with properties that could lose notices.
@@ -116,7 +124,7 @@ async def declare_topology(channel: AbstractChannel) -> None:
 
 
 async def declare_system_queues(channel: AbstractChannel, system_ids: Iterable[str]) -> None:
-    """Declare the queues of systems that receive their deliveries through RabbitMQ, one per lane.
+    """Declare one RabbitMQ delivery queue per priority lane for each given system.
 
     Raises:
         UnsafeQueueError: a queue exists with properties that could lose notices.
@@ -131,7 +139,7 @@ async def declare_system_queues(channel: AbstractChannel, system_ids: Iterable[s
 async def declare_queue(
     channel: AbstractChannel, queue: str, arguments: Mapping[str, str | int]
 ) -> None:
-    """Declare a durable queue. Idempotent.
+    """Declare a durable queue if it does not exist yet.
 
     Raises:
         UnsafeQueueError: it exists with other properties; RabbitMQ has then closed the channel.
@@ -142,7 +150,10 @@ async def declare_queue(
 
 @contextmanager
 def _translate_declare_error(default_name: str) -> Iterator[None]:
-    """Turn RabbitMQ's precondition failure into an error that names the differing property."""
+    """Convert a failed queue or exchange declaration to a descriptive error.
+
+    The error names the property that differs from the existing queue or exchange.
+    """
     try:
         yield
     except ChannelPreconditionFailed as error:
@@ -160,6 +171,9 @@ def _translate_declare_error(default_name: str) -> Iterator[None]:
 
 
 def _extract_value(text: str) -> str:
-    """Extract a value from RabbitMQ's text, such as ``the value 'quorum' of type 'longstr'``."""
+    """Extract a property value from a RabbitMQ error message.
+
+    An example of the input is ``the value 'quorum' of type 'longstr'``.
+    """
     match = re.search(r"value '?([^']*?)'? of type", text)
     return match[1] if match else text.strip().strip("'")

@@ -104,7 +104,7 @@ def _print_attachment_report(report: AttachmentReport, lang: Lang, *, as_json: b
 
 
 def _parse_digest(_context: click.Context, _parameter: click.Parameter, value: str) -> str:
-    """Return the SHA-256, in hexadecimal, of a file that is given by its path or its digest."""
+    """Convert a file path or digest argument to a hexadecimal SHA-256 digest."""
     if match := _DIGEST_PATTERN.fullmatch(value.strip()):
         return match[1].lower()
     if not Path(value).is_file():

@@ -147,7 +147,9 @@ def _print_totals(
     as_json: bool,
     more_than: int = 0,
 ) -> bool:
-    """Print the totals of stuck deliveries by group, and return whether any were printed.
+    """Print the number of stuck deliveries in each group.
+
+    Return whether anything was printed.
 
     Nothing is printed unless there are more than ``more_than`` deliveries.
     """
@@ -205,7 +207,7 @@ def _print_totals(
 
 
 def _print_in_transit_summary(found: StuckDeliveryReport, now: datetime) -> None:
-    """Report that no delivery is stuck, and how many are still in transit.
+    """Report that no deliveries are stuck, and print the number still in transit.
 
     The count prevents an empty list from being misread.
     """
@@ -221,7 +223,10 @@ def _print_in_transit_summary(found: StuckDeliveryReport, now: datetime) -> None
 
 
 def _build_action_command(act: str, line: str, examples: str) -> click.Command:
-    """Build the click command for an operator action, with the options that all share."""
+    """Build the click command for an operator action on deliveries.
+
+    The command has the options that all such actions share.
+    """
 
     @click.argument("delivery_ids", metavar="[DELIVERY]…", type=DELIVERY_ID_TYPE, nargs=-1)
     @add_delivery_filter_options

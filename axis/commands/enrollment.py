@@ -288,7 +288,7 @@ def _get_display_state(enrollment: EnrollmentRecord, now: datetime) -> str:
 
 
 def _encode_as_pem(certificates: Iterable[x509.Certificate]) -> list[str]:
-    """Encode certificates as PEM, the format that agents read."""
+    """Encode certificates in PEM format for an agent."""
     from cryptography.hazmat.primitives.serialization import Encoding
 
     return [certificate.public_bytes(Encoding.PEM).decode() for certificate in certificates]

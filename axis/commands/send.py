@@ -185,7 +185,10 @@ def _print_send_result_json(
 
 
 def _build_unsent_row(file: Path, refusal: Refusal) -> dict[str, object]:
-    """Return the JSON output row for an unsent file, with the same fields as a sent file."""
+    """Build the JSON output row for a file that was not sent.
+
+    The row has the same fields as the row for a sent file.
+    """
     return {
         "file": str(file),
         "package_id": None,
@@ -211,7 +214,9 @@ def _serialize_refusal(refusal: Refusal | None) -> dict[str, object]:
 def _store_attachments(
     session: CommandSession, files: Sequence[Path], *, system_id: str, packages: Iterable[bytes]
 ) -> None:
-    """Store files as attachments of a system, with a progress bar on a terminal.
+    """Store files as attachments on behalf of an eOffice system.
+
+    A progress bar is shown on a terminal.
 
     Raises:
         AxisError: the file is not allowed.
@@ -270,7 +275,7 @@ def _read_package(file: Path, limit: int) -> bytes:
 
 
 def _find_sender_system(session: CommandSession, body: bytes) -> str:
-    """Return the id of the eOffice system that represents the sender of a package.
+    """Return the id of the eOffice system that acts for a package's sender.
 
     The sender is the office in ``From``. The relay checks this again.
 

@@ -79,7 +79,10 @@ def serve(session: CommandSession, private_broker: bool) -> None:
         told = False
 
         def tell_address() -> None:
-            """Print the console's URL once the gateway listens; fail if its port is taken."""
+            """Print the console's URL once the gateway is listening.
+
+            Fail if the gateway's port is already in use.
+            """
             nonlocal told
             if told:
                 return
@@ -120,7 +123,7 @@ def _install_stop_handlers() -> threading.Event:
 
 
 def _start_private_broker(settings: Settings, stack: ExitStack) -> Settings:
-    """Start a private RabbitMQ server, and return settings with its addresses.
+    """Start a private RabbitMQ server, and return settings that point to it.
 
     The server runs until the exit stack is closed.
     """
@@ -138,7 +141,7 @@ def _start_private_broker(settings: Settings, stack: ExitStack) -> Settings:
 
 
 def _avoid_default_port_conflict(settings: Settings, adapters: AdapterProcesses) -> Settings:
-    """Return settings with the next free port for the gateway if the default port is taken.
+    """Return settings that move the gateway to a free port if its default port is in use.
 
     A port that the user configured is never changed, because others may rely on it. It is an error
     if that port is in use.
@@ -165,7 +168,7 @@ def _avoid_default_port_conflict(settings: Settings, adapters: AdapterProcesses)
 
 
 def _assign_free_ports(settings: Settings, lang: str) -> Settings:
-    """Return settings with a free port for the gateway if its port is 0.
+    """Return settings in which a gateway port of 0 is replaced by a free port.
 
     The metrics server also gets a free port if its port is in use, because a port conflict must not
     stop the axis.

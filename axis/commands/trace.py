@@ -132,7 +132,7 @@ def _print_unconfirmed_reasons(
     name_of: Callable[[str], str],
     every: bool,
 ) -> None:
-    """Print why addressees have not confirmed a package, and the next step for each.
+    """Print the reason and next step for each unconfirmed delivery of a package.
 
     The addressees of a circular are grouped by reason.
     """
@@ -254,7 +254,10 @@ def _serialize_message_fields(chapter: PackageTimeline) -> dict[str, object]:
 
 
 def _raise_ambiguous_document(engine: Engine, name: str, candidates: list[Package]) -> NoReturn:
-    """List the documents that share a number, newest last, and raise an ambiguity error."""
+    """Raise an error because several documents have the same number.
+
+    The matching documents are printed first, with the newest last.
+    """
     from axis.services.search.trace.history import MAX_LISTED_CANDIDATES, build_ambiguity_error
 
     newest = candidates[-MAX_LISTED_CANDIDATES:]

@@ -43,7 +43,7 @@ class RetryPolicy:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NotificationHealth:
-    """The circuit breaker data of a system: consecutive failures and the next retry time."""
+    """The failure count and next retry time for a system's circuit breaker."""
 
     failures: int = 0  #: consecutive failures
     next_try_at: datetime | None = None
@@ -67,7 +67,7 @@ def classify_fault(fault: FaultCategory) -> FailureClass:
 
 
 def compute_backoff(failures: int, policy: RetryPolicy, *, chance: float) -> timedelta:
-    """Return the backoff delay after a number of consecutive failures (at least 1).
+    """Return the backoff delay after one or more consecutive failures.
 
     Args:
         failures: consecutive failures.

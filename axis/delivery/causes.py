@@ -14,7 +14,7 @@ from axis.errors import FaultCategory, Lang, Refusal, load_error_catalogue
 
 
 class ResponsibleParty(StrEnum):
-    """The party that must act next on a delivery."""
+    """The party that is responsible for the next step of a delivery."""
 
     AXIS = "axis"  #: the axis, automatically
     OPERATOR = "operator"
@@ -35,7 +35,7 @@ RESPONSIBLE_PARTY_NAMES: Final[Mapping[ResponsibleParty, tuple[str, str]]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeliveryCause:
-    """The description of why a delivery stopped, with the responsible party and next step."""
+    """The reason why a delivery stopped, with the responsible party and the next step."""
 
     owner: ResponsibleParty
     en: str
@@ -44,7 +44,7 @@ class DeliveryCause:
     next_vi: str
 
     def get_text(self, lang: Lang) -> str:
-        """Return the description of the cause in the given language."""
+        """Return the reason why the delivery stopped, in the given language."""
         return self.vi if lang == "vi" else self.en
 
 
@@ -207,7 +207,10 @@ WAITING_CAUSES: Final[Mapping[str, DeliveryCause]] = {
 
 
 def describe_reason(reason: str, lang: Lang) -> str:
-    """Return readable text for a ledger entry's ``reason``, a cause or an error code."""
+    """Return a readable description of the reason code in a ledger entry.
+
+    The code is either a delivery cause or an error code.
+    """
     if reason in DELIVERY_CAUSES:
         return DELIVERY_CAUSES[reason].get_text(lang)
     if reason in load_error_catalogue():

@@ -34,7 +34,7 @@ from axis.errors import AxisError
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestedChange:
-    """A delivery that a recall, update or replacement applies to, with the request kind."""
+    """A requested recall, update or replacement, and the delivery that it applies to."""
 
     kind: ChangeKind
     target: DocumentDelivery
@@ -78,7 +78,7 @@ class ChangeContext:
 
 
 def list_referenced_documents(envelope: DocumentEnvelope) -> tuple[str, ...]:
-    """Return every DocumentId or document number that a change package may refer to.
+    """Return the document ids and numbers mentioned in a recall, update or replacement.
 
     The caller can then load all of them with a single query.
     """
@@ -173,7 +173,7 @@ def _get_first_reference(envelope: DocumentEnvelope) -> str:
 
 
 def _list_added_receivers(envelope: DocumentEnvelope, reachable: Sequence[str] | None) -> list[str]:
-    """Return the receivers that an update adds, if this axis serves them."""
+    """Return the local receivers that an update adds to a document."""
     return list(dict.fromkeys(envelope.added if reachable is None else reachable))
 
 
@@ -207,7 +207,7 @@ def _select_single_document(
     document_id: str,
     known: ChangeContext,
 ) -> list[DocumentDelivery]:
-    """Return the deliveries of the single document that a change package refers to.
+    """Return the deliveries of the document that is being recalled, updated or replaced.
 
     Documents that were recalled, or that nobody has or will receive, count only if no other
     matches.
@@ -297,11 +297,13 @@ def _plan_update(
 def _find_earlier_version(
     address: str, document: Sequence[DocumentDelivery], known: ChangeContext
 ) -> DocumentDelivery | None:
-    """Find the delivery of an earlier document version to send to an added receiver.
+    """Find the earlier version of a document to send to a newly added receiver.
 
-    Another axis routes by signed data alone, and earlier versions do not name the receiver. That
-    axis can only forward a version that it has, and does so if the update is addressed to one of
-    its offices.
+    The version is returned as one of its deliveries.
+
+    A peer routes by signed data alone, and earlier versions do not name the receiver. The peer can
+    only forward a version that it has, and does so if the update is addressed to one of its
+    offices.
     """
     if address not in known.added_at_peers:
         return document[-1]

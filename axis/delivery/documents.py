@@ -24,7 +24,7 @@ BUSINESS_TYPE_UPDATE: Final = 2  #: BussinessDocType of an update
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DocumentDelivery:
-    """A delivery of a document, with the fields needed to match statuses and changes."""
+    """A document delivery that later status reports and change requests can refer to."""
 
     package_id: UUID
     delivery_id: UUID
@@ -93,7 +93,10 @@ def _find_document_group(
 
 
 def _is_update_of(update: DocumentDelivery, document: DocumentDelivery) -> bool:
-    """Return whether an update with its own DocumentId arrived before this document."""
+    """Return whether an update with a different DocumentId belongs to the given document.
+
+    This case arises when the update arrived before the document.
+    """
     return (
         update.business_type == BUSINESS_TYPE_UPDATE
         and update.sender_office == document.sender_office
@@ -113,7 +116,7 @@ def is_same_document(first: DocumentDelivery, second: DocumentDelivery) -> bool:
 
 
 def is_real_document_number(sign: str | None) -> bool:
-    """Return whether a document number is real, not a placeholder such as ``N/A``."""
+    """Return whether a document number is real rather than a placeholder such as ``N/A``."""
     return any(char.isdigit() for char in (sign or "").partition("/")[0])
 
 
@@ -123,7 +126,10 @@ def filter_documents(
     signs: Collection[str | None],
     subject: str | None = None,
 ) -> list[list[DocumentDelivery]]:
-    """Filter documents by number, then by subject, skipping a filter that matches nothing."""
+    """Filter candidate documents by number and then by subject.
+
+    A filter that matches nothing is skipped.
+    """
     for fits in (lambda sent: sent.sign in signs, lambda sent: sent.subject == subject):
         if len(groups) > 1:
             groups = [group for group in groups if fits(group[0])] or groups
@@ -136,7 +142,7 @@ def filter_by_receivers(
     addresses: Mapping[str, Collection[str]],
     by_group: Mapping[str, Collection[UUID]] = MappingProxyType({}),
 ) -> list[DocumentDelivery]:
-    """Return the deliveries to the given receivers, including redirected replacements.
+    """Return the deliveries to the given receivers, including redirected deliveries.
 
     Args:
         deliveries: the deliveries of one or more documents, in the order of their positions.

@@ -12,7 +12,7 @@ class TransitionRefusedError(AxisError):
 
 
 class DeliveryUnknownError(AxisError):
-    """The delivery does not exist for the calling system.
+    """The calling system has no delivery with the given id.
 
     The error does not reveal whether the delivery belongs to another system.
     """
@@ -21,6 +21,6 @@ class DeliveryUnknownError(AxisError):
 
 
 class DeliveryEndedError(AxisError):
-    """The delivery has ended; its notice can be dropped."""
+    """The delivery has already ended, so its notice can be discarded."""
 
     code = "delivery.over"

@@ -28,7 +28,9 @@ class QuarantinePolicy:
     def apply(
         self, attachment: ScreenedAttachment, scanned: AttachmentFinding | None = None
     ) -> ScreenedAttachment:
-        """Return an attachment with its most serious finding, and whether it is quarantined.
+        """Decide whether to quarantine an attachment.
+
+        Return the attachment with the decision and its most serious finding.
 
         Args:
             attachment: the result of the screening.

@@ -34,7 +34,7 @@ class SystemReachability(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LastSystemActivity:
-    """The time and API of a system's last request, and the times of its latest actions."""
+    """A record of when a registered system was last active, and through which API."""
 
     at: datetime
     door: str
@@ -46,9 +46,9 @@ class LastSystemActivity:
 
     @property
     def received_at(self) -> datetime | None:
-        """The time of the system's latest fetch, confirmation or connection check answer.
+        """The last time at which the system showed that it can receive messages.
 
-        These prove that messages from the axis arrive. Other requests do not.
+        Only a fetch, a confirmation or an answer to a connection check proves this.
         """
         proofs = (self.fetched_at, self.confirmed_at, self.answered_at)
         return max((at for at in proofs if at is not None), default=None)
@@ -86,7 +86,7 @@ def compute_reachability(
 
 
 def derive_connection_check_id(system_id: str, sent_at: datetime) -> UUID:
-    """Return the id of a connection check, which is used to match its answer."""
+    """Derive the id that links a connection check to its response."""
     digest = hashlib.sha256(f"{system_id} {sent_at.timestamp()}".encode()).digest()
     number = int.from_bytes(digest[:16], "big")
     number &= ~(0xF << 76 | 0x3 << 62)
@@ -94,5 +94,5 @@ def derive_connection_check_id(system_id: str, sent_at: datetime) -> UUID:
 
 
 def is_connection_check_id(delivery_id: UUID) -> bool:
-    """Return whether an id belongs to a connection check, and not to a delivery."""
+    """Return whether an id identifies a connection check rather than a delivery."""
     return delivery_id.version == _CHECK_UUID_VERSION

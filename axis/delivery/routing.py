@@ -28,7 +28,7 @@ def route_delivery(
     *,
     document_type: str | None = None,
 ) -> RoutingResult:
-    """Return the route of a delivery according to the directory at the time ``now``.
+    """Determine a delivery's route from the current office directory.
 
     ``document_type``, such as ``Công văn``, may decide between the successors of a divided office.
     """

@@ -163,7 +163,7 @@ ENDED_STATES: Final = FINAL_STATES - {DeliveryState.CONFIRMED}
 
 
 def get_next_state(state: DeliveryState, event: DeliveryEvent) -> DeliveryState:
-    """Return the state of a delivery after ``event``.
+    """Return the state that a delivery enters after the given event.
 
     Raises:
         DeliveryEndedError: the delivery has already ended in another way; nothing changes.

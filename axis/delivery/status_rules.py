@@ -22,7 +22,7 @@ BEFORE_REGISTRATION_ERROR: Final = "status.before-registration"
 
 
 class StatusEffect(StrEnum):
-    """The effect of an incoming business status: it advances or repeats the current one."""
+    """Whether a status report advances a delivery's status or only repeats it."""
 
     ADVANCE = "advance"  #: this is now the delivery's status
     REPEAT = "repeat"  #: accepted and recorded; nothing changes
@@ -152,7 +152,7 @@ NOT_HANDED_OVER_STATES: Final = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChangeRequest:
-    """A recall, update or replacement, as a request to the receiver of one delivery."""
+    """A request to one receiver to accept a document's recall, update or replacement."""
 
     package_id: UUID  #: the package that requests the change
     target_package_id: UUID
@@ -161,7 +161,7 @@ class ChangeRequest:
     outcome: ChangeOutcome
 
     def is_answered_with(self, other: ChangeRequest) -> bool:
-        """Return whether a receiver's single answer covers both change requests.
+        """Return whether a single response answers both this change request and another.
 
         This is the case if both recall the document, or if both come from the same package.
         """
@@ -178,7 +178,7 @@ def evaluate_status(
     reporter: str,
     fetched: bool = False,
 ) -> StatusEffect:
-    """Return the effect of a receiver's business status (01 … 06) on a delivery.
+    """Determine how a receiver's status report (codes 01 to 06) affects a delivery.
 
     Args:
         status_code: the delivery's current status; None before the first one.
@@ -207,7 +207,10 @@ def evaluate_status(
 def evaluate_change_answer(
     requests: Sequence[ChangeRequest], *, comes: str, document_id: str, reporter: str
 ) -> tuple[StatusEffect, ChangeRequest]:
-    """Return the effect of status 15 (agree) or 16 (refuse), and the request it answers.
+    """Determine the effect of a receiver's response to a change request.
+
+    The response is status 15 (agree) or 16 (refuse). Return its effect and the request that it
+    answers.
 
     The status answers the latest pending change request, if there is one.
 
@@ -239,7 +242,7 @@ def evaluate_change_answer(
 def may_have_document(
     state: DeliveryState, status_code: str | None, *, fetched: bool = False
 ) -> bool:
-    """Return whether a receiver may have a document, given the delivery's state and status.
+    """Return whether the receiver may already have obtained the document.
 
     After a refusal the result is False, because the system has declared that it did not keep the
     document.
@@ -265,7 +268,7 @@ def get_initial_outcome(
 
 
 def list_receiver_statuses() -> Collection[str]:
-    """Return the status codes that a receiver can report on a document (01 … 06)."""
+    """Return the status codes (01 to 06) that a receiver can report for a document."""
     return STATUS_RULES[None].keys()
 
 

@@ -42,7 +42,7 @@ SENDER_STATUSES: Final = frozenset({"13"})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StatusMatch:
-    """The delivery that a business status refers to, and the effect of the status."""
+    """The delivery that a status report refers to, and the report's effect on it."""
 
     package_id: UUID  #: the document package
     delivery_id: UUID
@@ -66,7 +66,7 @@ def match_status(
     sign: str | None = None,
     received_at: datetime | None = None,
 ) -> StatusMatch:
-    """Return the delivery that a business status refers to, and the status's effect.
+    """Find the delivery that a status report refers to, and determine the report's effect.
 
     Args:
         status_code: two digits.
@@ -126,7 +126,7 @@ def _match_change_answer(
     requests: Sequence[ChangeRequest],
     sign: str | None,
 ) -> StatusMatch:
-    """Match status 15 or 16 to the change request that it answers.
+    """Match an agreement or refusal (status 15 or 16) to the change request it answers.
 
     The status must identify a single document.
     """
@@ -177,7 +177,7 @@ def _match_receiver_status(
     received: Sequence[DocumentDelivery],
     sign: str | None,
 ) -> StatusMatch:
-    """Return the effect of a receiver's status on the one document that it refers to.
+    """Match a receiver's status report to a document, and determine the report's effect.
 
     Documents that the receiver's system has not fetched count only if it has fetched none. If the
     status would advance several documents, it applies to the latest, but a refusal (02) is then

@@ -57,7 +57,7 @@ class DeliveryTransition:
 def assign_ordered_times(
     deliveries: Iterable[Delivery], now: datetime, *, first: int = 0
 ) -> list[tuple[Delivery, datetime]]:
-    """Return the deliveries, oldest first, each with a distinct timestamp.
+    """Assign increasing timestamps to deliveries, starting with the oldest delivery.
 
     Mailboxes sort by time, and receivers must get a document before its update. ``first`` is the
     number of deliveries that were already given a timestamp based on ``now``.

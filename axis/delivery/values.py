@@ -89,7 +89,7 @@ class ListedDelivery:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeliveryWithBody:
-    """A delivery with the digest of its package's body."""
+    """A delivery together with the digest and size of its package."""
 
     delivery: Delivery
     digest: bytes

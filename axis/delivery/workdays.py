@@ -37,7 +37,7 @@ def _is_official_working_day(day: date) -> bool:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WorkdayCalendar:
-    """The calendar of working days, with the operator's overrides of public holidays."""
+    """A calendar of working days, based on public holidays and configured exceptions."""
 
     off: frozenset[date] = field(default_factory=frozenset)  #: additional days off
     on: frozenset[date] = field(default_factory=frozenset)  #: additional working days
@@ -69,7 +69,10 @@ class WorkdayCalendar:
         return datetime.combine(day, local.time(), VIETNAM_TIMEZONE)
 
     def get_next_noon_deadline(self, day: date) -> datetime:
-        """Return noon of the next working day, the deadline for documents signed on ``day``."""
+        """Return noon on the first working day after the given date.
+
+        This is the deadline for documents that were signed on that date.
+        """
         return datetime.combine(self.get_next_working_day(day), NOON, VIETNAM_TIMEZONE)
 
 
@@ -87,6 +90,9 @@ def compute_delivery_deadline(
 
 
 def is_sent_late(signed_on: date, received_at: datetime, *, days: WorkdayCalendar) -> bool:
-    """Return whether a document was sent after noon of the working day that follows its signing."""
+    """Return whether a document was sent after its deadline.
+
+    The deadline is noon on the first working day after the document was signed.
+    """
     received_on = received_at.astimezone(VIETNAM_TIMEZONE).date()
     return received_on > signed_on and received_at > days.get_next_noon_deadline(signed_on)

@@ -22,7 +22,7 @@ from axis.directory.values import (
 
 
 class DirectoryFacts(Struct, frozen=True, kw_only=True):
-    """The facts that a directory snapshot is built from.
+    """The stored records from which a snapshot of the office directory is built.
 
     Each field may be a generator that is read once.
     """
@@ -43,7 +43,7 @@ class DirectoryFacts(Struct, frozen=True, kw_only=True):
 
 
 class DirectoryChange(Struct, frozen=True, kw_only=True):
-    """A change to the directory, consisting of added facts and retired facts."""
+    """A change to the office directory, as lists of added and retired records."""
 
     added: tuple[StoredFact, ...] = ()
     retired: tuple[StoredFact, ...] = ()
@@ -53,7 +53,10 @@ class DirectoryChange(Struct, frozen=True, kw_only=True):
 
 
 def collect_change_times(facts: Iterable[StoredFact]) -> set[int]:
-    """Return the timestamps (microseconds) at which directory facts begin or end."""
+    """Return the timestamps at which directory records become valid or expire.
+
+    Timestamps are in microseconds.
+    """
     times: set[int] = set()
     for fact in facts:
         if isinstance(fact, SuccessionFact):

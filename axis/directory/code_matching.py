@@ -23,7 +23,9 @@ from axis.formats.spelling import to_comparison_key
 def normalize_codes(
     rows: Sequence[OfficeRow], directory: Directory
 ) -> tuple[list[OfficeRow], list[Refusal]]:
-    """Return the rows with normalised codes, and a warning for each restored leading zero.
+    """Normalise the office codes in imported rows.
+
+    Return the rows, and a warning for each code whose leading zeros were restored.
 
     A numeric code without a named scheme is padded for the level of its office. ``6172`` of a
     commune is ``06172``, unless the directory has such an office under the short code.
@@ -52,7 +54,10 @@ def normalize_codes(
 def resolve_parent_codes(
     rows: Sequence[OfficeRow], directory: Directory, now: datetime
 ) -> list[OfficeRow]:
-    """Resolve each row's parent office, which may be given by name, to its code."""
+    """Resolve the parent office in each imported row to an office code.
+
+    A row may give its parent office by name.
+    """
     settled = list(rows)
     codes = {row.code for row in rows}
     names: dict[str, set[str]] = {}
@@ -74,7 +79,7 @@ def resolve_parent_codes(
 def _iter_office_names(
     rows: Sequence[OfficeRow], directory: Directory, t: int
 ) -> Iterator[tuple[str, str]]:
-    """Yield the code and name of every imported office and every open directory office."""
+    """Yield the codes and names of the imported offices and of all existing open offices."""
     yield from ((row.code, row.name) for row in rows)
     for record in directory.iter_records():
         standing = get_status_at(record, t)
@@ -83,7 +88,10 @@ def _iter_office_names(
 
 
 def merge_duplicate_code_forms(rows: Sequence[OfficeRow]) -> tuple[list[OfficeRow], list[Refusal]]:
-    """Merge rows that list one office under both forms of its code, with a warning each."""
+    """Merge imported rows that list the same office under two equivalent codes.
+
+    Return the rows, and a warning for each merge.
+    """
     kept: list[OfficeRow] = []
     places: dict[str, int] = {}
     merged_codes: dict[str, str] = {}

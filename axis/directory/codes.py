@@ -37,7 +37,10 @@ def guess_code_scheme(code: str) -> CodeScheme:
 
 
 def split_codes(text: str) -> tuple[str, ...]:
-    """Split a list such as ``H62.1, H62.2 và H62.3`` into codes, keeping names whole."""
+    """Split a list such as ``H62.1, H62.2 và H62.3`` into individual office codes.
+
+    Office names in the list are not split into words.
+    """
     codes: list[str] = []
     for part in filter(None, _SEPARATOR_PATTERN.split(text.strip())):
         words = part.split()
@@ -71,5 +74,5 @@ def get_equivalent_code(code: str) -> str:
 
 
 def restore_leading_zeros(code: str, level: OfficeLevel) -> str:
-    """Restore the leading zeros that a spreadsheet removed from a statistics code."""
+    """Restore the leading zeros that a spreadsheet removed from a numeric office code."""
     return code.zfill(_DIGITS_BY_LEVEL.get(level, 0)) if code.isdecimal() else code

@@ -108,7 +108,7 @@ def find_enum_value(kind: type[E], word: str) -> E | None:
 
 
 def format_allowed_values(kind: type[E]) -> str:
-    """Return the allowed values of an enum with their Vietnamese names, for an error."""
+    """Format an enum's values and their Vietnamese names for an error message."""
     return ", ".join(f"{value} ({_PREFERRED_WORDS[value]})" for value in kind)
 
 

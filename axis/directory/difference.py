@@ -43,7 +43,10 @@ def iter_differences(
 def find_successor_chains(
     directory: Directory, record: OfficeRecord, at: datetime
 ) -> dict[str, list[str]]:
-    """Return an office's final active successors, each with the chain that leads to it."""
+    """Return the active offices that ultimately succeed an office.
+
+    Each one is returned with the chain of successions that leads to it.
+    """
     t = to_micros(at)
     chains: dict[str, list[str]] = {}
     queue: list[tuple[OfficeRecord, list[str]]] = [(record, [])]

@@ -34,7 +34,10 @@ class LostOfficeCode:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SystemReassignment:
-    """An office that moves to another system, or loses its system, in a reorganisation."""
+    """A change in an office's eOffice system that results from a reorganisation.
+
+    The office either moves to another system or is left without one.
+    """
 
     code: str
     name: str
@@ -77,7 +80,10 @@ class OfficeCertificateRef:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClosingOfficeCertificate:
-    """A certificate that may no longer sign after ``until``, because its office closes."""
+    """A certificate that will no longer be accepted because its office is closing.
+
+    It cannot be used for signing after ``until``.
+    """
 
     certificate: str
     code: str
@@ -105,7 +111,10 @@ def preview_reorganisation(
     undelivered: Iterable[UndeliveredDocument] = (),
     certificates: Iterable[OfficeCertificateRef] = (),
 ) -> ReorganisationPreview:
-    """Compare the directory before and after a reorganisation plan, at the time ``on``."""
+    """Preview a reorganisation by comparing the directory before and after it.
+
+    The comparison is made at the time ``on``.
+    """
     t = to_micros(on)
     touched = [
         (old, new)

@@ -7,13 +7,13 @@ from axis.formats.problems import TableRefusedError
 
 
 class RecipientUnknownError(AxisError):
-    """No office has or ever had the addressed code."""
+    """The recipient's code has never been assigned to any office."""
 
     code = "recipient.unknown"
 
 
 class RecipientNotYetError(RecipientUnknownError):
-    """The addressed code is assigned to an office, but is not valid until a later date."""
+    """The recipient's office code is not valid until a later date."""
 
     code = "recipient.not-yet"
 
@@ -25,7 +25,7 @@ class OfficeUnknownError(AxisError):
 
 
 class DirectoryRefusedError(TableRefusedError):
-    """A change was rejected because it contradicts the directory.
+    """A change was rejected because it conflicts with the office directory.
 
     ``problems`` lists the reasons. Nothing was changed.
     """
@@ -34,6 +34,6 @@ class DirectoryRefusedError(TableRefusedError):
 
 
 class GroupUnknownError(AxisError):
-    """The group of offices does not exist at the given time."""
+    """The office group does not exist at the given time."""
 
     code = "group.unknown"

@@ -15,7 +15,9 @@ from axis.formats.writing import BYTE_ORDER_MARK, create_workbook, write_csv, wr
 
 
 def export_offices(directory: Directory, at: datetime, *, as_workbook: bool = False) -> bytes:
-    """Export the offices that exist at ``at`` as an Excel-compatible CSV file or workbook.
+    """Export the offices that exist at a given time as CSV or as an Excel workbook.
+
+    The CSV file is compatible with Excel.
 
     Closed and planned offices are omitted.
     """

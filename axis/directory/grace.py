@@ -19,7 +19,7 @@ from axis.errors import AxisError
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SigningOffice:
-    """An office that may sign under an office code at a given time."""
+    """An office that is allowed to sign documents with a particular office code."""
 
     office_id: str
     closed_at: datetime | None = None  #: when the office closed; None if it is active
@@ -30,7 +30,7 @@ class SigningOffice:
 def list_signing_offices(
     directory: Directory, code: str, at: datetime, grace: timedelta
 ) -> tuple[SigningOffice, ...]:
-    """Return the offices that may sign under ``code`` at the time ``at``.
+    """Return the offices that may sign documents with an office code at the given time.
 
     The holder of the code comes first, followed by offices in their grace period. The caller admits
     the package if the certificate and the system belong to one of them. The result is empty if no

@@ -38,7 +38,7 @@ _CONDITIONS: Final = ("below", "kind", "level")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OfficeGroups:
-    """All groups of offices, with their manually added or excluded members."""
+    """All office groups, including their manually added or excluded members."""
 
     groups: Sequence[GroupFact]
     members: Sequence[MemberFact]
@@ -53,7 +53,7 @@ NO_GROUPS: Final = OfficeGroups(groups=(), members=())
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GroupChangePlan:
-    """A planned change to a group of offices."""
+    """A planned change to an office group."""
 
     change: DirectoryChange
     group_id: str
@@ -89,7 +89,7 @@ def parse_group_rule(rule: str) -> dict[str, str]:
 def expand_group(
     directory: Directory, groups: OfficeGroups, group_id: str, at: datetime
 ) -> list[Office]:
-    """Return the offices that are members of a group at ``at``, in the directory's order.
+    """Return the offices that belong to a group at the given time, in directory order.
 
     Raises:
         GroupUnknownError: the group does not exist at that time.
@@ -119,7 +119,7 @@ def plan_group_change(
     start: int,
     at: datetime,
 ) -> GroupChangePlan:
-    """Return the directory change that replaces a group's definition from ``start`` on.
+    """Return the directory change that redefines an office group as of the given time.
 
     Raises:
         AxisError: ``group.bad-rule``: the rule cannot be read.
@@ -141,7 +141,10 @@ def plan_group_change(
 def _end_group_facts(
     groups: OfficeGroups, group_id: str, start: int
 ) -> tuple[list[GroupFact | MemberFact], list[GroupFact | MemberFact]]:
-    """Return a group's facts to retire, and shortened copies that end at ``start``."""
+    """Return the directory records to retire and to add in order to end an office group.
+
+    The added records are copies of the retired ones that end at ``start``.
+    """
     retired: list[GroupFact | MemberFact] = []
     added: list[GroupFact | MemberFact] = []
     for group in groups.groups:

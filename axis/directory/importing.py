@@ -68,7 +68,7 @@ class OfficeImportPlan:
         return {"added": self.added, "unchanged": self.unchanged, "warnings": len(self.warnings)}
 
     def list_added_offices(self) -> list[tuple[str, str]]:
-        """Return the code and name of each added office that is not closed.
+        """Return the codes and names of the added offices, excluding closed ones.
 
         No system acts for these offices yet.
         """
@@ -88,7 +88,7 @@ class OfficeImportPlan:
 def plan_office_import(
     directory: Directory, data: bytes, now: datetime, *, source: str
 ) -> OfficeImportPlan:
-    """Return the change that adds the new offices of the file to the directory.
+    """Return the directory change that adds the new offices listed in a file.
 
     Raises:
         DirectoryRefusedError: the file contradicts itself or the directory.
@@ -140,7 +140,7 @@ class _ImportPlanner:
             self.by_code.setdefault(row.code, []).append(row)
 
     def run(self) -> tuple[list[SnapshotFact], int]:
-        """Return the facts of all new offices, and the number of unchanged rows."""
+        """Return the directory records for all new offices, and the number of unchanged rows."""
         facts: list[SnapshotFact] = []
         has_parents = any(row.parent_code for row in self.rows)
         orphans: list[OfficeRow] = []
@@ -165,7 +165,7 @@ class _ImportPlanner:
         return facts, unchanged
 
     def _find_existing(self, row: OfficeRow) -> OfficeRecord | None:
-        """Return the existing office that has the row's code during the row's validity period."""
+        """Find the existing office whose code and validity period match an imported row."""
         for fact in self.directory.get_code_holders(row.code):
             if fact.start < row.end and row.start < fact.end:
                 return self.directory.get_record(fact.office_id)
@@ -191,7 +191,10 @@ class _ImportPlanner:
         return None
 
     def _compare(self, row: OfficeRow, known: OfficeRecord, parent_id: str | None) -> None:
-        """Reject a row that differs from the directory both at its start date and now."""
+        """Reject an imported row that conflicts with the existing office.
+
+        A value is accepted if it matches the directory either now or at the row's start date.
+        """
         codes = (row.code, get_equivalent_code(row.code))
         first = min(fact.start for fact in known.codes if fact.code in codes)
         views = [get_office_at(known, t) for t in (max(row.start, first), self.now)]
@@ -275,7 +278,7 @@ class _ImportPlanner:
                 break
 
     def _refuse_cycles(self) -> None:
-        """Refuse offices whose chain of parents leads back to themselves."""
+        """Reject imported offices whose parent relationships form a cycle."""
         done: set[str] = set()
         for row in self.rows:
             path: dict[str, None] = {}
@@ -293,7 +296,7 @@ class _ImportPlanner:
 
 
 def _match_recorded_name(name: str, names: Collection[str]) -> str:
-    """Return the recorded spelling of a name if there is one, else the name itself."""
+    """Return the directory's spelling of a name, or the name itself if it is not found."""
     return next((known for known in names if is_same_name(known, name)), name)
 
 

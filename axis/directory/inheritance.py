@@ -12,7 +12,9 @@ from axis.directory.values import HeldAddress, OfficeState, to_micros
 
 
 def find_offices_for_code(directory: Directory, code: str, at: datetime) -> frozenset[str]:
-    """Return the ids of a code's office and the closed offices it receives documents for.
+    """Return the ids of the office with the given code and of its closed predecessors.
+
+    A predecessor is included only if the office receives its documents.
 
     The code of a closed office refers to that office, not to its successor. The result is empty if
     the code belongs to a group or to no office.
@@ -25,7 +27,9 @@ def find_offices_for_code(directory: Directory, code: str, at: datetime) -> froz
 
 
 def find_inherited_offices(directory: Directory, office_id: str, at: datetime) -> frozenset[str]:
-    """Return the ids of the closed offices whose documents an office receives, even indirectly.
+    """Return the ids of the closed offices whose documents go to the given office.
+
+    This includes offices that are linked to it through several successions.
 
     The documents of a split office go to the successor in its default rule. If each document needs
     a manual decision, no office inherits them.
@@ -46,7 +50,10 @@ def find_inherited_offices(directory: Directory, office_id: str, at: datetime) -
 
 
 def find_receiving_successor(directory: Directory, code: str, at: datetime) -> str | None:
-    """Return the office that receives a closed office's documents, or None for other codes."""
+    """Return the successor that receives documents addressed to a closed office.
+
+    Return None for any other office code.
+    """
     try:
         resolution = directory.resolve(code, at)
     except (RecipientUnknownError, RecipientNotYetError):

@@ -32,7 +32,10 @@ WITHDRAWN_STATE: Final = "withdrawn"  #: the office was recorded by mistake and 
 
 
 class Entry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """An office in the directory listing for systems; the field names are part of the API."""
+    """An office in the directory listing that eOffice systems download.
+
+    The field names are part of the API.
+    """
 
     office_id: str
     version: int  #: the directory version in which the office last changed
@@ -65,7 +68,7 @@ class DirectoryPage:
 
 
 def build_listing_entry(directory: Directory, office_id: str, version: int, at: datetime) -> Entry:
-    """Build the directory listing entry of an office at the time ``at``.
+    """Build an office's entry in the directory listing as of the given time.
 
     An office that was recorded by mistake has the state ``withdrawn``.
     """

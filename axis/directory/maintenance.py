@@ -40,7 +40,7 @@ class OfficeUpdatePlan:
 def plan_state_change(
     directory: Directory, code: str, state: OfficeState, *, start: int
 ) -> OfficeUpdatePlan:
-    """Return the change that suspends or activates an office from ``start`` on.
+    """Return the directory change that suspends or activates an office at the given time.
 
     Documents for a suspended office are held. A planned office is activated the same way.
 
@@ -66,7 +66,9 @@ def plan_state_change(
 def plan_contact_change(
     directory: Directory, code: str, *, start: int, email: str, phone: str, address: str
 ) -> OfficeUpdatePlan:
-    """Return the change of an office's contact data from ``start`` on.
+    """Return the directory change that updates an office's contact details.
+
+    The new details apply from ``start``.
 
     Raises:
         DirectoryRefusedError: the code is unknown, or later data are recorded already.

@@ -61,7 +61,7 @@ _MAX_CODE_LENGTH: Final = 64  # width of the database column; QĐ 20/2020 allows
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OfficeRow:
-    """A parsed row of an imported list of offices."""
+    """A parsed row from an imported office list."""
 
     line: TableLine
     code: str
@@ -77,14 +77,20 @@ class OfficeRow:
 
 
 def derive_office_id(code: str, start: int) -> str:
-    """Return the key of a new office: an opaque 80-bit hash that is the same in every import."""
+    """Derive the id of a new office from its code and start time.
+
+    The id is an opaque 80-bit hash that is the same in every import.
+    """
     return hashlib.sha256(f"office|{code}|{start}".encode()).hexdigest()[:20]
 
 
 def read_office_rows(
     data: bytes, problems: TableErrorCollector
 ) -> tuple[list[OfficeRow], ParsedTable]:
-    """Parse a list of offices into rows and the source table; add errors to ``problems``."""
+    """Parse an office list, and return its rows and the source table.
+
+    Errors are added to ``problems``.
+    """
     table = read_table(
         data,
         problems,
@@ -178,7 +184,7 @@ def _parse_other_codes(
 
 
 def check_duplicate_codes(rows: Sequence[OfficeRow], problems: TableErrorCollector) -> None:
-    """Refuse a code that two offices would have at the same time."""
+    """Report an error if two imported offices would have the same code at the same time."""
     seen: dict[str, list[OfficeRow]] = {}
     for row in rows:
         for column, code in (("code", row.code), *(("other_codes", c) for _, c in row.other_codes)):

@@ -33,7 +33,10 @@ from axis.formats.problems import TableErrorCollector
 
 
 class ReorganisationResolver:
-    """A resolver for the offices of one reorganisation that collects new facts and problems."""
+    """A helper that looks up or creates the offices involved in a reorganisation.
+
+    It collects the new directory records and any problems.
+    """
 
     def __init__(
         self, draft: DirectoryDraft, act: OfficeReorganisation, problems: TableErrorCollector
@@ -49,7 +52,7 @@ class ReorganisationResolver:
     # --- the offices of the reorganisation ---
 
     def _find_predecessor(self, code: str) -> OfficeRecord | None:
-        """Return the active office that has a code just before the reorganisation."""
+        """Return the active office that had the given code just before the reorganisation."""
         t = self.act.at
         holders = self.draft.get_code_holders(code)
         fact = find_valid_fact(holders, t - 1)
@@ -175,7 +178,7 @@ class ReorganisationResolver:
                 self._add_problem("directory.succession-cycle", code=code, way=way)
 
     def _has_succession_path(self, office_id: str, targets: Sequence[OfficeRecord]) -> bool:
-        """Return whether a chain of successions leads from an office to one of the targets."""
+        """Return whether any target office is a direct or indirect successor of an office."""
         wanted = {record.office_id for record in targets}
         seen = {office_id}
         queue = [office_id]
@@ -191,7 +194,7 @@ class ReorganisationResolver:
         return False
 
     def _is_code_available(self, code: str, new_holder: OfficeRecord) -> bool:
-        """Return whether an office may take a code, and record a problem if it may not.
+        """Return whether a code can be assigned to an office, and record a problem if not.
 
         The code is unavailable if another office has it, or had it and ``new_holder`` is not its
         successor.

@@ -48,7 +48,10 @@ StoredFact = SnapshotFact | GroupFact | MemberFact
 
 
 class OfficeRecord(Struct, frozen=True, gc=False):
-    """All past, present and future facts about one office, in chronological order."""
+    """The complete history of one office, including scheduled future changes.
+
+    Each kind of record is in chronological order.
+    """
 
     office_id: str
     kind: str
@@ -62,7 +65,7 @@ class OfficeRecord(Struct, frozen=True, gc=False):
     rules: tuple[RuleFact, ...] = ()
 
     def iter_change_times(self) -> Iterator[int]:
-        """Yield every timestamp at which a fact about the office begins or ends."""
+        """Yield every timestamp at which the office's directory data changes."""
         for facts in (self.standings, self.codes, self.names, self.parents):
             for fact in cast("tuple[StandingFact, ...]", facts):
                 yield fact.start
@@ -108,7 +111,10 @@ F = TypeVar("F", bound=Struct)
 
 
 def find_valid_fact(facts: Iterable[S], t: int) -> S | None:
-    """Return the first fact that is valid at a timestamp in microseconds, or None."""
+    """Return the first directory record that is valid at the given time, or None.
+
+    The time is in microseconds.
+    """
     for fact in facts:
         if fact.start <= t < fact.end:
             return fact
@@ -129,12 +135,12 @@ _SORT_KEYS: Final[Mapping[type, Callable[[Any], Any]]] = {
 
 
 def sort_facts(facts: tuple[F, ...]) -> tuple[F, ...]:
-    """Sort directory facts of one kind chronologically."""
+    """Sort directory records of the same type chronologically."""
     return tuple(sorted(facts, key=_SORT_KEYS[type(facts[0])])) if len(facts) > 1 else facts
 
 
 def group_facts_by(facts: Iterable[F], key: str) -> dict[str, tuple[F, ...]]:
-    """Group directory facts by one of their fields, sorting each group chronologically."""
+    """Group directory records by a field, and sort each group chronologically."""
     groups: dict[str, tuple[F, ...]] = {}
     several: set[str] = set()
     get = attrgetter(key)
@@ -151,12 +157,18 @@ def group_facts_by(facts: Iterable[F], key: str) -> dict[str, tuple[F, ...]]:
 
 
 def get_status_at(record: OfficeRecord, t: int) -> StandingFact | None:
-    """Return an office's level and state at a timestamp, or None before it existed."""
+    """Return an office's level and state at the given time.
+
+    Return None if the office did not exist yet.
+    """
     return find_valid_fact(record.standings, t)
 
 
 def get_name_at(record: OfficeRecord, t: int) -> str:
-    """Return an office's official name at a timestamp, or else the nearest one in time."""
+    """Return an office's official name at the given time.
+
+    If it had no name at that time, return the name that is nearest in time.
+    """
     official = [fact for fact in record.names if not fact.variant]
     fact = find_valid_fact(official, t)
     if fact is None and official:
@@ -166,7 +178,10 @@ def get_name_at(record: OfficeRecord, t: int) -> str:
 
 
 def get_code_at(record: OfficeRecord, t: int) -> str:
-    """Return an office's preferred code at a timestamp, or else its last code."""
+    """Return an office's preferred code at the given time.
+
+    If it had no code at that time, return its last code.
+    """
     if len(record.codes) == 1:
         return record.codes[0].code
     live = [fact for fact in record.codes if fact.start <= t < fact.end]
@@ -185,7 +200,10 @@ def _get_code_sort_key(fact: CodeFact) -> tuple[int, int]:
 
 
 def get_office_at(record: OfficeRecord, t: int) -> Office:
-    """Return an office as of a timestamp; its state is ``planned`` before it exists."""
+    """Return an office's details as of the given time.
+
+    The state is ``planned`` if the office does not exist yet.
+    """
     status = get_status_at(record, t) or (record.standings[0] if record.standings else None)
     state = status.state if status and status.start <= t else OfficeState.PLANNED
     parent = find_valid_fact(record.parents, t)

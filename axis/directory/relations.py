@@ -10,7 +10,7 @@ from axis.directory.values import ParentFact, SuccessionFact
 
 
 class OfficeRelationIndex:
-    """An index of all child offices and predecessors that each office ever had.
+    """An index from each office to all its past and present children and predecessors.
 
     The validity periods are in the records of those offices.
     """
@@ -22,7 +22,10 @@ class OfficeRelationIndex:
         self.predecessors: dict[str, dict[str, None]] = {}
 
     def add_fact(self, fact: OfficeDetailFact) -> None:
-        """Add a parent or succession fact to the index; other facts are ignored."""
+        """Add a parent or successor relationship to the index.
+
+        Other kinds of directory record are ignored.
+        """
         if isinstance(fact, ParentFact):
             self.children.setdefault(fact.parent_id, {})[fact.office_id] = None
         elif isinstance(fact, SuccessionFact) and fact.successor_id not in (None, fact.office_id):

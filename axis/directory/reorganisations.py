@@ -56,7 +56,10 @@ _VALUE_COLUMN_BY_KIND: Final = {SuccessionKind.RENAME: "name", SuccessionKind.MO
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SuccessorOffice:
-    """A successor office in a reorganisation, which is newly created if it has a name."""
+    """A successor office in a reorganisation.
+
+    If a name is given, the office is newly created.
+    """
 
     code: str
     name: str = ""
@@ -85,7 +88,10 @@ class OfficeReorganisation:
 def read_reorganisation_plan(
     data: bytes, problems: TableErrorCollector
 ) -> tuple[list[OfficeReorganisation], ParsedTable]:
-    """Parse a plan file into reorganisations and a table; add errors to ``problems``."""
+    """Parse a plan file, and return its reorganisations and the source table.
+
+    Errors are added to ``problems``.
+    """
     table = read_table(
         data,
         problems,

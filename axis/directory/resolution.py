@@ -43,7 +43,10 @@ _KINDS_BY_VALUE: Final[Mapping[str, SuccessionKind]] = {kind.value: kind for kin
 def find_code_holder(
     holders: Sequence[CodeFact], t: int, scheme: str | None = None
 ) -> CodeFact | None:
-    """Return the holder of a code at a timestamp, or else its last earlier holder, or None."""
+    """Find which office had a code at the given time.
+
+    Fall back to the last office that had it before then. Return None if there is no such office.
+    """
     best: CodeFact | None = None
     for fact in holders:
         if scheme is not None and fact.scheme != scheme:
@@ -65,7 +68,9 @@ def resolve_address(
     subunit: str | None = None,
     document_type: str | None = None,
 ) -> ResolvedAddress | HeldAddress:
-    """Resolve an office code to the receiving office, or to a reason to hold documents.
+    """Resolve an office code to the office that should receive its documents.
+
+    If the documents must be held, return the reason instead.
 
     ``t`` is in microseconds.
 
@@ -145,7 +150,7 @@ def _find_former_holder(holders: Sequence[CodeFact], held: CodeFact) -> str | No
 
 
 def list_successions(record: OfficeRecord, t: int) -> list[SuccessionFact]:
-    """Return an office's succession facts in effect at ``t``, one per successor office."""
+    """Return one succession record for each successor of an office at the given time."""
     successions: list[SuccessionFact] = []
     for fact in record.successions:
         successor = fact.successor_id
@@ -159,7 +164,7 @@ def list_successions(record: OfficeRecord, t: int) -> list[SuccessionFact]:
 def choose_split_rule(
     rules: Sequence[RuleFact], t: int, *, subunit: str | None, document_type: str | None
 ) -> RuleFact | None:
-    """Return the rule that routes a document addressed to a split office.
+    """Choose the routing rule for a document addressed to an office that has been split.
 
     The order of precedence is sub-unit, document type, hold and default.
     """

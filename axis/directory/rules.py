@@ -20,7 +20,7 @@ from axis.formats.problems import TableErrorCollector
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SplitRulePlan:
-    """A planned change to the routing rules of a split office."""
+    """A planned change to the routing rules for an office that has been split."""
 
     change: DirectoryChange
     office_id: str
@@ -40,7 +40,9 @@ def plan_split_rules(
     subunits: Mapping[str, str] | None = None,
     document_types: Mapping[str, str] | None = None,
 ) -> SplitRulePlan:
-    """Return the change that sets the rules of a split office from ``start`` on.
+    """Return the directory change that sets the routing rules for a split office.
+
+    The rules apply from ``start``.
 
     An earlier rule for the same case ends then; *hold* and *default* replace each other.
 

@@ -17,7 +17,7 @@ from axis.formats.spelling import fold_diacritics
 
 
 class OfficeNameIndex:
-    """A search index over the words of all office names in a directory snapshot."""
+    """A word index for searching office names in a directory snapshot."""
 
     __slots__ = ("_by_word", "_directory", "_words")
 
@@ -34,7 +34,10 @@ class OfficeNameIndex:
     def search(
         self, text: str, at: datetime, *, limit: int = 20, closed: bool = False
     ) -> list[Office]:
-        """Return the matching offices: exact code matches first, then the shortest names."""
+        """Return the offices that match a search text.
+
+        Exact code matches come first, followed by the offices with the shortest names.
+        """
         t = to_micros(at)
         coded = dict.fromkeys(
             fact.office_id for fact in self._directory.get_code_holders(text.strip())

@@ -69,7 +69,7 @@ class Directory:
 
     @classmethod
     def build(cls, version: int, facts: DirectoryFacts) -> Self:
-        """Build a directory snapshot from a set of facts."""
+        """Build a directory snapshot from stored records."""
         offices = {fact.office_id: fact.kind for fact in facts.offices}
         standings = group_facts_by(facts.standings, "office_id")
         names = group_facts_by(facts.names, "office_id")
@@ -109,7 +109,7 @@ class Directory:
         return draft.finish(version)
 
     def create_draft(self) -> DirectoryDraft:
-        """Return a mutable copy of the directory on which changes can be tried."""
+        """Return a mutable copy of the directory for trying out changes."""
         return DirectoryDraft(
             self.version,
             dict(self._records),
@@ -119,7 +119,9 @@ class Directory:
         )
 
     def get_period_index(self, at: datetime) -> int:
-        """Return the number of timestamps up to ``at`` at which any fact changes.
+        """Return the index of the period between directory changes that contains a given time.
+
+        The index is the number of distinct change times up to ``at``.
 
         Results for the same version and the same period are equal, so they can be cached.
         """
@@ -154,7 +156,9 @@ class Directory:
         subunit: str | None = None,
         document_type: str | None = None,
     ) -> ResolvedAddress | HeldAddress:
-        """Resolve an office code to the receiving office, or to a reason to hold documents.
+        """Resolve an office code to the office that should receive its documents.
+
+        If the documents must be held, return the reason instead.
 
         A code in force means its current holder, whoever had it before. ``scheme`` restricts the
         look-up to one list of codes; ``subunit`` and ``document_type`` are used by the rules of
@@ -191,7 +195,10 @@ class Directory:
         return result
 
     def _lookup_holders(self, code: str) -> tuple[CodeFact, ...]:
-        """Return the holders of a code, falling back to its normalised or equivalent form."""
+        """Return the records that assign a code to offices.
+
+        If the code is unknown, its normalised and equivalent forms are tried.
+        """
         found = self._holders.get(code)
         if found is None:
             plain = "".join(code.split()).strip(",;").upper()
@@ -199,7 +206,7 @@ class Directory:
         return found
 
     def _new_resolution_cache(self, t: int) -> dict[str, ResolvedAddress | HeldAddress]:
-        """Start a cache of resolved addresses that is valid until any fact next changes.
+        """Create an address cache that is valid until the next scheduled directory change.
 
         Between two such changes, the result for a code does not depend on the time.
         """
@@ -210,12 +217,12 @@ class Directory:
         return cache
 
     def get_office(self, office_id: str, at: datetime) -> Office | None:
-        """Return the office with the given id as of the time ``at``, or None."""
+        """Return the office with the given id as of the given time, or None."""
         record = self._records.get(office_id)
         return get_office_at(record, to_micros(at)) if record else None
 
     def get_record(self, office_id: str) -> OfficeRecord | None:
-        """Return every fact about an office."""
+        """Return the complete history of an office."""
         return self._records.get(office_id)
 
     def iter_records(self) -> Iterator[OfficeRecord]:
@@ -223,7 +230,7 @@ class Directory:
         return iter(self._records.values())
 
     def get_code_holders(self, code: str) -> tuple[CodeFact, ...]:
-        """Return the past, present and future holders of a code, in chronological order.
+        """Return all assignments of a code to offices, in chronological order.
 
         If no office has the exact code, it may also be written in lower case, in its equivalent
         form (``H41`` for ``000.00.00.H41``), or without the leading zeros that spreadsheets remove.
@@ -244,7 +251,7 @@ class Directory:
                 yield child_id
 
     def iter_all_children(self, office_id: str) -> Iterator[str]:
-        """Yield the past, present and future direct children of an office."""
+        """Yield the ids of all past, present and future direct children of an office."""
         for child_id in self._get_relation_index().children.get(office_id, {}):
             if any(fact.parent_id == office_id for fact in self._records[child_id].parents):
                 yield child_id
@@ -257,7 +264,7 @@ class Directory:
                 yield record
 
     def _get_relation_index(self) -> OfficeRelationIndex:
-        """Return the index of children and predecessors, built on first use."""
+        """Return the index of child and predecessor offices, building it on first use."""
         if self._below is None:
             self._below = OfficeRelationIndex()
             for record in self._records.values():
@@ -277,16 +284,16 @@ class Directory:
         return self._systems.get(system_id)
 
     def get_systems(self) -> Mapping[str, System]:
-        """Return all systems by id."""
+        """Return all registered systems, keyed by id."""
         return self._systems
 
     def is_peer(self, system_id: str | None) -> bool:
-        """Return whether a system represents another axis installation."""
+        """Return whether a registered system represents a peer installation."""
         system = self._systems.get(system_id or "")
         return system is not None and system.receives_by == ReceiveMethod.PEER
 
     def get_office_system(self, office_id: str, at: datetime) -> System | None:
-        """Return the system that acts for an office at ``at``, or None if it has no system."""
+        """Return the system that is assigned to an office at the given time, or None."""
         record = self._records.get(office_id)
         fact = find_valid_fact(record.actings, to_micros(at)) if record else None
         return self._systems.get(fact.system_id) if fact else None
@@ -309,7 +316,7 @@ class Directory:
         ]
 
     def can_act_for(self, system_id: str, office_id: str, at: datetime) -> bool:
-        """Return whether a system may send and receive for an office at ``at``."""
+        """Return whether a system may send and receive for an office at the given time."""
         system = self.get_office_system(office_id, at)
         return (
             system is not None
@@ -362,11 +369,17 @@ class DirectoryDraft(Directory):
                 self._add_fact(fact)
 
     def get_net_change(self) -> DirectoryChange:
-        """Return the draft's net change, omitting facts that were added and retired again."""
+        """Return the net change that has been made to this draft.
+
+        Records that were added and then retired are omitted.
+        """
         return DirectoryChange(added=tuple(self._added), retired=tuple(self._retired))
 
     def finish(self, version: int) -> Directory:
-        """Convert the draft to a directory snapshot; the draft must not be used afterwards."""
+        """Convert the draft to a directory snapshot.
+
+        The draft must not be used afterwards.
+        """
         return Directory(version, self._records, self._holders, self._systems, self._instants)
 
     def _add_fact(self, fact: OfficeDetailFact) -> None:

@@ -56,7 +56,10 @@ from axis.formats.reading import ParsedTable
 def apply_reorganisations(
     directory: Directory, acts: Iterable[OfficeReorganisation], problems: TableErrorCollector
 ) -> DirectoryDraft:
-    """Apply reorganisations in order to a new directory draft, skipping invalid ones."""
+    """Apply reorganisations in order to a new draft of the directory.
+
+    Invalid reorganisations are skipped.
+    """
     draft = directory.create_draft()
     for act in acts:
         before = len(problems)
@@ -217,7 +220,10 @@ class _ReorganisationPlanner(ReorganisationResolver):
             )
 
     def _close(self, old: OfficeRecord) -> None:
-        """End all facts about an office, except its name and its system."""
+        """Close an office by ending the validity of its directory records.
+
+        Its name and its system assignment remain valid.
+        """
         t = self.act.at
         for record in self.draft.iter_predecessors(old.office_id):
             for onward in record.successions:
@@ -245,7 +251,7 @@ class _ReorganisationPlanner(ReorganisationResolver):
                 self.added.append(structs.replace(fact, end=t))
 
     def _replace(self, facts: Sequence[Any], new: Any, what: str, old: OfficeRecord) -> None:
-        """Replace the value of a fact from the reorganisation's effective time on.
+        """Replace an office's directory record as of the reorganisation's effective time.
 
         A value that begins later is not overwritten.
         """
@@ -288,7 +294,7 @@ class _ReorganisationPlanner(ReorganisationResolver):
                 self._reparent(child, into)
 
     def _inherit_system(self, olds: Sequence[OfficeRecord], into: OfficeRecord) -> None:
-        """Assign the predecessors' system to a successor office that has no system."""
+        """Let a successor office inherit its predecessors' eOffice system if it has none."""
         t = self.act.at
         if find_valid_fact(into.actings, t) is not None:
             return
@@ -353,7 +359,7 @@ class ReorganisationPlan:
 def plan_reorganisation(
     directory: Directory, acts: Sequence[OfficeReorganisation], *, source: str
 ) -> ReorganisationPlan:
-    """Return the net directory change of a sequence of reorganisations.
+    """Return the net directory change that results from a sequence of reorganisations.
 
     Raises:
         DirectoryRefusedError: a reorganisation is impossible; every reason is listed.
@@ -368,7 +374,7 @@ def plan_reorganisation(
 def plan_reorganisation_file(
     directory: Directory, data: bytes, *, source: str
 ) -> ReorganisationPlan:
-    """Return the net directory change of the reorganisations in a plan file.
+    """Return the net directory change that results from a reorganisation plan file.
 
     Raises:
         DirectoryRefusedError: the file is not a valid plan, or a reorganisation is impossible.
@@ -384,7 +390,7 @@ def plan_reorganisation_file(
 
 
 def count_change_effects(change: DirectoryChange) -> dict[str, int]:
-    """Count the offices that a change creates and closes, and the successions it adds."""
+    """Count the new offices, closed offices and successions in a directory change."""
     return {
         "founded": sum(isinstance(fact, OfficeFact) for fact in change.added),
         "closed": sum(

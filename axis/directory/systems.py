@@ -44,7 +44,9 @@ class SystemChangePlan:
 def plan_add_system(
     directory: Directory, system_id: str, *, name: str, receives_by: ReceiveMethod, connected: bool
 ) -> SystemChangePlan:
-    """Return the directory change that adds a system, empty if it already exists.
+    """Return the directory change that registers a system.
+
+    The change is empty if the system already exists.
 
     Raises:
         AxisError: ``system.bad-id``: the id cannot be part of a queue's name.
@@ -74,7 +76,9 @@ def plan_update_system(
     state: SystemState | None = None,
     connected: bool | None = None,
 ) -> SystemChangePlan:
-    """Return the change that updates a system; None leaves a value as it is.
+    """Return the directory change that updates a registered system.
+
+    An argument of None leaves the value unchanged.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
@@ -101,7 +105,9 @@ def plan_assign_offices(
     now: datetime,
     below: bool = False,
 ) -> SystemChangePlan:
-    """Return the change that assigns offices to a system from ``start`` (microseconds) on.
+    """Return the directory change that assigns offices to a system.
+
+    The assignment begins at ``start``, which is in microseconds.
 
     The previous assignment ends at ``start``. Without ``start``, an office that never had a system
     is assigned without a start date, and one that has another system is taken over at ``now``. With

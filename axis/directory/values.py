@@ -25,7 +25,7 @@ _MICROSECOND: Final = timedelta(microseconds=1)
 
 
 class OfficeLevel(StrEnum):
-    """The level of government of an office."""
+    """The administrative level of an office, such as central or provincial."""
 
     CENTRAL = "central"
     PROVINCIAL = "provincial"
@@ -98,7 +98,7 @@ class SuccessionKind(StrEnum):
 
 
 class SplitRuleKind(StrEnum):
-    """The criterion that selects a successor for the documents of a split office."""
+    """The criterion that decides which successor receives a split office's documents."""
 
     SUBUNIT = "subunit"  #: by the old sub-unit that the address names
     DOCUMENT_TYPE = "document-type"
@@ -110,14 +110,14 @@ class SplitRuleKind(StrEnum):
 
 
 class OfficeFact(Struct, frozen=True, gc=False):
-    """A directory fact that an office exists, with its opaque and permanent key."""
+    """A directory record that defines an office and its permanent, opaque id."""
 
     office_id: str
     kind: str  #: a :class:`OfficeKind`
 
 
 class StandingFact(Struct, frozen=True, gc=False):
-    """A directory fact that gives the level and state of an office for a period."""
+    """A directory record of an office's level and state during a period."""
 
     office_id: str
     level: str
@@ -127,7 +127,7 @@ class StandingFact(Struct, frozen=True, gc=False):
 
 
 class NameFact(Struct, frozen=True, gc=False):
-    """A directory fact that gives the name of an office for a period.
+    """A directory record of an office's name during a period.
 
     ``variant`` marks an alternative spelling, used only for searching.
     """
@@ -140,7 +140,7 @@ class NameFact(Struct, frozen=True, gc=False):
 
 
 class CodeFact(Struct, frozen=True, gc=False):
-    """A directory fact that assigns a code to an office for a period."""
+    """A directory record that assigns a code to an office for a period."""
 
     office_id: str
     code: str
@@ -150,7 +150,7 @@ class CodeFact(Struct, frozen=True, gc=False):
 
 
 class ParentFact(Struct, frozen=True, gc=False):
-    """A directory fact that makes one office subordinate to another for a period."""
+    """A directory record that makes one office subordinate to another for a period."""
 
     office_id: str
     parent_id: str
@@ -170,7 +170,7 @@ class ContactFact(Struct, frozen=True, gc=False):
 
 
 class SystemFact(Struct, frozen=True, gc=False):
-    """A directory fact that describes an eOffice system."""
+    """A directory record that describes an eOffice system."""
 
     system_id: str
     name: str
@@ -180,7 +180,7 @@ class SystemFact(Struct, frozen=True, gc=False):
 
 
 class ActingFact(Struct, frozen=True, gc=False):
-    """A directory fact that a system sends and receives for an office during a period."""
+    """A directory record that lets a system send and receive for an office for a period."""
 
     office_id: str
     system_id: str
@@ -189,7 +189,7 @@ class ActingFact(Struct, frozen=True, gc=False):
 
 
 class SuccessionFact(Struct, frozen=True, gc=False):
-    """A directory fact that an office is succeeded by another from a given time.
+    """A directory record that names an office's successor as of a given time.
 
     An office succeeds itself if only its data changed. All facts of one reorganisation share a
     ``succession_id``, with one fact per pair of old and new office.
@@ -204,7 +204,7 @@ class SuccessionFact(Struct, frozen=True, gc=False):
 
 
 class RuleFact(Struct, frozen=True, gc=False):
-    """A rule that chooses the successor for documents of a split office."""
+    """A rule that decides which successor receives a split office's documents."""
 
     office_id: str
     kind: str  #: a :class:`SplitRuleKind`
@@ -225,7 +225,7 @@ class GroupFact(Struct, frozen=True, gc=False):
 
 
 class MemberFact(Struct, frozen=True, gc=False):
-    """A directory fact that manually adds an office to a group or excludes it."""
+    """A directory record that manually adds an office to a group or excludes it."""
 
     office_id: str
     group_id: str
@@ -260,7 +260,7 @@ class System(Struct, frozen=True, kw_only=True):
 
 
 class SuccessionStep(Struct, frozen=True, kw_only=True):
-    """One succession in the chain from the addressed office to the receiving office."""
+    """One step in the chain of successors from the addressed office to the receiving office."""
 
     succession_id: str
     kind: SuccessionKind
@@ -305,7 +305,7 @@ class ResolvedAddress(Struct, frozen=True, kw_only=True):
 
 
 class HeldAddress(Struct, frozen=True, kw_only=True):
-    """The result for an address whose receiving office requires a manual decision."""
+    """An address whose documents are held until someone decides which office receives them."""
 
     reason: HoldReason
     office_id: str  #: the office at which the search ended
@@ -316,7 +316,10 @@ class HeldAddress(Struct, frozen=True, kw_only=True):
 
     @property
     def by_rule(self) -> bool:
-        """Whether the document is held by a split office's rule, or because no rule matched."""
+        """Whether the hold results from the routing rules of a split office.
+
+        Either a rule requires the hold, or no rule matched.
+        """
         return self.reason in {HoldReason.DIVIDED, HoldReason.RULE}
 
 
@@ -324,18 +327,21 @@ class HeldAddress(Struct, frozen=True, kw_only=True):
 
 
 def to_micros(at: datetime) -> int:
-    """Return an aware datetime as whole microseconds since 1970."""
+    """Convert a timezone-aware datetime to whole microseconds since the Unix epoch."""
     return (at - _EPOCH) // _MICROSECOND
 
 
 def from_micros(value: int) -> datetime | None:
-    """Return microseconds as a datetime, or None for the minimum and maximum timestamps."""
+    """Convert microseconds since the Unix epoch to a datetime.
+
+    Return None for the minimum and maximum timestamps, which mark an open-ended period.
+    """
     return None if value in (MIN_TIMESTAMP, MAX_TIMESTAMP) else _EPOCH + value * _MICROSECOND
 
 
 @lru_cache(maxsize=1024)
 def parse_timestamp(text: str) -> datetime:
-    """Parse a date such as ``2025-07-01`` or ``01/07/2025``, or a time with an offset.
+    """Parse a date such as ``2025-07-01`` or ``01/07/2025``, or a time with a UTC offset.
 
     A date means midnight in Vietnam.
 

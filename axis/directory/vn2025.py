@@ -84,7 +84,10 @@ CITY_LEGAL_BASIS: Final = "NQ 30/2026/QH16; 237/NQ-UBTVQH16"
 
 @dataclass(frozen=True, slots=True)
 class ReformDataFiles:
-    """The rows of the three data files of the 2025 reform, and their known differences."""
+    """The contents of the three data files for Vietnam's 2025 administrative reform.
+
+    The known discrepancies between the files are recorded too.
+    """
 
     provinces: Sequence[TableLine]
     communes: Sequence[TableLine]
@@ -97,7 +100,10 @@ class ReformDataFiles:
 def read_reform_files(
     contents: Mapping[str, bytes], problems: TableErrorCollector
 ) -> ReformDataFiles:
-    """Read and cross-check the 2025 reform's data files; add errors to ``problems``."""
+    """Read and cross-check the data files for the 2025 administrative reform.
+
+    Errors are added to ``problems``.
+    """
     lines: dict[str, Sequence[TableLine]] = {}
     for name, columns in COLUMNS_BY_FILE.items():
         if name not in contents:
@@ -121,7 +127,10 @@ def read_reform_files(
 
 
 def is_renamed_city(province: str, old: str, new: str) -> bool:
-    """Return whether two names differ only in the prefix changed by Đồng Nai's city status."""
+    """Return whether two place names differ only because Đồng Nai became a city.
+
+    That change replaced the prefixes of the province's name and of some commune names.
+    """
     return province.endswith("Đồng Nai") and is_same_name(
         old.removeprefix("Tỉnh ").removeprefix("Xã "),
         new.removeprefix("Thành phố ").removeprefix("Phường "),
@@ -129,7 +138,7 @@ def is_renamed_city(province: str, old: str, new: str) -> bool:
 
 
 class _FileProblemCollector:
-    """A collector of the problems in one data file, with their lines and columns."""
+    """A collector that records the problems in one data file by line and column."""
 
     def __init__(self, file: str, problems: TableErrorCollector) -> None:
         self.file = file

@@ -39,7 +39,10 @@ BEFORE_REFORM_TIME = REFORM_TIME - 1
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ImportedSourceRow:
-    """A row of an imported data file, with its offices and its non-derivable cells."""
+    """The data needed to reconstruct one row of an imported file.
+
+    It consists of the row's offices and the cells that cannot be derived from the directory.
+    """
 
     file: str
     line: int  #: 1 is the header
@@ -48,7 +51,7 @@ class ImportedSourceRow:
 
 
 def iter_source_rows(directory: Directory, files: ReformDataFiles) -> Iterator[ImportedSourceRow]:
-    """Yield the data of each imported row that must be stored besides the directory's facts."""
+    """Yield the extra data that must be stored to reconstruct each imported row."""
     for name, line, offices in _iter_rows_with_offices(files):
         derived = _derive_cells(directory, name, offices)
         rest = {key: cell for key, cell in line.cells.items() if derived.get(key) != cell}
@@ -68,7 +71,10 @@ def export_reform_rows(
 
 
 def encode_csv_rows(columns: Sequence[str], rows: Iterable[Mapping[str, str]]) -> bytes:
-    """Encode rows as CSV in the format of the original files: UTF-8 without BOM, CR LF."""
+    """Encode rows as CSV in the same format as the imported files.
+
+    The format is UTF-8 without a byte order mark, with CRLF line endings.
+    """
     text = io.StringIO(newline="")
     write_csv(text, chain([columns], ([row.get(name, "") for name in columns] for row in rows)))
     return text.getvalue().encode()
@@ -177,7 +183,7 @@ def _get_parent(directory: Directory, record: OfficeRecord, t: int) -> OfficeRec
 
 
 def _get_code(record: OfficeRecord | None, scheme: CodeScheme, t: int) -> str:
-    """Return an office's shortest code in a scheme at a timestamp."""
+    """Return an office's shortest code in a numbering scheme at the given time."""
     if record is None:
         return ""
     codes = [f.code for f in record.codes if f.scheme == scheme and f.start <= t < f.end]

@@ -45,7 +45,7 @@ from axis.formats.problems import TableLine
 
 
 def iter_reform_facts(files: ReformDataFiles) -> Iterator[SnapshotFact]:
-    """Yield every directory fact that is derived from the 2025 reform's data files."""
+    """Yield the directory records derived from the 2025 administrative reform data."""
     yield from _iter_province_facts(files)
     yield from _iter_district_facts(files)
     yield from _iter_old_commune_facts(files)
@@ -54,26 +54,29 @@ def iter_reform_facts(files: ReformDataFiles) -> Iterator[SnapshotFact]:
 
 
 def derive_province_key(h_code: str) -> str:
-    """Return the key of a province, old or new, by its QĐ 20 code."""
+    """Derive the office id of an old or new province from its QĐ 20 code."""
     return derive_office_id(h_code, MIN_TIMESTAMP)
 
 
 def derive_district_key(cells: Mapping[str, str]) -> str:
-    """Return the key of the district in a line of the succession file."""
+    """Derive the office id of the district named in a row of the succession file."""
     return derive_office_id(
         f"{cells['old_province_code']}.{cells['old_district_code']}", MIN_TIMESTAMP
     )
 
 
 def derive_old_office_key(cells: Mapping[str, str]) -> str:
-    """Return the key of the old commune or island district in a succession file row."""
+    """Derive the office id of the former commune named in a row of the succession file.
+
+    For an island district, which has no communes, return the district's id.
+    """
     if not cells["old_commune_code"]:
         return derive_district_key(cells)
     return derive_office_id(_format_full_code(cells), MIN_TIMESTAMP)
 
 
 def derive_new_commune_keys(files: ReformDataFiles) -> dict[str, str]:
-    """Return the key of each new commune, indexed by its code in the succession file."""
+    """Map each new commune's code in the succession file to its office id."""
     keys = {}
     for line in files.succession:
         code = line.cells["new_commune_code"]
@@ -210,7 +213,7 @@ def _iter_new_commune_facts(files: ReformDataFiles) -> Iterator[SnapshotFact]:
 def _iter_name_facts(
     key: str, before: str | None, reform_name: str, listed: str, province: str
 ) -> Iterator[NameFact | SuccessionFact]:
-    """Yield the names of an office that exists after the reform.
+    """Yield the name records for an office that exists after the 2025 reform.
 
     ``reform_name`` is its name on the day of the reform. ``listed`` is its name a year later, which
     may be another spelling, or a new name as a city or ward.

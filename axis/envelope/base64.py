@@ -50,7 +50,7 @@ encode, decode = _select_codec()
 
 
 def decode_base64_chunks(text: str) -> Iterator[bytes]:
-    """Decode a Base64 text and yield its bytes in chunks of at most 768 KiB.
+    """Decode Base64 text and yield the bytes in chunks of at most 768 KiB.
 
     Raises:
         NotBase64Error: the text is not Base64; ``got`` gives the position.
@@ -77,7 +77,9 @@ def decode_base64_chunks(text: str) -> Iterator[bytes]:
 
 
 def decode_raw_base64(text: memoryview) -> Iterator[bytes]:
-    """Decode raw Base64 bytes in chunks, allowing only spaces and line feeds as white space.
+    """Decode Base64 bytes in chunks.
+
+    Spaces and line feeds are the only white space allowed.
 
     This is for bytes that no parser has checked. Any other character is refused, without its
     position.
@@ -121,7 +123,7 @@ def _decode(text: str, offset: int) -> bytes:
 
 
 def _describe_error(text: str, offset: int) -> str:
-    """Describe the first invalid character of a Base64 text, or else its wrong padding."""
+    """Describe the first invalid character or the padding error in Base64 text."""
     invalid = _INVALID_CHARACTER.search(text)
     if invalid is None:
         return f"'=' × {text.count('=')}, 4 × n + {len(text) % 4}"

@@ -19,7 +19,10 @@ EDXML_VERSION: Final = "1.0"
 
 
 class SignatureKind(Enum):
-    """The kind of Signature element in a package; :mod:`axis.trust` verifies it."""
+    """The kind of Signature element that a package contains.
+
+    The signature itself is verified by :mod:`axis.trust`.
+    """
 
     NONE = "none"
     PLACEHOLDER = "placeholder"  #: ``Signature`` or ``DigitalSignature`` in the edXML namespace

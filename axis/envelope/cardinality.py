@@ -50,7 +50,7 @@ REQUIRED_HEADER_TAGS: Final = frozenset(
 def iter_cardinality_errors(
     parent: etree._Element, table: Mapping[str, OccurrenceRange]
 ) -> Iterator[EnvelopeError]:
-    """Yield an error for each child element that occurs too rarely or too often."""
+    """Yield an error for each child element that occurs too few or too many times."""
     counted = Counter(child.tag for child in parent)
     rule = f"edXML {get_local_name(parent)}"
     for name, (minimum, maximum) in table.items():

@@ -60,9 +60,9 @@ class XmlNodeCounts:
 
 
 def count_xml_nodes(body: bytes, texts: ByteRanges, limits: PackageLimits) -> XmlNodeCounts:
-    """Count a package's XML nodes exactly, and check the limits and the XML profile.
+    """Count a package's XML nodes, and reject exceeded limits and disallowed XML features.
 
-    ``texts`` are the ranges of attachment text; they are not read.
+    The counts are exact. ``texts`` are the ranges of attachment text; they are not read.
 
     Raises:
         EnvelopeError: the first violation, with its position.
@@ -71,7 +71,9 @@ def count_xml_nodes(body: bytes, texts: ByteRanges, limits: PackageLimits) -> Xm
 
 
 def locate_offset(body: bytes, texts: Sequence[tuple[int, int]], index: int) -> ErrorLocation:
-    """Return the XPath, line and column of a byte offset between two tags.
+    """Convert a byte offset in a package to an XPath, line and column.
+
+    The offset must lie between two tags.
 
     Raises:
         EnvelopeError: the package is not well-formed before that offset.
@@ -91,7 +93,7 @@ def check_xml_declaration(declaration: bytes) -> None:
 
 
 def find_well_formedness_error(body: bytes) -> EnvelopeError | None:
-    """Return the error for a package that is not well-formed, or None if expat finds none."""
+    """Return the XML syntax error that expat finds in a package, or None."""
     try:
         _XmlNodeCounter(body, (), None).run()
     except EnvelopeError as refusal:
@@ -100,7 +102,7 @@ def find_well_formedness_error(body: bytes) -> EnvelopeError | None:
 
 
 class _XmlNodeCounter:
-    """A single expat pass over a package that counts XML nodes and enforces limits."""
+    """An expat-based parser that counts a package's XML nodes and enforces limits."""
 
     def __init__(self, body: bytes, texts: ByteRanges, limits: PackageLimits | None) -> None:
         self.body = body
@@ -124,7 +126,7 @@ class _XmlNodeCounter:
         return self.counts
 
     def run_to(self, index: int, *, final: bool = False) -> None:
-        """Parse up to a byte offset, skipping the excluded texts."""
+        """Parse the package up to a byte offset, skipping the attachment content."""
         view = memoryview(self.body)
         at = 0
         try:
@@ -219,7 +221,10 @@ class _XmlNodeCounter:
     # --- positions and errors --------------------------------------------------------------------
 
     def get_offset(self, index: int | None = None) -> int:
-        """Convert expat's offset, which excludes skipped text, to an offset in the package."""
+        """Convert an expat byte offset to an offset in the original package.
+
+        Expat's offsets do not include the skipped attachment content.
+        """
         at = self.parser.CurrentByteIndex if index is None else index
         for start, end in self.texts:
             if at < start:

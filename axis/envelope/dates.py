@@ -48,7 +48,7 @@ class EdxmlTimestamp(msgspec.Struct, frozen=True, gc=False):
 
 
 def parse_date(text: str) -> EdxmlDate | None:
-    """Parse a date; return None if the text does not have the form of a date.
+    """Parse an edXML date, or return None if the format is not recognised.
 
     ``2018-09-28`` is accepted too, and so is a time after the date, which is dropped.
     """
@@ -62,7 +62,7 @@ def parse_date(text: str) -> EdxmlDate | None:
 
 
 def parse_time(text: str) -> EdxmlTimestamp | None:
-    """Parse a timestamp; return None if the text does not have the form of a timestamp.
+    """Parse an edXML timestamp, or return None if the format is not recognised.
 
     The default is Vietnamese time (UTC+7) and midnight.
     """

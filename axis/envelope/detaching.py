@@ -34,7 +34,10 @@ class ManifestAttachment:
 
 
 class UnsignedPackage:
-    """A package that is not yet signed, with inline or detached attachments."""
+    """A package that is not yet signed.
+
+    Its attachments may be inline or detached.
+    """
 
     def __init__(self, body: bytes) -> None:
         """Parse an unsigned package from its bytes.

@@ -46,7 +46,9 @@ _LIBXML2_ERROR_TYPES: Final = {
 def diagnose_package(
     body: bytes, limits: PackageLimits = DEFAULT_LIMITS, *, attachments_apart: bool | None = None
 ) -> list[Refusal]:
-    """Return every reason to refuse a package, sorted by line; empty if it is valid.
+    """Return all validation errors in a package, sorted by line.
+
+    The list is empty if the package is valid.
 
     A package that is not well-formed or breaks a limit has only that reason; the rest is not
     checked.
@@ -90,7 +92,7 @@ def find_xmlschema_errors(
 
 
 def _strip_attachments(body: bytes, scan: PrescanResult) -> bytes:
-    """Remove the text of attachments, but keep its line breaks for the line numbers."""
+    """Remove the attachment content from a package while preserving line numbers."""
     pieces: list[bytes] = []
     at = 0
     for start, end in scan.attachment_texts:
@@ -120,7 +122,7 @@ def _convert_xmlschema_error(error: Any, kind: PackageKind) -> RawSchemaError:
 
 
 def _find_invalid_attribute(node: etree._Element, name: str, kind: PackageKind) -> str | None:
-    """Return the attribute that a schema error refers to, or None if it refers to text."""
+    """Return the attribute that caused a schema error, or None if the element's text did."""
     element_type = load_vocabulary(kind).type_at(get_element_path(node))
     if element_type is None:
         return None

@@ -172,7 +172,10 @@ def read_boolean(text: str, element: etree._Element) -> bool:
 
 
 def read_date_element(text: str, element: etree._Element) -> EdxmlDate:
-    """Parse an element's text as a date, accepting days that are not in the calendar."""
+    """Parse an element's text as a date.
+
+    Impossible dates, such as 30 February, are accepted.
+    """
     written = parse_date(text)
     if written is None:
         raise build_invalid_value_error(text, element, "yyyy/MM/dd")
@@ -180,7 +183,10 @@ def read_date_element(text: str, element: etree._Element) -> EdxmlDate:
 
 
 def read_time_element(text: str, element: etree._Element) -> EdxmlTimestamp:
-    """Parse an element's text as a timestamp, accepting days that are not in the calendar."""
+    """Parse an element's text as a timestamp.
+
+    Impossible dates, such as 30 February, are accepted.
+    """
     written = parse_time(text)
     if written is None:
         raise build_invalid_value_error(text, element, "yyyy/MM/dd HH:mm:ss")
@@ -188,7 +194,7 @@ def read_time_element(text: str, element: etree._Element) -> EdxmlTimestamp:
 
 
 def build_invalid_value_error(text: str, element: etree._Element, expected: str) -> EnvelopeError:
-    """Return the error for a value that does not have the format of its element."""
+    """Return the error for an XML element whose value has the wrong format."""
     return EnvelopeError(
         "schema.invalid-value",
         place=get_element_position(element),

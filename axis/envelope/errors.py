@@ -10,18 +10,21 @@ from axis.errors import AxisError
 
 
 class EnvelopeError(AxisError):
-    """A permanent error in a package's content; resending the same bytes will fail again."""
+    """A permanent error in a package's content.
+
+    Resending the same bytes will fail again.
+    """
 
     document_id: str | None = None  #: the package's DocumentId, if it could be read
 
 
 class NotBase64Error(EnvelopeError):
-    """The text of an attachment is not Base64."""
+    """The content of an attachment is not valid Base64."""
 
     code = "attachment.not-base64"
 
 
 class TypeUnknownError(EnvelopeError):
-    """The axis does not support the package's message type or its version."""
+    """The package's message type or version is not supported."""
 
     code = "type.unknown"

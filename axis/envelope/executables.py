@@ -47,7 +47,9 @@ _UTF_16_BOMS: Final = (b"\xff\xfe", b"\xfe\xff")
 
 
 def find_extension(name: str) -> str:
-    """Return the extension by which Windows would open a file, in lower case and without a dot.
+    """Return the file extension that Windows would use to open a file.
+
+    The result is in lower case and has no dot.
 
     Windows ignores trailing dots and spaces and the name of an alternate data stream. Invisible
     characters are removed because programs that save attachments may remove them too.
@@ -60,7 +62,9 @@ def find_extension(name: str) -> str:
 
 
 def describe_executable(name: str | None, head: bytes) -> str | None:
-    """Return why a file counts as executable, such as ``.exe`` or ``ELF program``, or None.
+    """Return the reason why a file is considered executable, or None if it is not.
+
+    Examples are ``.exe`` and ``ELF program``.
 
     Args:
         name: the file's name, if it has one.

@@ -19,7 +19,9 @@ _WINDOWS_DEVICE_NAMES: Final = re.compile(r"(?i)(?:con|prn|aux|nul|com\d|lpt\d)(
 
 
 def make_safe_filename(name: str | None, number: int) -> str:
-    """Return a file name that is safe on every platform, made unique by ``number``.
+    """Return a unique file name that is safe on every platform.
+
+    The name includes ``number`` to make it unique.
 
     The result is a single path component that never begins with a dot. Separators, control
     characters and direction characters become ``_``.

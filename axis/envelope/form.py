@@ -58,7 +58,10 @@ _NEW_DOCUMENT_REASON: Final = "Văn bản điện tử mới"
 
 
 class _FormSection(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The base class of form sections, which rejects unknown keys."""
+    """The base class for the sections of a package form.
+
+    Unknown keys are rejected.
+    """
 
 
 class OfficeForm(_FormSection, frozen=True):
@@ -84,7 +87,7 @@ class DocumentReferenceForm(_FormSection, frozen=True):
 
 
 class ReplacementForm(_FormSection, frozen=True):
-    """A replaced document, and the offices for which it is replaced."""
+    """The form section that names a replaced document and the affected offices."""
 
     document_id: str
     organ_ids: list[str] = []
@@ -158,7 +161,9 @@ def parse_form(
     source: str,
     defaults: Mapping[str, object] | None = None,
 ) -> PackageForm:
-    """Parse a package form as JSON if it begins with a brace, or otherwise as TOML.
+    """Parse a package form from JSON or TOML.
+
+    Text that begins with a brace is parsed as JSON.
 
     Args:
         text: the content of the form.
@@ -212,7 +217,7 @@ def _split_codes(offices: Sequence[OfficeForm | str]) -> list[OfficeForm | str]:
 
 
 def _split_document_number(form: PackageForm) -> tuple[str | None, str | None]:
-    """Return a document's number and notation, splitting text such as ``Số: 12/BC-UBND``."""
+    """Split text such as ``Số: 12/BC-UBND`` into a document number and a notation."""
     notation = _SPACED_SEPARATOR.sub(r"\1", form.notation or "").strip(" /")
     number = _NUMBER_PREFIX.sub("", _SPACED_SEPARATOR.sub(r"\1", form.number or ""), count=1).strip(
         " /"
@@ -237,7 +242,7 @@ def compose_envelope(
     now: datetime,
     sender_name: str | None = None,
 ) -> tuple[Envelope, list[str]]:
-    """Return the envelope that a form describes, and the ContentId of each file.
+    """Build an envelope from a form, and return it with each attachment's ContentId.
 
     Args:
         form: the content; defaults are today's date and a DocumentId in the standard's format.
@@ -386,7 +391,10 @@ def _build_response_for(written: DocumentReferenceForm) -> ResponseFor:
 
 
 def _build_staff_info(form: PackageForm) -> StaffInfo:
-    """Return the ``StaffInfo`` of a form, even if empty, because receivers require it."""
+    """Build the ``StaffInfo`` element from a form.
+
+    The element is built even if it is empty, because receivers require it.
+    """
     return StaffInfo(**msgspec.structs.asdict(form.staff or StaffForm()))
 
 

@@ -89,7 +89,9 @@ class _ParserState:
 
 
 def find_insertion_point(pieces: Iterable[bytes]) -> InsertionPoint:
-    """Find where attachments can be inserted into an accepted package, given in chunks.
+    """Find the position at which to insert attachments into an accepted package.
+
+    The package is passed in chunks.
 
     The position is before the end of ``AttachmentEncoded``, which is added if missing or empty.
     """
@@ -134,14 +136,17 @@ def get_attachment_suffix() -> bytes:
 
 
 def compute_max_inlined_size(size_bytes: int, attachments: Iterable[int]) -> int:
-    """Return the largest possible size in bytes of a package with attachments of these sizes."""
+    """Return the maximum size of a package, in bytes, once its attachments are embedded."""
     return size_bytes + sum(
         compute_base64_length(size) + MAX_ATTACHMENT_MARKUP_BYTES for size in attachments
     )
 
 
 def compute_base64_length(size_bytes: int) -> int:
-    """Return the length of the Base64 encoding of ``size_bytes``, without line breaks."""
+    """Return the Base64-encoded length of the given number of bytes.
+
+    Line breaks are not counted.
+    """
     return 4 * ((size_bytes + 2) // 3)
 
 

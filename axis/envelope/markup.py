@@ -37,7 +37,7 @@ _XML_DECLARATION: Final = re.compile(rb"(?:\xef\xbb\xbf)?<\?xml[ \t\r\n]")
 
 
 def find_attachment_ranges(body: bytes, most: int) -> ByteRanges:
-    """Find the byte range of each attachment's text, assuming that there is no CDATA.
+    """Find the byte range of each attachment's content in a package without CDATA.
 
     Only the first ``most`` candidates are checked; text that is not found counts as envelope.
     """
@@ -120,13 +120,16 @@ class _MarkupScanner:
                 self.scan_attachment(start)
 
     def find_next(self, wanted: bytes) -> int:
-        """Return the next position of a byte string, without searching any byte twice."""
+        """Return the position of the next occurrence of a byte string.
+
+        Results are cached so that no byte is searched twice.
+        """
         if self.ahead[wanted] < self.at:
             self.ahead[wanted] = _find_or_end(self.body, wanted, self.at)
         return self.ahead[wanted]
 
     def scan_attachment(self, start: int) -> None:
-        """Record the text of an attachment, which may consist of text and CDATA sections."""
+        """Record the byte ranges of an attachment's content, including CDATA sections."""
         while True:
             end = _find_or_end(self.body, b"<", start)
             self.add_text_range(start, end)
@@ -148,7 +151,10 @@ class _MarkupScanner:
                 self.hidden.append((start, end))
 
     def skip_cdata(self, start: int) -> None:
-        """Skip a CDATA section; any other markup that is not a tag is refused."""
+        """Skip a CDATA section.
+
+        Any other markup that is not a tag is refused.
+        """
         if not self.body.startswith(_CDATA, start):
             self.refuse(start)
         end = self.body.find(_CDATA_END, start + len(_CDATA))

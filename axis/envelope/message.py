@@ -22,7 +22,7 @@ _VIETNAM_UTC_OFFSET: Final = timedelta(hours=7)  # Vietnam has no summer time
 class CustomMessage(
     msgspec.Struct, frozen=True, kw_only=True, gc=False, tag_field="said", tag="message"
 ):
-    """A message of a custom type, such as a dossier, parsed by the rules of that type."""
+    """A parsed message of a custom type, such as a dossier."""
 
     is_status: ClassVar[bool] = False
     is_change: ClassVar[bool] = False
@@ -50,12 +50,12 @@ class CustomMessage(
 
     @property
     def does(self) -> str:
-        """The message's action as named in sending policies, which is ``type=NAME``."""
+        """The action name that sending policies use for this message (``type=NAME``)."""
         return f"type={self.type}"
 
     @property
     def addresses(self) -> tuple[OrganId, ...]:
-        """The recipients' codes without duplicates, in the order written."""
+        """The unique recipient codes, in their original order."""
         return tuple(dict.fromkeys(recipient.organ_id for recipient in self.recipients))
 
     @property

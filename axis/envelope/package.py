@@ -38,11 +38,14 @@ class ParsedPackage(msgspec.Struct, frozen=True):
 
 
 class MessageTypeReader(Protocol):
-    """The interface for reading messages of custom types, which edXML does not define."""
+    """The interface for reading messages whose type is not defined by edXML."""
 
     @property
     def digest(self) -> bytes:
-        """A digest of all type definitions; equal digests guarantee equal parsing results."""
+        """A digest of all message type definitions.
+
+        Readers with equal digests produce equal parsing results.
+        """
 
     def read(
         self,
@@ -51,7 +54,7 @@ class MessageTypeReader(Protocol):
         scan: PrescanResult,
         limits: PackageLimits,
     ) -> CustomMessage:
-        """Validate a payload against the schema and limits of its type, and return the message.
+        """Validate a payload against its type's schema and limits, and return the message.
 
         Raises:
             AxisError: the type is unknown, or the payload violates it.
@@ -91,7 +94,9 @@ def parse_package(
     lean: bool = False,
     types: MessageTypeReader = EDXML_ONLY_READER,
 ) -> ParsedPackage:
-    """Parse a package with all checks of :mod:`axis.envelope`.
+    """Parse and validate a package.
+
+    This runs all the checks in :mod:`axis.envelope`.
 
     Args:
         body: the exact bytes.
@@ -113,7 +118,7 @@ def parse_package(
 
 
 def run_steps(steps: StepGenerator[T]) -> T:
-    """Run a step generator to completion and return its result."""
+    """Run a generator to completion and return its result."""
     while True:
         try:
             next(steps)
@@ -130,7 +135,10 @@ def parse_package_in_steps(
     lean: bool = False,
     types: MessageTypeReader = EDXML_ONLY_READER,
 ) -> StepGenerator[ParsedPackage]:
-    """Parse a package like :func:`parse_package`, as a generator that yields after each step."""
+    """Parse and validate a package, yielding after each step.
+
+    This is the generator version of :func:`parse_package`.
+    """
     # 1. Enforce the limits before any tree is built.
     scan = prescan_package(body, limits)
     yield

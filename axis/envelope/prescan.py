@@ -22,7 +22,7 @@ from axis.errors import ErrorLocation
 
 
 class PrescanResult(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The sizes and counts of a package that passed the prescan's limit checks."""
+    """The sizes and XML node counts that were measured before parsing a package."""
 
     size_bytes: int
     envelope_bytes: int  #: bytes without the text of attachments
@@ -82,7 +82,9 @@ _DEPTH_CHANGE: Final = [-1 if byte == ord("/") else 1 for byte in range(256)]
 
 
 def prescan_package(body: bytes, limits: PackageLimits = DEFAULT_LIMITS) -> PrescanResult:
-    """Check a package against the limits and the XML profile without building a tree.
+    """Check a package for exceeded limits and disallowed XML features before parsing it.
+
+    No XML tree is built.
 
     Raises:
         EnvelopeError: the bytes are refused, with the line if there is one.
@@ -139,7 +141,7 @@ def _reject_non_xml(body: bytes) -> None:
 def _estimate_counts(
     tags: bytes, size: int, texts: ByteRanges, limits: PackageLimits
 ) -> PrescanResult | None:
-    """Count a package's elements and estimate upper bounds for its other limits.
+    """Count a package's XML elements, and estimate upper bounds for its other counts.
 
     Returns None if a bound exceeds a limit.
 

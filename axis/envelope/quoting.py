@@ -8,10 +8,10 @@ MAX_QUOTED_CHARS: Final = 80  #: maximum number of characters that are quoted
 
 
 def quote_untrusted(text: str, most: int = MAX_QUOTED_CHARS) -> str:
-    """Truncate untrusted text for display, writing unprintable characters as code points.
+    """Truncate untrusted text and escape its unprintable characters for display.
 
-    Otherwise line breaks, control characters and changes of the writing direction would let a
-    package forge the message.
+    Such characters are written as code points. Otherwise line breaks, control characters and
+    changes of the writing direction would let a package forge the message.
     """
     cut = text if len(text) <= most else f"{text[: most - 1]}…"
     if cut.isprintable():

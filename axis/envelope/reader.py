@@ -132,7 +132,7 @@ _HEAD_BYTES: Final = len(_ZIP_SIGNATURE)
 
 
 def read_envelope(tree: etree._Element, skeleton: PackageSkeleton | None = None) -> Envelope:
-    """Read the envelope values from the XML tree of a package.
+    """Read the envelope from a package's XML tree.
 
     Args:
         tree: the package, or its skeleton.
@@ -179,7 +179,7 @@ def iter_attachment_bytes(tree: etree._Element, content_id: str) -> Iterator[byt
 def iter_inline_contents(
     attachments: Sequence[Attachment], tree: etree._Element, skeleton: PackageSkeleton | None
 ) -> Iterator[tuple[bytes, Callable[[], Iterator[bytes]]]]:
-    """Yield each inline attachment's first bytes and a function that decodes its content."""
+    """Yield the first bytes of each inline attachment, with a function to decode all of it."""
     if skeleton is not None and skeleton.holds(attachment.sha256 for attachment in attachments):
         for place in range(len(skeleton)):
             yield skeleton.content(place).head, partial(skeleton.decoded, place)
@@ -200,7 +200,7 @@ def iter_inline_contents(
 
 
 def normalize_content_id(written: str) -> str:
-    """Return a ContentId without the prefix ``cid:`` that some systems write."""
+    """Remove the optional ``cid:`` prefix from a ContentId."""
     return written[4:] if written[:4].lower() == "cid:" else written
 
 
@@ -390,7 +390,7 @@ def read_manifest(envelope: etree._Element) -> tuple[ManifestReference, ...]:
 def read_attachments(
     tree: etree._Element, skeleton: PackageSkeleton | None
 ) -> tuple[Attachment, ...]:
-    """Return the attachments inside the package, decoded and hashed."""
+    """Decode and hash a package's inline attachments, and return their metadata."""
     attachments: list[Attachment] = []
     for listed in find_children(tree, EDXML_PREFIX + "AttachmentEncoded"):
         elements = find_children(listed, EDXML_PREFIX + "Attachment")

@@ -21,7 +21,7 @@ INVISIBLE_CHARACTERS: Final = re.compile(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LintWarning:
-    """A lint warning about a package that is nevertheless valid."""
+    """A warning about a problem that does not make a package invalid."""
 
     code: str
     facts: Mapping[str, Fact] = field(default_factory=dict)

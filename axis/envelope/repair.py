@@ -77,7 +77,10 @@ class PackageRepair:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RepairedPackage:
-    """A repaired package, which still has its old signature, and the list of repairs."""
+    """A repaired package and the list of repairs that were made.
+
+    The package still contains its old signature.
+    """
 
     body: bytes
     repairs: tuple[PackageRepair, ...]
@@ -95,7 +98,9 @@ def repair_package(
     reason: str | None = None,
     limits: PackageLimits = DEFAULT_LIMITS,
 ) -> RepairedPackage:
-    """Apply every safe repair to a package, leaving errors that need a human decision.
+    """Apply all safe automatic repairs to a package.
+
+    Errors that need a human decision are left unchanged.
 
     Args:
         body: the refused package.
@@ -154,7 +159,10 @@ def _repair_markup(body: bytes, error: EnvelopeError) -> bytes | None:
 
 
 def _decode(body: bytes) -> str | None:
-    """Decode a package by its declared or evident encoding; return None rather than guess."""
+    """Decode a package using its declared or detected character encoding.
+
+    Return None if the encoding is uncertain.
+    """
     declared = _DECLARED_ENCODING.match(body)
     try:
         if declared and declared[1].upper() not in {b"UTF-8", b"UTF-16"}:
@@ -166,7 +174,7 @@ def _decode(body: bytes) -> str | None:
 
 
 def _get_replacement_text(error: EnvelopeError) -> str:
-    """Return the text that replaced the refused markup."""
+    """Return the text that a repair substituted for invalid markup."""
     kept = error.code in {"envelope.encoding", "envelope.undeclared-prefix"}
     return str(error.facts.get("expected")) if kept else ""
 
@@ -201,7 +209,10 @@ def _repair_text(
 
 
 def _repair_date(text: str, day_first: bool | None, *, with_time: bool) -> str | None:
-    """Convert a date or time to the edXML format; return None if it is valid or ambiguous."""
+    """Convert a date or time to the edXML format.
+
+    Return None if the text is already valid or is ambiguous.
+    """
     if (parse_time(text) if with_time else parse_date(text)) is not None:
         return None
     if found := _YEAR_FIRST_DATE.fullmatch(text):
@@ -222,7 +233,7 @@ def _repair_date(text: str, day_first: bool | None, *, with_time: bool) -> str |
 
 
 def _is_day_first(tree: etree._Element) -> bool | None:
-    """Return whether a package's dates put the day before the month; None if unclear.
+    """Return whether a package's dates put the day before the month, or None if unclear.
 
     The order is derived from a date with a day after the 12th, or from the DocumentId, which
     repeats the date of issue.
@@ -246,7 +257,7 @@ def _is_day_first(tree: etree._Element) -> bool | None:
 
 
 def _add_reason(tree: etree._Element, reason: str | None) -> Iterator[PackageRepair]:
-    """Add the reason to a recall, update or replacement that lacks a reason."""
+    """Add the given reason to a recall, update or replacement that has none."""
     business = next(tree.iter(EDXML_PREFIX + "Bussiness"), None)
     if (
         reason is None

@@ -54,7 +54,10 @@ class RuleContext:
     attachments_apart: bool
 
     def place(self, path: tuple[str, ...], index: int = 0) -> ErrorLocation:
-        """Return the position of the element at a path; the index counts from 0."""
+        """Return the location of the XML element at the given path.
+
+        ``index`` selects among repeated elements and starts at 0.
+        """
         element = self.tree
         for name in path[:-1]:
             element = next(element.iterchildren(EDXML_PREFIX + name), element)
@@ -111,7 +114,10 @@ def iter_rule_violations(
 
 
 def is_manifest_signed(tree: etree._Element) -> bool:
-    """Return whether the signature references attachments, so that they may be detached."""
+    """Return whether a package's signature references its attachments.
+
+    Only such attachments may be detached.
+    """
     for envelope in find_children(tree, EDXML_PREFIX + "edXMLEnvelope"):
         for header in find_children(envelope, EDXML_PREFIX + "edXMLHeader"):
             for signature in find_children(header, _SIGNATURE_TAG):
@@ -273,7 +279,7 @@ def _iter_name_errors(
 
 
 def _has_mixed_scripts(word: str) -> bool:
-    """Return whether a word mixes Latin letters with look-alikes of another script."""
+    """Return whether a word mixes Latin letters with look-alikes from another script."""
     return _CONFUSABLE_LETTERS.search(word) is not None and _LATIN_LETTERS.search(word) is not None
 
 

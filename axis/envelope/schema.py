@@ -39,7 +39,10 @@ class _SchemaCache(threading.local):
         self._instance = etree.XPath("descendant-or-self::*/@xsi:*", namespaces={"xsi": _XSI})
 
     def refuse_instance_attributes(self, tree: etree._Element) -> None:
-        """Reject ``xsi`` attributes, because libxml2 would follow ``xsi:schemaLocation``."""
+        """Reject a package that contains ``xsi`` attributes.
+
+        libxml2 would otherwise follow ``xsi:schemaLocation``.
+        """
         attributes: Any = self._instance(tree)
         for attribute in attributes:
             got = f"xsi:{str(attribute.attrname).rpartition('}')[2]}"
@@ -55,7 +58,7 @@ _SCHEMA_CACHE: Final = _SchemaCache()
 
 
 def validate_schema(tree: etree._Element) -> PackageKind:
-    """Validate a package against the schema of its kind, and return the kind.
+    """Validate a package against the matching XML schema, and return the package kind.
 
     For messages of custom types, only the frame is validated.
 

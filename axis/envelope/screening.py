@@ -38,7 +38,7 @@ _MAX_NAME_LENGTH: Final = 200
 
 
 class FindingCode(StrEnum):
-    """The error code of the reason why an attachment may be harmful."""
+    """An error code that explains why an attachment may be harmful."""
 
     EXECUTABLE = "attachment.executable"
     ARCHIVE_UNREADABLE = "attachment.archive-unreadable"
@@ -56,7 +56,7 @@ class AttachmentFinding(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def is_indeterminate(self) -> bool:
-        """Whether the content could not be inspected, as opposed to being known as harmful."""
+        """Whether the attachment was flagged only because it could not be inspected."""
         return self.code not in (FindingCode.EXECUTABLE, FindingCode.MALWARE, FindingCode.BLOCKED)
 
     def explain(self, name: str) -> Refusal:
@@ -85,7 +85,10 @@ class ScreenedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:
-    """Screen the inline attachments of a package for executable content, in order."""
+    """Check each inline attachment of a package for executable content.
+
+    The results are in the same order as the attachments.
+    """
     envelope = package.envelope
     if not envelope.attachments:
         return ()
@@ -104,7 +107,10 @@ def is_pdf(name: str | None, head: bytes) -> bool:
 
 
 class AttachmentScreener:
-    """A screener that detects executable attachments, with shared limits for all archives."""
+    """A scanner that detects executable content in attachments.
+
+    All archives that it opens count towards the same limits.
+    """
 
     def __init__(self) -> None:
         self._entries_left = MAX_ENTRIES
@@ -148,7 +154,10 @@ class AttachmentScreener:
     def _screen_archive(
         self, file: IO[bytes], members: list[bytes], *, depth: int
     ) -> tuple[AttachmentFinding | None, bool]:
-        """Return the most serious finding in an archive, and whether it wraps a single PDF file."""
+        """Check the files in an archive for executable content.
+
+        Return the most serious finding, and whether the archive wraps a single PDF file.
+        """
         findings: list[AttachmentFinding] = []
         wraps_pdf = False
         try:
@@ -206,7 +215,10 @@ def _screen_file(name: str | None, head: bytes) -> AttachmentFinding | None:
 
 
 def _is_zip(name: str | None, head: bytes) -> bool:
-    """Return whether archive tools would open a file as ZIP; they skip leading bytes."""
+    """Return whether archive tools would open a file as a ZIP archive.
+
+    Such tools skip any bytes before the start of the archive.
+    """
     if head.startswith(_ZIP_SIGNATURE):
         return True
     return (

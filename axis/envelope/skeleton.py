@@ -31,12 +31,15 @@ class DecodedContentInfo(msgspec.Struct, frozen=True, gc=False):
 
 
 class PackageSkeleton:
-    """A package whose large attachment texts are replaced by short placeholders."""
+    """A package in which large attachments are replaced by short placeholders."""
 
     __slots__ = ("_body", "_contents", "_numbers", "_ranges", "mark", "marks", "skeleton")
 
     def __init__(self, body: bytes, texts: Sequence[tuple[int, int]]) -> None:
-        """Replace each large, plain Base64 text in the given ranges with a placeholder."""
+        """Replace the large Base64 attachments in a package with placeholders.
+
+        Only the byte ranges in ``texts`` that contain plain Base64 are replaced.
+        """
         self._body = body
         self._ranges: list[tuple[int, int]] = []
         self._contents: list[DecodedContentInfo] = []
@@ -75,11 +78,14 @@ class PackageSkeleton:
         self._numbers = {mark: number for number, mark in enumerate(self.marks)}
 
     def __len__(self) -> int:
-        """Return the number of attachment texts that were replaced by placeholders."""
+        """Return the number of attachments that were replaced by placeholders."""
         return len(self._ranges)
 
     def number(self, text: str | bytes | None) -> int | None:
-        """Return the index of the attachment text for a placeholder, or None for other text."""
+        """Return the index of the attachment that a placeholder stands for.
+
+        Return None if the text is not a placeholder.
+        """
         if not self._numbers or text is None or len(text) < len(self.mark):
             return None
         key = text if isinstance(text, bytes) else text.encode("utf-8", "surrogatepass")
@@ -103,7 +109,7 @@ class PackageSkeleton:
         return decode_raw_base64(self.text(number))
 
     def restore(self, canonical: bytes) -> Iterator[bytes | memoryview]:
-        """Yield canonical XML with the original attachment texts in place of placeholders.
+        """Yield canonical XML with each placeholder replaced by the original attachment.
 
         If a placeholder is missing, its text and all later ones are omitted. The digest then does
         not match.
@@ -122,7 +128,10 @@ class PackageSkeleton:
 
 
 def _summarize_content(text: memoryview) -> DecodedContentInfo | None:
-    """Return the digest and size of decoded Base64 text, or None if it is not plain Base64."""
+    """Decode Base64 text, and return the digest and size of the result.
+
+    Return None if the text is not plain Base64.
+    """
     hasher = hashlib.sha256()
     size, head = 0, b""
     try:

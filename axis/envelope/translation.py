@@ -34,7 +34,7 @@ _ATTRIBUTE_PATTERN: Final = re.compile(r", attribute '([^']{1,80})'")
 
 @dataclass(frozen=True, slots=True)
 class RawSchemaError:
-    """A schema error from libxml2 or xmlschema: its class and its node."""
+    """An XML schema error as reported by libxml2 or xmlschema."""
 
     name: str  #: libxml2's error class, such as ``SCHEMAV_ELEMENT_CONTENT``
     node: etree._Element
@@ -44,12 +44,12 @@ class RawSchemaError:
 
     @property
     def type(self) -> SchemaType | None:
-        """The schema type of the node."""
+        """The schema type of the invalid XML element."""
         return load_vocabulary(self.kind).type_at(get_element_path(self.node))
 
     @property
     def parent_type(self) -> SchemaType | None:
-        """The schema type of the node's parent."""
+        """The schema type of the invalid XML element's parent."""
         return load_vocabulary(self.kind).type_at(get_element_path(self.node)[:-1])
 
     @property
@@ -68,7 +68,7 @@ class RawSchemaError:
 
     @property
     def value(self) -> str:
-        """The text of the node or attribute."""
+        """The text of the invalid XML element or attribute."""
         text = self.node.text if self.attribute is None else self.node.get(self.attribute)
         return str(text or "")
 
@@ -99,7 +99,7 @@ def translate_schema_error(finding: RawSchemaError) -> EnvelopeError:
 
 
 def _find_node(tree: etree._Element, path: str) -> etree._Element:
-    """Find the node of libxml2's path, such as ``/*/edXML:edXMLEnvelope/*[2]``."""
+    """Find the XML element at a libxml2 path such as ``/*/edXML:edXMLEnvelope/*[2]``."""
     node = tree
     for step in path.split("/")[2:]:
         match = _PATH_STEP_PATTERN.fullmatch(step)

@@ -23,7 +23,9 @@ _THREAD_LOCAL: Final = (
 
 
 def parse_tree(body: bytes, *, whole: bytes | None = None) -> etree._Element:
-    """Parse a package that passed the prescan, and return its root element.
+    """Parse a package's XML and return the root element.
+
+    The package must have passed the prescan.
 
     ``huge_tree`` removes libxml2's limit of 10 MB per text, which inline attachments exceed. That
     is safe only after the prescan, which limits bytes, depth and counts and refuses a DOCTYPE.
@@ -44,7 +46,10 @@ def parse_tree(body: bytes, *, whole: bytes | None = None) -> etree._Element:
 
 
 def get_xpath(element: etree._Element) -> str:
-    """Return the XPath of an element: local names, with an index where names repeat."""
+    """Return the XPath of an element.
+
+    The path uses local names, with an index where a name repeats.
+    """
     steps: list[str] = []
     node: etree._Element | None = element
     while node is not None:
@@ -54,7 +59,7 @@ def get_xpath(element: etree._Element) -> str:
 
 
 def get_element_path(element: etree._Element) -> tuple[str, ...]:
-    """Return the local names from the root to an element."""
+    """Return the local names of the XML elements from the root down to the given element."""
     names = [get_local_name(element), *(get_local_name(above) for above in element.iterancestors())]
     return tuple(reversed(names))
 
@@ -93,7 +98,7 @@ def _get_parser() -> etree.XMLParser:
 
 
 def _build_syntax_error(body: bytes, line: int | None) -> Exception:
-    """Return the error for an XML syntax error, using expat to find its position."""
+    """Build the exception for malformed XML, using expat to locate the problem."""
     refusal = counting.find_well_formedness_error(body)
     if refusal is not None:
         return refusal

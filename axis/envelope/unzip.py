@@ -49,7 +49,7 @@ def _define_limit(number: int, en: str, vi: str) -> int:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ZipLimits:
-    """The inclusive limits on the entries, unpacked size and nesting of a ZIP archive."""
+    """The maximum entry count, unpacked size and nesting depth of a ZIP archive."""
 
     entries: int = _define_limit(200, "entries of an archive", "số mục trong tệp nén")
     entry_bytes: int = _define_limit(
@@ -84,7 +84,7 @@ class ZipEntry:
 
 
 class BoundedZipArchive:
-    """A ZIP archive that is read within limits on its size and number of entries."""
+    """A ZIP archive reader that enforces limits on size and number of entries."""
 
     def __init__(
         self, file: IO[bytes], limits: ZipLimits = DEFAULT_ZIP_LIMITS, *, depth: int = 1
@@ -123,7 +123,10 @@ class BoundedZipArchive:
         self._infos = dict(zip(self.entries, infos, strict=True))
 
     def _refuse_long_table(self) -> None:
-        """Refuse a table of contents that would take too much memory, before it is read."""
+        """Reject an archive whose table of contents is too large to load into memory.
+
+        The check runs before the table is read.
+        """
         record = zipfile._EndRecData(self._file)  # type: ignore[attr-defined]  # noqa: SLF001
         max_bytes = self._limits.entries * _MAX_TOC_BYTES_PER_ENTRY
         if record is not None and record[5] > max_bytes:
@@ -223,7 +226,7 @@ def is_zip_wrapped(head: bytes, name: str | None) -> bool:
 def unwrap_zip(
     file: IO[bytes], limits: ZipLimits = DEFAULT_ZIP_LIMITS
 ) -> tuple[ZipEntry, Iterator[bytes]]:
-    """Return the single file in a ZIP-wrapped attachment, and its bytes as a stream.
+    """Return the only file in a ZIP-wrapped attachment as a ZIP entry and a byte stream.
 
     Raises:
         EnvelopeError: ``attachment.zip-refused``: it is not an archive with exactly one file, or

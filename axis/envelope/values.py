@@ -65,7 +65,10 @@ __all__ = [
 
 
 class BusinessType(IntEnum):
-    """The action of a document package: new, recall, update or replace (BussinessDocType)."""
+    """Whether a package sends, recalls, updates or replaces a document.
+
+    This is the value of the ``BussinessDocType`` element.
+    """
 
     NEW = 0
     RECALL = 1
@@ -74,7 +77,7 @@ class BusinessType(IntEnum):
 
 
 class StatusCode(StrEnum):
-    """The business status code in a status package.
+    """The processing status that a status package reports for a document.
 
     The sender reports 13, and receivers report all other codes.
     """
@@ -110,14 +113,17 @@ class DocumentNumber(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class PromulgationInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The place and date of a document's issue."""
+    """The place and date at which a document was issued."""
 
     place: str | None
     promulgation_date: EdxmlDate
 
 
 class DocumentType(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The type of an official document; its numeric code is not checked against a list."""
+    """The type of an official document.
+
+    The numeric code is not checked against a list of known types.
+    """
 
     type: int
     type_detail: int | None = None
@@ -159,12 +165,15 @@ class ResponseFor(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def is_empty(self) -> bool:
-        """Whether the reference identifies no document at all."""
+        """Whether the document reference has no identifying values."""
         return not (self.organ_id or self.code or self.document_id or self.promulgation_date)
 
     @property
     def name(self) -> str:
-        """The referenced DocumentId, or else the document number, or an empty string."""
+        """The id of the referenced document.
+
+        This falls back to the document number, and then to an empty string.
+        """
         return self.document_id or self.code or ""
 
 
@@ -180,7 +189,10 @@ class StaffInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class TraceHeader(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """One hop of a package's route, as recorded by an earlier system and not verified."""
+    """One hop in a package's route, as reported by an earlier system.
+
+    The information is not verified.
+    """
 
     organ_id: OrganId | None
     timestamp: EdxmlTimestamp | None
@@ -194,7 +206,7 @@ class ReceiverChange(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class ReplacementInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """A document that is replaced, and the offices for which it is replaced.
+    """A reference to a replaced document, and the offices affected by the replacement.
 
     An empty ``organ_ids`` means all of its receivers.
     """
@@ -221,7 +233,10 @@ class BusinessInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class ResponseForTask(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The tasks that a document answers (an extension of the Java SDK)."""
+    """The tasks that a document responds to.
+
+    This element is an edXML extension introduced by the Java SDK.
+    """
 
     task_codes: tuple[str, ...] = ()
     application_type: str | None = None
@@ -259,12 +274,12 @@ class DocumentEnvelope(
 
     @property
     def priority(self) -> int:
-        """The document's urgency, from 0 (normal) to 4 (express at a set hour)."""
+        """The document's urgency, from 0 (normal) to 4 (most urgent)."""
         return self.other_info.priority
 
     @property
     def does(self) -> str:
-        """The action as named in sending policies: new, recall, update or replace."""
+        """The action name that sending policies use (new, recall, update or replace)."""
         return self.business.doc_type.name.lower()
 
     @property
@@ -274,7 +289,7 @@ class DocumentEnvelope(
 
     @property
     def addresses(self) -> tuple[OrganId, ...]:
-        """The recipients' codes without duplicates, in the order written."""
+        """The unique recipient codes, in their original order."""
         return tuple(dict.fromkeys(recipient.organ_id for recipient in self.recipients))
 
     @property
@@ -321,7 +336,7 @@ class DocumentEnvelope(
 
     @property
     def stories(self) -> frozenset[tuple[str, str]]:
-        """The business cases of the document, which are the tasks that it responds to."""
+        """The cases that the document belongs to, one for each task that it responds to."""
         if self.response_for_task is None:
             return frozenset()
         return frozenset(
@@ -356,12 +371,18 @@ class StatusEnvelope(
 
     @property
     def addresses(self) -> tuple[OrganId, ...]:
-        """The address of the status's recipient, which is the office named in ResponseFor."""
+        """The address of the office that receives this status report.
+
+        This is the office named in ``ResponseFor``.
+        """
         return (self.response_for.organ_id or OrganId(""),)
 
     @property
     def named(self) -> str:
-        """The DocumentId that the status refers to, under which it is stored in the database."""
+        """The id of the document that the status report refers to.
+
+        The report is stored under this id in the database.
+        """
         return self.response_for.document_id or ""
 
     @property
@@ -379,7 +400,7 @@ Envelope = DocumentEnvelope | StatusEnvelope | CustomMessage
 
 
 def compose_document_id(organ_id: str, day: date, code: DocumentNumber) -> DocumentId:
-    """Return a DocumentId in the standard's format ``OrganId,yyyy/MM/dd,Number/Notation``."""
+    """Build a DocumentId in the standard format ``OrganId,yyyy/MM/dd,Number/Notation``."""
     return DocumentId(f"{organ_id},{day.year:04d}/{day.month:02d}/{day.day:02d},{code.sign}")
 
 

@@ -66,7 +66,10 @@ class SchemaVocabulary:
     types: Mapping[str, SchemaType]
 
     def type_at(self, path: Sequence[str]) -> SchemaType | None:
-        """Return the type of the element at a path of local names, ``edXML`` first."""
+        """Return the schema type of the element at the given path.
+
+        The path is a sequence of local names that starts with ``edXML``.
+        """
         if not path or path[0] != "edXML":
             return None
         element_type = self.types.get(self.root)

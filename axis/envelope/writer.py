@@ -29,7 +29,10 @@ from axis.envelope.values import (
 
 
 class SdkProfile(Enum):
-    """The SDK conventions that a package follows for element order and ``cid:`` prefixes."""
+    """The SDK whose output format is imitated when a package is written.
+
+    The profile determines the element order and the use of ``cid:`` prefixes.
+    """
 
     STANDARD = "standard"  #: the order of the standard's numbers
     DOTNET = "dotnet"  #: likewise, and no ``cid:`` in the attachments, as the .NET SDK writes
@@ -167,7 +170,10 @@ class _XmlBuilder:
         self.lines.append(f"{'  ' * self.depth}</edXML:{name}>")
 
     def write_leaf(self, name: str, value: object, *, always: bool = False) -> None:
-        """Write a text element, skipping None and empty values unless ``always`` is set."""
+        """Write an XML element that contains only text.
+
+        None and empty values are skipped unless ``always`` is true.
+        """
         text = (
             str(value).lower()
             if name == "Direction" and value is not None
@@ -178,7 +184,7 @@ class _XmlBuilder:
             self.lines.append(f"{indent}<edXML:{name}>{escape_xml_text(text)}</edXML:{name}>")
 
     def write_element(self, name: str, value: object, known: fields.FieldNames) -> None:
-        """Write an XML element whose children are the fields of a value."""
+        """Write an XML element with one child for each field of the given object."""
         self.open(name)
         self.write_fields(value, known)
         self.close(name)
@@ -198,7 +204,7 @@ class _XmlBuilder:
 
 
 def escape_xml_text(text: str) -> str:
-    """Escape a text as XML character data.
+    """Escape text for use as XML character data.
 
     Raises:
         EnvelopeError: ``envelope.unwritable-text``: it contains a character that XML does not

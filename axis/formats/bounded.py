@@ -17,7 +17,7 @@ _CHUNK_BYTES: Final = 1024 * 1024
 
 
 def read_file(path: Path, limit: int = SMALL_FILE_BYTES, *, code: str = "file.too-large") -> bytes:
-    """Return the content of a file or pipe of at most ``limit`` bytes.
+    """Read a file or pipe, raising an error if it exceeds ``limit`` bytes.
 
     A larger file is not read at all. A pipe or device has no size, so it is read until it exceeds
     the limit.
@@ -38,7 +38,7 @@ def read_file(path: Path, limit: int = SMALL_FILE_BYTES, *, code: str = "file.to
 
 
 def check_file_size(path: Path, limit: int, *, code: str = "file.too-large") -> None:
-    """Raise an error if a file exceeds ``limit`` bytes, without opening it.
+    """Check that a file is no larger than ``limit`` bytes, without opening it.
 
     A pipe always passes.
 
@@ -62,7 +62,7 @@ def read_package(path: Path, limit: int = MAX_PACKAGE_FILE_BYTES) -> bytes:
 
 
 def read_files(paths: Sequence[Path], limit: int) -> list[bytes]:
-    """Return the contents of the files of a package, limiting their total size.
+    """Read a package's files, raising an error if their total size exceeds ``limit``.
 
     Raises:
         AxisError: ``envelope.too-large``: the total size exceeds the limit.

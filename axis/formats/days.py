@@ -71,7 +71,7 @@ def normalize_date(text: str, *, month_first: bool = False) -> str:
 
 
 def normalize_datetime(text: str) -> str:
-    """Convert a date with an optional Vietnam time, such as ``14h30 1/7/2025``, to ISO 8601.
+    """Convert a Vietnamese date and optional time (``14h30 1/7/2025``) to ISO 8601.
 
     Other text, such as a timestamp with an offset, is returned unchanged.
 
@@ -91,12 +91,12 @@ def normalize_datetime(text: str) -> str:
 
 
 def is_date_only(text: str) -> bool:
-    """Return whether a valid date or timestamp is a date without a time of day."""
+    """Return whether a date string has no time of day."""
     return _YEAR_FIRST.fullmatch(normalize_datetime(text)) is not None
 
 
 def add_duration_clamped(at: datetime, duration: timedelta) -> datetime:
-    """Add a duration to a time, clamped to the range that is valid in every time zone.
+    """Add a duration to a time, clamping the result to avoid overflow in any time zone.
 
     Programs write ``9999-12-31`` and ``0001-01-01`` for ranges without an end or a start.
     """
@@ -105,7 +105,7 @@ def add_duration_clamped(at: datetime, duration: timedelta) -> datetime:
 
 
 def _strip_date_words(text: str) -> str:
-    """Reduce a date to its numbers by removing Vietnamese words, the weekday and midnight."""
+    """Remove Vietnamese words, the weekday and a time of 00:00 from a date string."""
     plain = _WEEKDAY.sub("", _MIDNIGHT.sub("", unicodedata.normalize("NFC", text.strip())), 1)
     plain = _MONTH_VI.sub(lambda found: found[1] + str(_MONTH_NUMBERS_VI[found[2].lower()]), plain)
     plain, count = _DATE_WORDS.subn("/", plain)

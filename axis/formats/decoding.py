@@ -27,7 +27,10 @@ _SAMPLE_CHARS: Final = 200_000
 
 
 class UndecodableError(ValueError):
-    """The encoding cannot be detected; ``offset`` is the first byte that is not UTF-8."""
+    """Raised when a file's encoding cannot be detected.
+
+    ``offset`` is the position of the first byte that is not valid UTF-8.
+    """
 
     def __init__(self, offset: int) -> None:
         super().__init__("not saved as UTF-8")
@@ -63,7 +66,7 @@ def decode_text(data: bytes) -> DecodedText:
 
 
 def read_text(path: Path) -> str:
-    """Read a short text file, such as a token or PIN, in any encoding and strip whitespace.
+    """Return the stripped text of a short file in any encoding, such as a token file.
 
     Raises:
         OSError: the file cannot be read.
@@ -96,7 +99,10 @@ def _decode_as(encoding: str, data: bytes) -> DecodedText:
 
 
 def _detect_utf16_without_bom(data: bytes) -> str | None:
-    """Recognise UTF-16 by the zero bytes of its ASCII letters."""
+    """Detect UTF-16 text that has no byte order mark.
+
+    The detection relies on the zero bytes that ASCII characters have in UTF-16.
+    """
     sample = data[:4096]
     even, odd = sample[::2].count(0), sample[1::2].count(0)
     if max(even, odd) * 5 < len(sample) or min(even, odd) * 10 > max(even, odd):

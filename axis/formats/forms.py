@@ -99,13 +99,13 @@ def read_form(
 
 
 def resolve_saved_path(path: Path) -> Path:
-    """Return the path of a form or settings file, which Notepad may have saved as ``.toml.txt``."""
+    """Return a file's path, falling back to the ``.txt`` name that Notepad may have used."""
     renamed = path.with_name(f"{path.name}.txt")
     return renamed if not path.exists() and renamed.is_file() else path
 
 
 def read_form_bytes(path: Path) -> bytes:
-    """Read a form or settings file, stopping one byte beyond the size limit.
+    """Read a form or settings file, up to the size limit plus one byte.
 
     Raises:
         OSError: the file cannot be read.
@@ -115,7 +115,7 @@ def read_form_bytes(path: Path) -> bytes:
 
 
 class _FormErrorBuilder:
-    """A factory for the errors of one form or settings file."""
+    """A factory that creates errors for a form or settings file."""
 
     def __init__(self, code: str, source: str) -> None:
         self._code = code
@@ -149,7 +149,7 @@ def _decode_form(data: bytes, refuse: _FormErrorBuilder) -> str:
 
 
 def _parse_toml_or_json(text: str) -> dict[str, Any]:
-    """Parse JSON if the text begins with a brace, else TOML.
+    """Parse text as JSON if it begins with a brace, and as TOML otherwise.
 
     Decimal numbers are kept as strings, so that 1.10 does not become 1.1.
     """
@@ -160,7 +160,7 @@ def _parse_toml_or_json(text: str) -> dict[str, Any]:
 
 
 def _merge_values(base: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge two mappings, and their sections key by key, giving precedence to the second."""
+    """Merge two nested mappings, giving precedence to ``overrides``."""
     merged = dict(base)
     for key, value in overrides.items():
         section = merged.get(key)

@@ -45,7 +45,10 @@ class LegacyTextConverter:
             self._is_mixed = has_unicode_letters(text)
 
     def convert(self, cell: str) -> str:
-        """Convert a cell to Unicode, leaving the valid cells of a mixed file unchanged."""
+        """Convert a cell's text to Unicode.
+
+        In a file with mixed encodings, cells that are already valid are left unchanged.
+        """
         if self.conversion is None or cell.isascii():
             return cell
         if self._is_mixed and not has_foreign_letters(cell) and compute_syllable_ratio(cell) == 1:
@@ -59,7 +62,7 @@ class LegacyTextConverter:
         return converted
 
     def check(self, line: TableLine, problems: TableErrorCollector) -> None:
-        """Add a problem for each cell that lost letters or its value before the file was saved.
+        """Record an error for each cell whose content was corrupted before it was saved.
 
         Such cells can occur only if ``is_suspect`` is true.
         """

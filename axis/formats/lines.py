@@ -43,7 +43,7 @@ class ColumnRequirements:
 
 @dataclass(frozen=True, slots=True)
 class _IncompleteRow:
-    """A row that lacks a required value and may be a heading or a note."""
+    """A table row that lacks a required value and may be a heading or a comment."""
 
     line: TableLine
     missing: Sequence[str]
@@ -59,7 +59,7 @@ def read_table_rows(
     needed: ColumnRequirements,
     sheet: str = "",
 ) -> tuple[list[TableLine], list[Refusal]]:
-    """Return the data rows of a table, and a warning for each skipped heading or note.
+    """Return a table's data rows and a warning for each skipped heading or comment row.
 
     Args:
         source: the rows.
@@ -149,7 +149,7 @@ def build_wrong_columns_error(place: ErrorLocation, expected: Sequence[str], got
 def _find_notes(
     lines: Sequence[TableLine], incomplete: Sequence[_IncompleteRow], *, is_wide: bool
 ) -> dict[int, Refusal]:
-    """Return a warning for each row that is a heading or note, keyed by row number.
+    """Return a warning for each heading or comment row, keyed by row number.
 
     These are headings between the rows (``II. Cấp xã``) and text below the table, such as totals,
     remarks and the signer's name. In a table without any complete row, no row counts as a note, so
@@ -173,12 +173,12 @@ def _find_notes(
 
 
 def _is_prose(text: str) -> bool:
-    """Return whether a text has several words, unlike a code."""
+    """Return whether a cell looks like free text rather than a code."""
     return " " in text.strip() or text.rstrip().endswith(":")
 
 
 def _is_column_numbering(texts: Sequence[str]) -> bool:
-    """Return whether a row only numbers the columns, as in 1, 2, 3 or (1), (2), (3)."""
+    """Return whether a row contains only column numbers, such as (1), (2), (3)."""
     if len(texts) < 2 or not all(map(_COLUMN_NUMBER.fullmatch, texts)):
         return False
     numbers = sorted(int(text.strip("()")) for text in texts)

@@ -80,7 +80,7 @@ _CONTROL_CHARS: Final = re.compile("[\0-\x08\x0b\x0c\x0e-\x1f\x7f\u2028\u2029]")
 
 @dataclass(frozen=True, slots=True)
 class FormProblem:
-    """An invalid form value, with its error code, message facts and key path."""
+    """An invalid form value, with its error code, message parameters and key path."""
 
     code: str
     facts: dict[str, Fact]
@@ -96,7 +96,7 @@ class FormErrorFactory(Protocol):
 def parse_with_repairs(
     text: str, parse: Callable[[str], dict[str, Any]], refuse: FormErrorFactory
 ) -> dict[str, Any]:
-    """Parse TOML or JSON, repairing each line at which the parser fails.
+    """Parse TOML or JSON, trying to repair each line that has a syntax error.
 
     Raises:
         AxisError: the meaning of a line is unclear.
@@ -132,7 +132,7 @@ def parse_with_repairs(
 
 
 def _close_open_string(lines: list[str], number: int) -> str | None:
-    """Return a line with its unterminated string joined to the continuation lines below.
+    """Join a line that has an unterminated string with its continuation lines.
 
     The continuation lines are blanked. If the string does not end below, the missing closing quote
     is added.
@@ -152,13 +152,16 @@ def _close_open_string(lines: list[str], number: int) -> str | None:
 
 
 def _extract_key(line: str) -> str:
-    """Return only the key of a line, because the rest may be a secret."""
+    """Return the key of a settings line, omitting the value because it may be secret."""
     found = re.match(r"\W*([\w.\-]{1,40})", line)
     return found[1] if found else "–"
 
 
 def _repair_line(line: str, is_json: bool) -> str:
-    """Return a line with its value in straight quotes, or unchanged if it is ambiguous."""
+    """Put the value of a settings line in straight quotes.
+
+    An ambiguous line is returned unchanged.
+    """
     if len(line) > _MAX_LINE_CHARS:
         return line
     line = line.translate(_INVISIBLE_CHARS).rstrip()
@@ -196,12 +199,12 @@ def _quote_string(text: str) -> str:
 
 
 def remove_invisible_chars(text: str) -> str:
-    """Normalise spaces, compose letters and remove invisible characters."""
+    """Remove invisible characters and normalise spaces and Unicode composition."""
     return unicodedata.normalize("NFC", _CONTROL_CHARS.sub(" ", text.translate(_INVISIBLE_CHARS)))
 
 
 def convert_legacy_text(values: Any) -> Any:
-    """Convert all strings that use a legacy font encoding or misread UTF-8 to Unicode."""
+    """Convert legacy Vietnamese encodings and wrongly decoded UTF-8 to proper Unicode."""
     texts = "\n".join(_iter_strings(values))
     try:
         name = find_conversion(texts) if has_foreign_letters(texts) else None
@@ -315,14 +318,20 @@ def _expand_date_range(text: str) -> list[str]:
 
 
 def _match_choice(value: str, kind: inspect.Type) -> Any:
-    """Return the allowed value that matches a string, such as ``hỏa tốc`` for ``Hoả tốc``."""
+    """Return the allowed value that matches a string, ignoring case and tone placement.
+
+    For example, ``Hoả tốc`` matches ``hỏa tốc``.
+    """
     words = kind.values if isinstance(kind, inspect.LiteralType) else ()
     normalized = to_comparison_key(value)
     return next((word for word in words if to_comparison_key(str(word)) == normalized), None)
 
 
 def _is_number_or_bool(kind: inspect.Type | None) -> bool:
-    """Return whether a type is numeric or boolean and therefore cannot be empty."""
+    """Return whether a type is numeric or boolean.
+
+    Values of these types cannot be empty.
+    """
     if isinstance(kind, inspect.UnionType):
         kind = _select_union_member("", kind)
     return isinstance(kind, inspect.IntType | inspect.FloatType | inspect.BoolType)
@@ -340,7 +349,7 @@ def _select_union_member(value: object, union: inspect.UnionType) -> inspect.Typ
 
 
 def _match_field_name(written: str, unused_fields: Set[str]) -> str:
-    """Return the field name that matches a key, ignoring case and ``-`` in place of ``_``."""
+    """Return the field name that matches a key, ignoring case and treating ``-`` as ``_``."""
     key = written.lower().replace("-", "_")
     return key if key in unused_fields else written
 
@@ -388,7 +397,7 @@ def explain_validation_error(
 
 
 def _get_inner_type(kind: inspect.Type, name: str) -> inspect.Type:
-    """Return the type of the named field or item of a container type."""
+    """Return the type of a field or item within a container type."""
     if isinstance(kind, inspect.UnionType):
         kind = _select_union_member({}, kind)
     if isinstance(kind, inspect.StructType):
@@ -433,7 +442,7 @@ def _describe_type(kind: inspect.Type) -> str:
 
 
 def _find_key_line(text: str, path: list[str]) -> int:
-    """Return the approximate line number of the key at a path."""
+    """Return the approximate line number at which a nested key is defined."""
     at = 0
     for name in path:
         if name.isdecimal():

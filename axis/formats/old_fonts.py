@@ -64,12 +64,12 @@ _GARBLED_SEQUENCE: Final = re.compile("[^\\W\\d_][\u0080-\u009f¡-©«-¯±-¶¸
 
 
 def from_tcvn3(text: str) -> str:
-    """Convert text that was written for .VnTime and the other fonts of TCVN3."""
+    """Convert text from the TCVN3 encoding (fonts such as .VnTime) to Unicode."""
     return unicodedata.normalize("NFC", text.translate(_TCVN3_TO_UNICODE))
 
 
 def from_vni(text: str) -> str:
-    """Convert text that was written for VNI-Times and the other fonts of VNI."""
+    """Convert text from the VNI encoding (fonts such as VNI-Times) to Unicode."""
     marked = _VNI_MARKED_VOWEL.sub(_convert_vni_diacritic, text)
     return unicodedata.normalize("NFC", _VNI_LETTER.sub(_convert_vni_letter, marked))
 
@@ -91,19 +91,19 @@ LEGACY_CONVERSIONS: Final[Mapping[str, Callable[[str], str]]] = {
 
 
 def has_foreign_letters(text: str) -> bool:
-    """Return whether text has characters that suggest a legacy font or misread UTF-8."""
+    """Return whether text appears to use a legacy encoding or to be wrongly decoded UTF-8."""
     if _FOREIGN_CHARS.search(text):
         return True
     return not has_unicode_letters(text) and _VNI_PAIR.search(text) is not None
 
 
 def has_unicode_letters(text: str) -> bool:
-    """Return whether text contains Vietnamese letters that indicate correct Unicode."""
+    """Return whether text contains Vietnamese letters that occur only in proper Unicode."""
     return _UNICODE_ONLY_LETTERS.search(text) is not None
 
 
 def find_conversion(text: str) -> str | None:
-    """Return the name of the conversion that repairs a text, or None if it needs none.
+    """Return the name of the encoding conversion that a text needs, or None.
 
     Raises:
         ValueError: the text is garbled, but no conversion produces valid Vietnamese.

@@ -52,7 +52,10 @@ class ReportPdf(FPDF):
         self.add_page()
 
     def footer(self) -> None:
-        """Print the title and the page's number; FPDF calls this for each page."""
+        """Print the report title and page number in the footer.
+
+        FPDF calls this method for each page.
+        """
         self.set_y(-_FOOTER_HEIGHT_MM)
         self.set_font(FONT, size=_FOOTER_FONT_PT)
         self.cell(0, 4, self._running_title)

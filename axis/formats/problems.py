@@ -24,12 +24,12 @@ class TableLine:
         return f"{self.sheet}:{self.number}" if self.sheet else str(self.number)
 
     def place(self, column: str) -> ErrorLocation:
-        """Return the position of a cell; columns count from 1."""
+        """Return the line and column number of a cell, counting from 1."""
         return ErrorLocation(line=self.number, column=self.positions.get(column))
 
 
 class TableErrorCollector:
-    """A collector for all validation errors of a table file."""
+    """A collector of the validation errors found in a table file."""
 
     def __init__(self) -> None:
         self._errors: list[Refusal] = []
@@ -47,7 +47,7 @@ class TableErrorCollector:
         self.add(AxisError(problem, place=line.place(column), column=column, **facts))
 
     def add_from_file(self, others: TableErrorCollector, *, file: str) -> None:
-        """Add the errors of another file, labelled with its name."""
+        """Add the errors found in another file, labelling each with that file's name."""
         for problem in others.sorted():
             self._errors.append(replace(problem, facts={**problem.facts, "file": file}))
 
@@ -60,7 +60,10 @@ class TableErrorCollector:
 
 
 class TableRefusedError(AxisError):
-    """A table was refused without any change being made; ``problems`` lists the reasons."""
+    """Raised when a table file is rejected because of validation errors.
+
+    No changes have been made. ``problems`` lists the errors.
+    """
 
     code = "table.refused"
 

@@ -151,7 +151,7 @@ def _report_unused_columns(header: TableHeader) -> list[Refusal]:
 def _report_skipped_sheets(
     sources: Iterable[RowSource], chosen: Sequence[tuple[RowSource, TableHeader]]
 ) -> list[Refusal]:
-    """Return a warning that lists the sheets that were read and skipped."""
+    """Return a warning that says which sheets were read and which were skipped."""
     read = [source.sheet for source, _ in chosen]
     others = [source.sheet for source in sources if source.sheet not in read]
     if (len(read) < 2 and not others) or not read[0]:
@@ -166,7 +166,7 @@ def _report_skipped_sheets(
 def _select_sources(
     sources: Sequence[RowSource], known: Mapping[str, str], needed: ColumnRequirements
 ) -> list[tuple[RowSource, TableHeader]]:
-    """Return all sheets, or the first text source, whose header has the required columns.
+    """Select the sheets, or the CSV separator, whose header has the required columns.
 
     If there is none, return the source whose header matches the most columns.
 
@@ -233,7 +233,7 @@ def _parse_header(
 def _normalize_date_columns(
     lines: Sequence[TableLine], columns: Sequence[str], problems: TableErrorCollector
 ) -> None:
-    """Normalise the cells of the date columns to the form ``2025-07-01``.
+    """Normalise the values in date columns to the form ``2025-07-01``.
 
     Two numbers before the year are read as day and month. If any date in a column has the month
     first, the ambiguous dates of that column are reported as errors.

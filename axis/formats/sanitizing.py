@@ -26,7 +26,7 @@ def strip_control_chars(text: str) -> str:
 
 
 def to_single_line(text: str) -> str:
-    """Sanitise text and join it into a single line, so that it cannot forge output lines."""
+    """Convert text to a single sanitised line to prevent log injection."""
     if text.isprintable():
         return text
     first, *others = text.replace("\t", " ").splitlines() or [""]

@@ -30,7 +30,7 @@ EXIT_NOT_A_WORKBOOK, EXIT_PASSWORD_PROTECTED = 3, 4
 
 
 def read_visible_sheets(data: bytes) -> Iterator[tuple[str, Iterator[tuple[int, list[str]]]]]:
-    """Yield the name of each visible sheet with its numbered rows of text cells.
+    """Yield the name and the numbered rows of each visible sheet.
 
     Raises:
         CalamineError: the data is not a workbook or is damaged.
@@ -64,7 +64,10 @@ def _iter_sheet_rows(book: CalamineWorkbook, name: str) -> Iterator[tuple[int, l
 
 
 def _format_cell(cell: object) -> str:
-    """Format a cell as text, with integers without decimals and dates as ``2025-07-01``."""
+    """Format a cell value as text.
+
+    Whole numbers have no decimal places, and dates have the form ``2025-07-01``.
+    """
     match cell:
         case str():
             return cell

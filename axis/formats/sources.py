@@ -23,7 +23,7 @@ _SEPARATOR_LINE: Final = re.compile(r'"?sep=(.)"?', re.IGNORECASE)
 
 @dataclass(frozen=True, slots=True)
 class RowSource:
-    """A source of table rows: a workbook sheet, or text split by one separator."""
+    """A source of table rows, either a workbook sheet or CSV text with a given separator."""
 
     letters: LegacyTextConverter
     rows: Callable[[], Iterator[tuple[int, list[str]]]]
@@ -32,7 +32,10 @@ class RowSource:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenedTableFile:
-    """An opened table file, with one row source per separator or visible sheet."""
+    """An opened table file with its encoding and row sources.
+
+    There is one row source for each candidate CSV separator or visible sheet.
+    """
 
     encoding: str
     sources: list[RowSource]
@@ -89,7 +92,7 @@ def _create_sheet_source(sheet: str, rows: SheetRows) -> RowSource:
 
 
 def _iter_csv_rows(text: str, separator: str, *, start: int = 0) -> Iterator[tuple[int, list[str]]]:
-    """Yield the CSV rows of a text, each with the number of its first line.
+    """Parse CSV text and yield each row with its starting line number.
 
     Raises:
         AxisError: ``table.open-quote``: a quotation mark is never closed.

@@ -48,7 +48,10 @@ def clean_up_text(text: str) -> str:
 
 
 def fold_diacritics(text: str) -> str:
-    """Return a name in lower case without diacritics: ``Xã Hòa Tiến`` gives ``xa hoa tien``."""
+    """Convert text to lower case and remove its diacritics.
+
+    For example, ``Xã Hòa Tiến`` becomes ``xa hoa tien``.
+    """
     decomposed = unicodedata.normalize(
         "NFD", text.translate(_ETH_TO_D_WITH_STROKE).casefold().replace("đ", "d")
     )
@@ -59,7 +62,7 @@ def fold_diacritics(text: str) -> str:
 
 
 def list_spelling_variants(text: str, letters: str = _D_WITH_STROKE) -> tuple[str, ...]:
-    """Return every variant of a text in which these letters are exchanged for one another.
+    """Return every spelling of a text, treating the given letters as interchangeable.
 
     The default letters give the possible spellings of a document number: ``TTĐT`` with đ or with
     eth. With more than four such letters, the result is only ``text`` itself and the variants that
@@ -100,7 +103,10 @@ def to_comparison_key(text: str) -> str:
 
 
 def _split_syllables(text: str) -> list[tuple[str, str]]:
-    """Return each syllable as (letters, tones), independent of where the tone marks are placed."""
+    """Split text into syllables and return the letters and tone marks of each.
+
+    The result does not depend on which letter carries the tone mark.
+    """
     syllables = []
     for word in text.translate(_ETH_TO_D_WITH_STROKE).casefold().split():
         decomposed = unicodedata.normalize("NFD", word)

@@ -56,7 +56,7 @@ class WorkbookContent:
 
 
 def is_workbook(data: bytes) -> bool:
-    """Return whether a file may be a workbook, raising an error for other non-text formats.
+    """Return whether a file may be a spreadsheet workbook.
 
     Raises:
         AxisError: ``table.other-file``: the file has another format, which the error names.
@@ -103,7 +103,10 @@ def read_workbook(data: bytes) -> WorkbookContent:
 
 
 def _read_in_subprocess(data: bytes, fallback_kind: str) -> list[tuple[str, SheetRows]]:
-    """Read a workbook of unknown uncompressed size in a subprocess with resource limits."""
+    """Read a workbook in a subprocess that has resource limits.
+
+    This is used when the uncompressed size of the workbook is unknown.
+    """
     from axis.formats import sheets
 
     process = subprocess.run(
@@ -149,7 +152,7 @@ def _check_sizes(archive: zipfile.ZipFile) -> int:
 
 
 def _iter_xml_chunks(archive: zipfile.ZipFile, name: str) -> Iterator[bytes]:
-    """Yield an archive member in chunks that end before an XML tag."""
+    """Yield an XML file from an archive in chunks, without splitting any tag."""
     rest = b""
     with archive.open(name) as part:
         while chunk := part.read(_CHUNK_BYTES):
@@ -161,7 +164,7 @@ def _iter_xml_chunks(archive: zipfile.ZipFile, name: str) -> Iterator[bytes]:
 
 
 def _scan_sheet(chunks: Iterator[bytes]) -> tuple[bool, int]:
-    """Return whether a sheet's range exceeds the cell limit, and its number of hidden rows.
+    """Return whether a sheet exceeds the cell limit and how many hidden rows it has.
 
     The range includes empty cells.
 
@@ -185,7 +188,7 @@ def _scan_sheet(chunks: Iterator[bytes]) -> tuple[bool, int]:
 
 
 def _check_used_range(chunks: Iterator[bytes]) -> None:
-    """Refuse a sheet whose non-empty cells span a range too large to hold in memory."""
+    """Raise an error if a sheet's used range is too large to hold in memory."""
     width, last = 0, 0
     for text in chunks:
         filled = _FILLED_CELL.findall(text)

@@ -134,7 +134,7 @@ def write_sheet(
 
 
 def _compute_column_width(heading: str, values: Iterable[object]) -> int:
-    """Return a column width in characters that does not break any word of the heading."""
+    """Return a column's width in characters, wide enough for each word in its heading."""
     longest = max((len(str(value or "")) for value in values), default=0)
     word = max((len(word) for word in heading.split()), default=0)
     return min(
@@ -163,7 +163,10 @@ def add_bar_chart(
     *,
     below: int,
 ) -> None:
-    """Add labelled numbers and their bar chart to a sheet, two rows after row ``below``."""
+    """Add a table of labelled numbers and a matching bar chart to a sheet.
+
+    They are placed two rows after the row given by ``below``.
+    """
     first, last = below + 3, below + 2 + len(bars)
     sheet.set_column(0, 0, min(_MAX_COLUMN_WIDTH, 2 + max(len(label) for label, _ in bars)))
     sheet.write_string(first - 1, 0, title, book.add_format({"bold": True}))
@@ -191,7 +194,10 @@ def add_bar_chart(
 def add_columns_chart(
     book: Workbook, sheet: Any, name: str, *, rows: int, colours: Sequence[str]
 ) -> None:
-    """Add a stacked column chart beside a sheet's data, labelled by its first column."""
+    """Add a stacked column chart next to a sheet's data.
+
+    The first column of the sheet provides the labels.
+    """
     chart = book.add_chart({"type": "column", "subtype": "stacked"})
     for column, colour in enumerate(colours, start=1):
         chart.add_series(

@@ -48,6 +48,6 @@ def extract_single_file(data: bytes) -> bytes:
 
 
 def _is_system_file(name: str) -> bool:
-    """Return whether an archive member is a metadata or lock file created by a program."""
+    """Return whether a file in an archive is an automatically created metadata or lock file."""
     path = PurePosixPath(name)
     return path.parts[0] == "__MACOSX" or path.name.startswith((".", "~$")) or path.suffix == ".db"

@@ -16,7 +16,9 @@ _ENCODER: Final = msgspec.json.Encoder(order="sorted")
 
 
 def encode_canonical(value: object) -> bytes:
-    """Return a value as canonical JSON; floats and non-ASCII keys are not supported.
+    """Encode a value as canonical JSON.
+
+    Floats and non-ASCII keys are not supported.
 
     Raises:
         UnicodeEncodeError: a string holds half of a surrogate pair.

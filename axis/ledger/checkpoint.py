@@ -40,7 +40,7 @@ class VerifiedCheckpoint:
 
 
 def parse_checkpoint(text: str) -> Checkpoint:
-    """Parse the text of a checkpoint; extension lines are ignored.
+    """Parse the text of a checkpoint, ignoring any extension lines.
 
     Raises:
         AxisError: ``ledger.checkpoint-malformed``: there are fewer than three lines, or a line is
@@ -71,7 +71,7 @@ def parse_checkpoint(text: str) -> Checkpoint:
 def verify_checkpoint(
     note: str | bytes, log_key: VerifierKey, others: Iterable[VerifierKey] = ()
 ) -> VerifiedCheckpoint:
-    """Parse a signed checkpoint and verify its signatures; the log's own signature is required.
+    """Parse a checkpoint and verify its signatures, which must include the log's own.
 
     Raises:
         AxisError: ``ledger.note-malformed``: the note cannot be read.

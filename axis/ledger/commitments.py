@@ -38,15 +38,24 @@ SALT_SLICES: Final = {
 
 
 def derive_field_salts(salt: bytes) -> str:
-    """Return the concatenated salts of all commitments, from the entry's salt (32 bytes)."""
+    """Derive the salts for all of an entry's commitments from its 32-byte salt.
+
+    The salts are returned concatenated, as hex digits.
+    """
     return hashlib.shake_256(salt).hexdigest(_TOTAL_SALT_BYTES)
 
 
 def derive_field_salt(salt: bytes, name: str) -> str:
-    """Return the salt of one commitment (32 hex digits) from the entry's salt (32 bytes)."""
+    """Derive the salt for one commitment from the entry's 32-byte salt.
+
+    The result has 32 hex digits.
+    """
     return derive_field_salts(salt)[SALT_SLICES[name]]
 
 
 def compute_commitment(salt: str, name: str, value: str) -> str:
-    """Return the SHA-256 commitment to the canonical JSON array of salt, name and value."""
+    """Return the salted SHA-256 commitment to a named value.
+
+    The hash covers the canonical JSON array ``[salt, name, value]``.
+    """
     return "sha256:" + hashlib.sha256(encode_canonical((salt, name, value))).hexdigest()

@@ -12,7 +12,7 @@ from axis.ledger.events import LedgerEvent
 
 
 def build_continuation_entry(ended: Checkpoint, origin: str, now: datetime) -> SealedLedgerEntry:
-    """Return the entry that links the log ``origin`` to the last checkpoint of the previous one.
+    """Build the ledger entry that links a new log to the previous log's last checkpoint.
 
     The entry contains nothing confidential, so its salt is derived from the log's name and anyone
     can open its commitments.

@@ -62,7 +62,10 @@ class LedgerEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class SealedLedgerEntry(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """An encoded ledger entry, ready to append, with the salt and values of its commitments."""
+    """An encoded ledger entry that is ready to be appended.
+
+    It includes the salt and the values behind the entry's commitments.
+    """
 
     entry_id: UUID
     package_id: UUID
@@ -136,7 +139,7 @@ _LEAF_DECODER: Final = msgspec.json.Decoder(prepare_struct_type(LedgerLeaf))
 
 
 class EntrySealer:
-    """An encoder of ledger entries that derives their ids and salts from a secret key."""
+    """A ledger entry encoder that derives entry ids and salts from a secret key."""
 
     def __init__(self, salt_key: bytes) -> None:
         """Store the secret key from which ids and salts are derived.
@@ -162,13 +165,16 @@ class EntrySealer:
     def _derive_secret(
         self, event: LedgerEvent, package_id: UUID, delivery_id: UUID | None, occurrence: str
     ) -> bytes:
-        """Derive 48 bytes for an event: its public id followed by its secret salt."""
+        """Derive the public entry id and secret salt for an event, as 48 bytes in that order."""
         delivery = delivery_id.bytes if delivery_id else _NO_DELIVERY
         step = package_id.bytes + delivery + f"{event}\x00{occurrence}".encode()
         return blake2b(step, digest_size=48, key=self._key, person=b"axis entry v1").digest()
 
     def digest(self, value: bytes, *, size: int = 32) -> bytes:
-        """Return a keyed digest of a secret, which cannot be brute-forced without the key."""
+        """Return the keyed hash of a secret value.
+
+        The hash cannot be brute-forced without the key.
+        """
         return blake2b(value, digest_size=size, key=self._key, person=b"axis secret v1").digest()
 
     def seal(self, entry: LedgerEntry) -> SealedLedgerEntry:

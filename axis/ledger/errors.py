@@ -6,24 +6,24 @@ from axis.errors import AxisError
 
 
 class NotaryBusyError(AxisError):
-    """Another notary process is active, and only one may run at a time."""
+    """Raised when another notary process is already running."""
 
     code = "notary.busy"
 
 
 class VerifierKeyError(AxisError):
-    """A string is not a valid verifier key."""
+    """Raised when a string is not a valid verifier key."""
 
     code = "ledger.verifier-key"
 
 
 class LedgerRollbackError(AxisError):
-    """The log presented a smaller tree than before, which indicates a rollback."""
+    """Raised when the log has fewer entries than before, which indicates a rollback."""
 
     code = "ledger.rolled-back"
 
 
 class CosignersOverdueError(AxisError):
-    """The required number of witness cosignatures has been missing for too long."""
+    """Raised when too few witnesses have cosigned within the allowed time."""
 
     code = "notary.cosigners-overdue"

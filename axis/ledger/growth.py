@@ -9,7 +9,7 @@ from axis.ledger.tiles import TILE_WIDTH, LedgerTile, TileNodes, encode_bundle
 
 
 class IncrementalMerkleTree:
-    """An append-only Merkle tree that holds only the hashes and entries of partial tiles.
+    """An append-only Merkle tree that keeps only its partial tiles in memory.
 
     Call ``append`` for each entry, then ``cut`` to get the tiles added since the previous call.
     """

@@ -24,7 +24,7 @@ from axis.ledger.tiles import (
 
 
 class TrustedTiles:
-    """The tiles of a log of ``size`` entries that match the signed ``root``."""
+    """A tile reader that verifies each tile against the log's signed root hash."""
 
     def __init__(self, tiles: TileReader, size: int, root: bytes) -> None:
         self._tiles = tiles
@@ -36,7 +36,7 @@ class TrustedTiles:
             self._top = False
 
     def get_hashes(self, level: int, number: int) -> list[bytes] | None:
-        """Return the hashes of a tile, or None if it does not match the root."""
+        """Return a tile's hashes, or None if the tile does not match the signed root hash."""
         key = (level, number)
         if key not in self._known:
             self._known[key] = self._load_verified_hashes(level, number)
@@ -57,7 +57,7 @@ class TrustedTiles:
         return hashes
 
     def get_tile_root(self, number: int) -> bytes | None:
-        """Return the hash that the full level-0 tile ``number`` must have, if known."""
+        """Return the expected root hash of a full level-0 tile, or None if it is unknown."""
         above = self.get_hashes(1, number // TILE_WIDTH)
         return None if above is None else above[number % TILE_WIDTH]
 
@@ -116,7 +116,7 @@ def _find_tile_mismatches(
 
 
 def _compute_tile_root(part: Sequence[bytes | None]) -> bytes | None:
-    """Return the root hash of a tile's rows, or None if the tile is partial or lacks a row."""
+    """Return the root hash of a tile, or None if any of its leaf hashes is missing."""
     whole = [digest for digest in part if digest is not None]
     return build_tree_levels(whole)[-1][0] if len(whole) == TILE_WIDTH else None
 

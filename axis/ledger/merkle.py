@@ -51,7 +51,7 @@ def list_covering_nodes(start: int, stop: int) -> list[tuple[int, int]]:
 
 
 def combine_hashes(hashes: Sequence[bytes]) -> bytes:
-    """Combine the hashes of a subtree's covering nodes into the hash of the subtree."""
+    """Compute a subtree's hash from the hashes of the nodes that cover it."""
     if not hashes:
         return EMPTY_ROOT
     *rest, joined = hashes
@@ -202,7 +202,10 @@ def verify_consistency(
 
 
 def build_tree_levels(hashes: Sequence[bytes]) -> list[list[bytes]]:
-    """Return the given hashes and each level of complete parent nodes above them."""
+    """Build the levels of a Merkle tree from the bottom up, starting with ``hashes``.
+
+    Only nodes that have both children are included in the upper levels.
+    """
     sha256, levels = hashlib.sha256, [list(hashes)]
     while len(levels[-1]) > 1:
         below = levels[-1]

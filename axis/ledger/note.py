@@ -43,7 +43,7 @@ class VerifierKey:
 
     @property
     def key_id(self) -> bytes:
-        """The key id: the first 4 bytes of the SHA-256 hash of the name, type and public key.
+        """The first 4 bytes of the SHA-256 hash of the name, type and public key.
 
         See the section "Signatures" of C2SP signed-note.
         """
@@ -58,7 +58,10 @@ class VerifierKey:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SignatureLine:
-    """A signature line of a signed note, not necessarily verified."""
+    """One signature line in a signed note.
+
+    The signature has not necessarily been verified.
+    """
 
     name: str
     key_id: bytes  #: 4 bytes
@@ -98,7 +101,7 @@ class ExternalSigningKey:
 
 
 class NoteSigner:
-    """A signer of notes that uses a named Ed25519 key."""
+    """A signer that creates signed-note signatures with a named Ed25519 key."""
 
     def __init__(
         self, name: str, key: Ed25519PrivateKey | ExternalSigningKey, kind: int = ED25519
@@ -118,11 +121,17 @@ class NoteSigner:
         self.verifier = VerifierKey(name=name, kind=kind, public=public)
 
     def sign(self, text: str) -> SignatureLine:
-        """Return the signature over a text that ends in a newline (type 0x01)."""
+        """Sign a text and return the signature line (type 0x01).
+
+        The text must end in a newline.
+        """
         return self._build_line(self._key.sign(text.encode()))
 
     def cosign(self, text: str, at: datetime) -> SignatureLine:
-        """Return the signature over a checkpoint and the time (whole seconds; type 0x04)."""
+        """Return a timestamped cosignature (type 0x04) for a checkpoint.
+
+        The timestamp is truncated to whole seconds.
+        """
         seconds = int(at.timestamp())
         return self._build_line(
             seconds.to_bytes(_TIME_BYTES)
@@ -180,7 +189,7 @@ def parse_note(note: str | bytes) -> SignedNote:
 
 
 def verify_note(note: SignedNote, keys: Iterable[VerifierKey]) -> list[VerifiedNoteSignature]:
-    """Verify a note's signatures by known keys and return one signature per key.
+    """Verify the signatures that known keys made on a signed note, returning one per key.
 
     The caller must check that the signatures it requires are among them.
 
@@ -241,7 +250,7 @@ def _parse_signature_line(line: str) -> SignatureLine:
 
 
 def _build_cosignature_message(text: str, seconds: int) -> bytes:
-    """Return the signed message of a cosignature (C2SP tlog-cosignature, Ed25519)."""
+    """Build the message that an Ed25519 cosignature signs (C2SP tlog-cosignature)."""
     return f"cosignature/v1\ntime {seconds}\n{text}".encode()
 
 

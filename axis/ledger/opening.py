@@ -31,7 +31,7 @@ _OPENING_DECODER: Final = msgspec.json.Decoder(dict[str, str])
 
 
 def verify_entry_opening(leaf: bytes, salt: bytes, opening: bytes) -> Mapping[str, str]:
-    """Return the committed values of an entry, after checking them against its commitments.
+    """Verify a ledger entry's disclosed values against its commitments and return them.
 
     Raises:
         AxisError: ``ledger.entry-malformed``: the entry or the opening cannot be read.
@@ -42,7 +42,7 @@ def verify_entry_opening(leaf: bytes, salt: bytes, opening: bytes) -> Mapping[st
 
 
 def verify_leaf_opening(leaf: LedgerLeaf, salt: bytes, opening: bytes) -> Mapping[str, str]:
-    """Verify and return the committed values of an already parsed ledger entry.
+    """Verify a parsed entry's disclosed values against its commitments and return them.
 
     This behaves like :func:`verify_entry_opening`.
     """
@@ -86,7 +86,7 @@ def _verify_field_by_field(
 
 
 class _OpeningLayout(NamedTuple):
-    """Accessors for the commitments that are present in and absent from an opening."""
+    """Precomputed getters for a ledger entry's disclosed and absent commitment fields."""
 
     names: tuple[tuple[str, slice], ...]
     present: Callable[[LedgerLeaf], tuple[object, ...]]
@@ -96,7 +96,7 @@ class _OpeningLayout(NamedTuple):
 
 @lru_cache(maxsize=256)
 def _get_opening_layout(names: tuple[str, ...]) -> _OpeningLayout | None:
-    """Return the accessors for these commitment names, or None if the fast path cannot be used.
+    """Return precomputed getters for the given commitment fields, or None if unsupported.
 
     The names must be known and in sorted order.
     """

@@ -71,7 +71,7 @@ def parse_proof(content: bytes) -> InclusionProof:
 def verify_proof(
     proof: InclusionProof, leaf: bytes, log_key: VerifierKey, others: Iterable[VerifierKey] = ()
 ) -> VerifiedCheckpoint:
-    """Check that the entry with this leaf hash is in the log, under the signed checkpoint.
+    """Verify a proof that the entry with the given leaf hash is included in the log.
 
     The caller must still compare the entry with the claim that it is meant to prove, and check
     which witnesses cosigned the checkpoint.

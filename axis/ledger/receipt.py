@@ -32,7 +32,7 @@ class _ReceiptExtraData(msgspec.Struct, frozen=True, forbid_unknown_fields=True)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VerifiedReceipt:
-    """A completely verified receipt."""
+    """A ledger receipt that has passed verification."""
 
     leaf: LedgerLeaf
     values: Mapping[str, str]  #: the committed values that the receipt discloses
@@ -43,7 +43,7 @@ class VerifiedReceipt:
 def make_receipt(
     entry: StoredLedgerEntry, path: Sequence[bytes], checkpoint: str
 ) -> InclusionProof:
-    """Return the receipt for an entry that has a log index.
+    """Build the receipt for a ledger entry that has been appended to the log.
 
     Args:
         entry: the entry.

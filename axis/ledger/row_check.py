@@ -50,7 +50,10 @@ LedgerRowTuple = tuple[int, str, str, str | None, bytes, bytes, bytes, bytes]
 
 
 def to_row_tuple(row: StoredLedgerEntry) -> LedgerRowTuple:
-    """Convert a stored entry to the tuple used for row checks, with -1 for a missing index."""
+    """Convert a stored ledger entry to the tuple that ``check_ledger_rows`` expects.
+
+    A missing index becomes -1.
+    """
     return (
         -1 if row.leaf_index is None else row.leaf_index,
         str(row.entry_id),

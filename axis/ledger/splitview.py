@@ -45,7 +45,7 @@ class SplitViewProof:
     path: tuple[bytes, ...]  #: consistency proof from there to ``b``
 
     def encode(self) -> bytes:
-        """Encode the proof as the content of a JSON file."""
+        """Serialise the proof as JSON."""
         return encode_canonical(
             {
                 "kind": SPLIT_VIEW_FORMAT,

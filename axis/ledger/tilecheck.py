@@ -25,7 +25,7 @@ from axis.ledger.tiles import (
 
 
 class InvalidExportFile(NamedTuple):
-    """A file of an export that does not match the signed root."""
+    """An exported ledger file that does not match the signed root hash."""
 
     path: str
     entry: int | None = None  #: index of the wrong entry in it, if known
@@ -34,7 +34,7 @@ class InvalidExportFile(NamedTuple):
 def check_exported_tiles(
     tiles: TileReader, checkpoint: Checkpoint, progress: Callable[[int], None] = lambda done: None
 ) -> Iterator[InvalidExportFile]:
-    """Yield each file of a ledger export that is missing or does not match the checkpoint."""
+    """Yield each exported ledger file that is missing or does not match the checkpoint."""
     size = checkpoint.size
     if size == 0:
         return

@@ -41,7 +41,7 @@ TileReader = Callable[[LedgerTile], bytes]
 
 
 def iter_new_tiles(size: int, old: int = 0) -> Iterator[LedgerTile]:
-    """Yield the tiles and bundles that are new when a log grows from ``old`` to ``size`` entries.
+    """Yield the tiles and entry bundles added as a log grows from ``old`` to ``size``.
 
     Bundles come first, then level by level, so that everything below an existing tile exists too.
     """
@@ -53,7 +53,10 @@ def iter_new_tiles(size: int, old: int = 0) -> Iterator[LedgerTile]:
 
 
 def encode_bundle(entries: Sequence[bytes]) -> bytes:
-    """Encode an entry bundle: each entry is preceded by its length in 16 bits, big-endian."""
+    """Encode ledger entries as an entry bundle.
+
+    Each entry is prefixed with its length as a 16-bit big-endian integer.
+    """
     parts = []
     for entry in entries:
         parts.append(len(entry).to_bytes(_LENGTH_BYTES))
@@ -82,7 +85,7 @@ def parse_bundle(bundle: bytes, width: int) -> list[bytes]:
 
 
 def split_tile(tile: LedgerTile, content: bytes) -> list[bytes]:
-    """Return the hashes of a tile.
+    """Split the content of a tile into its hashes.
 
     Raises:
         AxisError: ``ledger.tile-malformed``: the number of hashes differs from the width in its
@@ -101,7 +104,7 @@ def split_tile(tile: LedgerTile, content: bytes) -> list[bytes]:
 def is_tile_published(
     tiles: TileReader, tile: LedgerTile, hashes: Sequence[bytes | None] | None
 ) -> bool:
-    """Return whether a tile exists and contains exactly these hashes."""
+    """Return whether a tile exists and contains exactly the given hashes."""
     try:
         return split_tile(tile, tiles(tile)) == hashes
     except AxisError:
@@ -109,7 +112,7 @@ def is_tile_published(
 
 
 class TileNodes:
-    """A reader of Merkle tree node hashes from the tiles of a log with ``size`` leaves.
+    """A reader that looks up Merkle tree node hashes in a log's tiles.
 
     It implements ``Nodes`` of merkle.py. Up to ``kept`` tiles are cached; a proof needs about two
     tiles per level.
@@ -120,7 +123,7 @@ class TileNodes:
         self._levels = lru_cache(maxsize=kept)(partial(_load_tile_levels, tiles))
 
     def with_size(self, size: int) -> TileNodes:
-        """Return a reader for the same log at another size, sharing the tile cache."""
+        """Return a reader for a different tree size that shares this reader's tile cache."""
         other = copy(self)
         other.size = size
         return other

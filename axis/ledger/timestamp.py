@@ -32,7 +32,7 @@ class TimestampRequest(NamedTuple):
 
 
 class _AttributeOverlay:
-    """A view of an immutable library object with some attributes replaced."""
+    """A proxy that overrides some attributes of an immutable object."""
 
     def __init__(self, original: object, **replaced: object) -> None:
         self._original = original
@@ -43,7 +43,10 @@ class _AttributeOverlay:
 
 
 def build_timestamp_request(content: bytes) -> TimestampRequest:
-    """Build a timestamp request over the SHA-256 of some bytes, asking for the certificate."""
+    """Build an RFC 3161 timestamp request for the SHA-256 hash of ``content``.
+
+    The request asks the timestamp authority to include its certificate.
+    """
     request = (
         TimestampRequestBuilder()
         .data(content)
@@ -63,7 +66,7 @@ def verify_timestamp_response(
     nonce: int | None = None,
     repair: Callable[[bytes], bytes] = bytes,
 ) -> datetime:
-    """Verify a timestamp response and return the time that it certifies for the content.
+    """Verify a timestamp response for ``content`` and return the certified time.
 
     Args:
         token: TimeStampResp, DER.
@@ -92,6 +95,6 @@ def verify_timestamp_response(
 
 
 def extract_timestamp_token(answer: bytes) -> bytes:
-    """Return the TimeStampToken (DER) in a verified response."""
+    """Extract the DER-encoded TimeStampToken from a verified timestamp response."""
     token: bytes = decode_timestamp_response(answer).time_stamp_token()
     return token

@@ -29,7 +29,7 @@ class TokenUri:
 
 
 def is_token_uri(key: str) -> bool:
-    """Return whether a setting refers to a key in a token, not to a file."""
+    """Return whether a key setting is a PKCS#11 URI rather than a file path."""
     return key.startswith(PKCS11_SCHEME)
 
 

@@ -18,7 +18,7 @@ from axis.ledger.note import VerifierKey
 def accept_checkpoint(
     last: str | None, new: str, proof: Sequence[bytes], log_key: VerifierKey
 ) -> VerifiedCheckpoint:
-    """Verify that a new checkpoint extends the previous one, and return it for storing.
+    """Verify that a new checkpoint extends the previous one and return the new one.
 
     Args:
         last: the stored signed note; None for the first checkpoint, which is accepted without

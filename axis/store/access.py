@@ -32,12 +32,15 @@ IDEMPOTENCY_KEY_RETENTION: Final = timedelta(hours=48)
 
 
 def select_access_version(connection: sa.Connection) -> int:
-    """Return the version number of the credentials, which every change increments."""
+    """Return the credentials version, which is incremented on every change."""
     return connection.scalar(sa.select(ACCESS_VERSION.c.version)) or 0
 
 
 def select_all_credentials(connection: sa.Connection) -> CredentialSnapshot:
-    """Return all credentials; the version is read first, so it is never newer than the data."""
+    """Return a snapshot of all credentials.
+
+    The version is read first, so it is never newer than the data.
+    """
     version = select_access_version(connection)
     return CredentialSnapshot(
         version,
@@ -79,7 +82,7 @@ def find_token(connection: sa.Connection, token_id: str) -> StoredToken | None:
 
 
 def mark_token_revoked(connection: sa.Connection, token_id: str, *, at: datetime) -> bool:
-    """Revoke a token as of ``at``; return False if it is already invalid by then.
+    """Revoke a token at a given time and return whether it was still valid then.
 
     Raises:
         AxisError: ``access.unknown``: there is no such token.
@@ -90,7 +93,10 @@ def mark_token_revoked(connection: sa.Connection, token_id: str, *, at: datetime
 def revoke_system_tokens(
     connection: sa.Connection, system_id: str, *, at: datetime, but: str | None = None
 ) -> int:
-    """Revoke all tokens of a system except ``but`` as of ``at``, and return the count."""
+    """Revoke a system's tokens at a given time and return the count.
+
+    The token whose ID is ``but`` is kept.
+    """
     return _revoke_all_credentials(connection, ACCESS_TOKEN, system_id, at=at, but=but)
 
 
@@ -127,7 +133,7 @@ def select_secrets(
 
 
 def mark_secret_revoked(connection: sa.Connection, secret_id: str, *, at: datetime) -> bool:
-    """Revoke a shared secret as of ``at``; return False if it is already invalid by then.
+    """Revoke a shared secret at a given time and return whether it was still valid then.
 
     Raises:
         AxisError: ``access.unknown``: there is no such secret.
@@ -138,7 +144,10 @@ def mark_secret_revoked(connection: sa.Connection, secret_id: str, *, at: dateti
 def revoke_system_secrets(
     connection: sa.Connection, system_id: str, *, at: datetime, but: str | None = None
 ) -> int:
-    """Revoke a system's shared secrets except ``but`` as of ``at``, and return the count."""
+    """Revoke a system's shared secrets at a given time and return the count.
+
+    The secret whose ID is ``but`` is kept.
+    """
     return _revoke_all_credentials(connection, ACCESS_SECRET, system_id, at=at, but=but)
 
 
@@ -167,7 +176,7 @@ def insert_client_certificate(connection: sa.Connection, bound: ClientCertificat
 def select_client_certificates(
     connection: sa.Connection, *, system_id: str | None = None
 ) -> list[ClientCertificate]:
-    """Return the client certificates of systems, valid or not, oldest first.
+    """Return the client certificates, including invalid ones, oldest first.
 
     A certificate that is revoked in the certificate registry counts as revoked here too.
     """
@@ -201,7 +210,7 @@ def select_client_certificates(
 def mark_client_certificate_revoked(
     connection: sa.Connection, sha256: bytes, system_id: str, *, at: datetime
 ) -> bool:
-    """Revoke a system's client certificate binding; return False if there was none."""
+    """Revoke a system's client certificate binding and return whether it existed."""
     _increment_version(connection)
     result = connection.execute(
         sa.update(ACCESS_CERTIFICATE)
@@ -218,7 +227,7 @@ def mark_client_certificate_revoked(
 def claim_idempotency_key(
     connection: sa.Connection, system_id: str, key: str, package_id: UUID, *, at: datetime
 ) -> UUID:
-    """Claim an idempotency key for a package and return the package that owns the key."""
+    """Claim an idempotency key and return the ID of the package that owns it."""
     known: UUID | None = connection.scalar(
         sa.select(IDEMPOTENCY_KEY.c.package_id).where(
             IDEMPOTENCY_KEY.c.system_id == system_id, IDEMPOTENCY_KEY.c.key == key
@@ -284,7 +293,10 @@ def _revoke_all_credentials(
 
 
 def _increment_version(connection: sa.Connection) -> None:
-    """Increment the credentials version; the lock on its row serialises changes."""
+    """Increment the credentials version.
+
+    The row lock serialises concurrent changes.
+    """
     result = connection.execute(
         sa.update(ACCESS_VERSION).values(version=ACCESS_VERSION.c.version + 1)
     )

@@ -15,7 +15,7 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AccessLogEntry:
-    """An access log entry for a view of a document, a document list or search results."""
+    """A record that a user viewed a document, a document list or search results."""
 
     id: UUID
     at: datetime
@@ -78,7 +78,7 @@ def list_access_log_entries(
 def list_access_log_for_digest(
     connection: sa.Connection, since: datetime, until: datetime
 ) -> Iterator[AccessLogEntry]:
-    """Yield the access log entries in a period, in the order used for the ledger digest.
+    """Yield a period's access log entries in the order in which they are hashed for the ledger.
 
     ``since`` is inclusive and ``until`` is exclusive.
     """
@@ -110,7 +110,7 @@ def count_access_log_entries(connection: sa.Connection, *, before: datetime) -> 
 
 
 def delete_access_log_entries(connection: sa.Connection, *, before: datetime) -> int:
-    """Delete the access log entries before a given time and return their number."""
+    """Delete access log entries older than a given time and return the count."""
     return connection.execute(sa.delete(READING).where(READING.c.at < before)).rowcount
 
 

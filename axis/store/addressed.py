@@ -67,7 +67,7 @@ def find_referenced_deliveries(
     *,
     papers: Collection[str],
 ) -> Mapping[str, list[DocumentDelivery]]:
-    """Return the deliveries of accepted packages for each document reference, oldest first.
+    """Map each document reference to the deliveries of the matching packages, oldest first.
 
     Args:
         connection: the transaction.
@@ -94,7 +94,7 @@ def include_update_deliveries(
     found: Mapping[str, list[DocumentDelivery]],
     wanted: Mapping[str, Collection[str]],
 ) -> dict[str, list[DocumentDelivery]]:
-    """Extend the found deliveries with those of document updates that have a new DocumentId.
+    """Add the deliveries of any updates that gave a document a new DocumentId.
 
     A recall or change of a document also applies to its newest version. ``found`` is a result of
     :func:`find_referenced_deliveries`, and ``wanted`` contains the references and senders that need
@@ -130,7 +130,7 @@ def include_update_deliveries(
 def insert_update_without_original(
     connection: sa.Connection, package_id: UUID, document_id: str
 ) -> None:
-    """Record an update whose original document never passed through this axis."""
+    """Record an update whose original document never passed through this installation."""
     values = {"package_id": package_id, "document_id": document_id[:255]}
     connection.execute(sa.insert(UPDATE_WITHOUT_ORIGINAL).values(values))
 
@@ -175,7 +175,7 @@ def _find_by_sender(
 def _find_similar_packages(
     connection: sa.Connection, name: str, senders: Collection[str], document_types: Collection[str]
 ) -> list[UUID]:
-    """Find the senders' packages by document number or by a variant DocumentId spelling.
+    """Find packages from the given senders by document number or alternative DocumentId spelling.
 
     Systems encode the same Vietnamese letters in different ways: composed or decomposed, đ or eth.
     """
@@ -195,7 +195,7 @@ def _find_similar_packages(
 def _find_packages_by_id(
     connection: sa.Connection, name: str, document_types: Collection[str]
 ) -> list[UUID]:
-    """Find the packages of any sender by DocumentId, package ID or delivery ID."""
+    """Find packages from any sender by DocumentId, package ID or delivery ID."""
     try:
         axis_id = UUID(name)
     except ValueError:
@@ -241,7 +241,7 @@ def _row_to_delivery(row: Iterable[Any]) -> DocumentDelivery:
 def _disambiguate_packages(
     connection: sa.Connection, by_name: dict[str, list[DocumentDelivery]]
 ) -> dict[str, list[DocumentDelivery]]:
-    """Add the data that distinguishes packages that share a document reference."""
+    """Add distinguishing details to packages that share a document reference."""
     several = [
         delivery
         for deliveries in by_name.values()
@@ -302,7 +302,7 @@ def _find_attachment_digests(
 def find_group_deliveries(
     connection: sa.Connection, package_ids: Collection[UUID], groups: Collection[str]
 ) -> dict[str, set[UUID]]:
-    """Return, for each group, the deliveries that offices received as its members."""
+    """Return the deliveries that offices received through group membership, keyed by group."""
     found: dict[str, set[UUID]] = {}
     for table in (LEDGER_INBOX, LEDGER_ENTRY):
         query = sa.select(table.c.delivery_id, table.c.leaf).where(
@@ -318,7 +318,7 @@ def find_group_deliveries(
 
 
 def find_successor_deliveries(connection: sa.Connection, package_id: UUID) -> set[UUID]:
-    """Return the deliveries of a package that went to a successor of the addressed office."""
+    """Return the IDs of a package's deliveries that were routed to a successor office."""
     return {
         row.delivery_id
         for table in (LEDGER_INBOX, LEDGER_ENTRY)

@@ -30,7 +30,10 @@ class AdminAction:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ApprovalRequest:
-    """A request for a second administrator to approve a command, with any decision."""
+    """A request for a second administrator to approve a command.
+
+    It includes the decision once one has been made.
+    """
 
     id: UUID
     at: datetime
@@ -75,7 +78,7 @@ def save_account_roles(
 
 
 def insert_admin_action(connection: sa.Connection, act: AdminAction) -> None:
-    """Record a command that an administrator runs."""
+    """Record a command that an administrator has run."""
     connection.execute(sa.insert(ADMIN_ACT).values(_to_column_values(act)))
 
 
@@ -87,7 +90,7 @@ def select_admin_actions(
     since: datetime | None = None,
     limit: int | None = 100,
 ) -> Sequence[AdminAction]:
-    """Return commands of administrators, newest first."""
+    """Return the commands that administrators have run, newest first."""
     c = ADMIN_ACT.c
     query = sa.select(ADMIN_ACT).order_by(c.at.desc(), c.id).limit(limit)
     if who is not None:
@@ -103,7 +106,7 @@ def select_admin_actions(
 
 
 def insert_approval_request(connection: sa.Connection, request: ApprovalRequest) -> None:
-    """Record a command that waits for approval."""
+    """Record a command that is awaiting approval."""
     connection.execute(sa.insert(ADMIN_REQUEST).values(_to_column_values(request)))
 
 
@@ -122,7 +125,10 @@ def list_pending_approvals(
 def lock_approval_request(
     connection: sa.Connection, digest: bytes, *, since: datetime
 ) -> ApprovalRequest | None:
-    """Lock and return the newest unused, unrejected approval request with a digest."""
+    """Lock and return the newest usable approval request with the given digest.
+
+    A request is usable if it has been neither used nor rejected.
+    """
     c = ADMIN_REQUEST.c
     row = connection.execute(
         sa.select(ADMIN_REQUEST)
@@ -147,7 +153,7 @@ def save_approval_decision(
 
 
 def mark_approval_used(connection: sa.Connection, request_id: UUID, *, now: datetime) -> None:
-    """Record that an approval was used; it cannot be used again."""
+    """Mark an approval as used so that it cannot be used again."""
     connection.execute(
         sa.update(ADMIN_REQUEST).where(ADMIN_REQUEST.c.id == request_id).values(used_at=now)
     )

@@ -18,7 +18,10 @@ from axis.store.tables.operations import ALARM_CARE, ALERT_MESSAGE, ALERT_SILENC
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AlarmRecord:
-    """A stored alarm, whose code refers to an entry in the error catalogue."""
+    """A stored alarm.
+
+    Its code refers to an entry in the error catalogue.
+    """
 
     code: str
     subject: str
@@ -58,7 +61,7 @@ def save_alarm(connection: sa.Connection, refusal: Refusal, subject: str, *, at:
 def mark_alarms_ended(
     connection: sa.Connection, code: str, subjects: Collection[str], *, at: datetime
 ) -> None:
-    """Mark the active alarms with a code and one of the given subjects as ended."""
+    """End the active alarms that match the given code and subjects."""
     if subjects:
         connection.execute(
             sa.update(ALARM)
@@ -71,7 +74,10 @@ def mark_alarms_ended(
 
 
 def select_alarms(connection: sa.Connection, *, over: bool = False) -> list[AlarmRecord]:
-    """Return the active alarms, newest first; with ``over``, include ended alarms."""
+    """Return the active alarms, newest first.
+
+    Ended alarms are included if ``over`` is true.
+    """
     query = sa.select(ALARM).order_by(ALARM.c.last_at.desc(), ALARM.c.code, ALARM.c.subject)
     if not over:
         query = query.where(ALARM.c.ended_at.is_(None))
@@ -84,7 +90,7 @@ def _row_to_alarm(row: sa.Row[Any]) -> AlarmRecord:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CheckResult:
-    """The result of a check when the scheduler last ran it."""
+    """The latest result of a scheduled health check."""
 
     name: str
     at: datetime
@@ -110,7 +116,7 @@ class AlertState:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SilenceRule:
-    """A rule that suppresses alerts for a time."""
+    """A rule that temporarily suppresses alerts."""
 
     id: UUID
     code: str
@@ -147,7 +153,7 @@ def save_check_results(connection: sa.Connection, results: Iterable[CheckResult]
 
 
 def list_check_results(connection: sa.Connection) -> list[CheckResult]:
-    """Return the last results of all checks, sorted by name."""
+    """Return the latest result of each health check, sorted by name."""
     query = sa.select(CHECK_RESULT).order_by(CHECK_RESULT.c.name)
     return [CheckResult(**row._asdict()) for row in connection.execute(query)]
 
@@ -171,7 +177,7 @@ def save_alert_state(connection: sa.Connection, state: AlertState) -> None:
 
 
 def delete_alert_states(connection: sa.Connection, keys: Collection[tuple[str, str]]) -> None:
-    """Delete the notification state of ended alarms, after recipients were notified."""
+    """Delete the notification state of ended alarms whose recipients have been notified."""
     for code, subject in keys:
         connection.execute(
             sa.delete(ALARM_CARE).where(ALARM_CARE.c.code == code, ALARM_CARE.c.subject == subject)
@@ -215,7 +221,10 @@ def insert_alert_messages(connection: sa.Connection, messages: Iterable[AlertMes
 def claim_alert_messages(
     connection: sa.Connection, *, now: datetime, until: datetime, limit: int
 ) -> list[AlertMessage]:
-    """Claim due alert messages, so that no other process claims them before ``until``."""
+    """Claim the alert messages that are due to be sent.
+
+    No other process can claim them before ``until``.
+    """
     query = (
         sa.select(ALERT_MESSAGE)
         .where(ALERT_MESSAGE.c.due_at <= now)

@@ -64,7 +64,7 @@ def select_assignments(
     *,
     as_of: datetime | None = None,
 ) -> list[OfficeAssignment]:
-    """Return the assignments of the given cases, sorted by case and office code.
+    """Return the task assignments in the given cases, sorted by case and office code.
 
     Args:
         connection: the transaction.
@@ -85,7 +85,7 @@ def select_assignments(
 def find_due_cases(
     connection: sa.Connection, rules: MessageTypeRules, *, since: datetime, until: datetime
 ) -> list[str]:
-    """Return the keys of cases with a due date after ``since``, up to ``until``.
+    """Return the keys of the cases that are due after ``since`` and no later than ``until``.
 
     Due dates may have been extended since; :func:`select_assignments` returns the final ones.
     """
@@ -110,7 +110,10 @@ def find_due_cases(
 def find_recent_cases(
     connection: sa.Connection, rules: MessageTypeRules, *, most: int
 ) -> list[str]:
-    """Return the keys of the newest ``most`` cases of a type that contain a request."""
+    """Return the keys of a message type's most recent cases that contain a request.
+
+    ``most`` is the maximum number of keys.
+    """
     assert rules.league is not None  # noqa: S101  callers look for one
     query = (
         sa.select(STORY.c.key, sa.func.max(PACKAGE.c.decided_at).label("last"))
@@ -136,7 +139,7 @@ def list_due_assignments(
     until: datetime,
     as_of: datetime,
 ) -> list[OfficeAssignment]:
-    """Return the assignments that are due after ``since``, up to ``until``.
+    """Return the assignments that are due after ``since`` and no later than ``until``.
 
     If the type has no rules for requests and answers, every message with a due date is a request to
     all of its receivers.
@@ -154,7 +157,7 @@ def list_due_assignments(
 
 
 class _AssignmentReader:
-    """A reader of the assignments for one batch of cases of a message type."""
+    """A helper that loads the task assignments for a batch of cases."""
 
     def __init__(
         self,
@@ -224,7 +227,10 @@ class _AssignmentReader:
     def _select_extensions(
         self,
     ) -> dict[tuple[str, str], list[tuple[datetime, str, datetime | None]]]:
-        """Return the time, sender and new due date of deadline extensions, by case and office."""
+        """Return the deadline extensions, keyed by case and office.
+
+        Each has its time, its sender and the new due date.
+        """
         found: dict[tuple[str, str], list[tuple[datetime, str, datetime | None]]]
         found = defaultdict(list)
         if self._ranking.extend is None:
@@ -252,7 +258,7 @@ class _AssignmentReader:
         return found
 
     def _select_answers(self) -> dict[tuple[str, str], tuple[datetime, int | None]]:
-        """Return the time of the first answer and the last revision, by case and office."""
+        """Return the first answer time and the latest revision number, keyed by case and office."""
         query = (
             sa.select(
                 STORY.c.key, PACKAGE.c.sender_office, PACKAGE.c.decided_at, MESSAGE.c.revision
@@ -296,7 +302,7 @@ def _list_implicit_assignments(
     until: datetime,
     as_of: datetime,
 ) -> Iterator[OfficeAssignment]:
-    """Yield assignments for the deliveries of message types that have no answer messages."""
+    """Yield one assignment per delivery, for message types that define no answer message."""
     at = MESSAGE.c.due_at
     query = (
         sa.select(*_ASSIGNMENT_COLUMNS)
@@ -350,7 +356,7 @@ def _get_completion_time(
     completed_at: datetime | None,
     as_of: datetime | None,
 ) -> datetime | None:
-    """Return the completion time of an assignment under the type's rules, or None."""
+    """Return when an assignment was completed according to its message type, or None."""
     answered_at = answer[0] if answer else None
     match rules.deadline.done if rules.deadline else "answered":
         case "confirmed":

@@ -59,7 +59,7 @@ class DueSignatureCheck:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoredSignatureReport:
-    """A stored signature report, identified by the SHA-256 of its JSON."""
+    """A stored signature report, identified by the SHA-256 digest of its JSON encoding."""
 
     id: bytes
     report: SignatureReport
@@ -67,7 +67,7 @@ class StoredSignatureReport:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FileBlock:
-    """An operator's decision to quarantine every package that contains a file."""
+    """An operator's decision to quarantine every package that contains a particular file."""
 
     sha256: bytes
     at: datetime
@@ -78,7 +78,7 @@ class FileBlock:
 def build_attachment_rows(
     packages: Iterable[tuple[UUID, datetime, Sequence[ScreenedAttachment]]],
 ) -> InsertBatch:
-    """Return the rows for the attachments of packages, given with their time of acceptance."""
+    """Build the attachment table rows for accepted packages."""
     rows = [
         (
             *(package_id, position, item.content_id, item.name, item.sha256, item.size_bytes),
@@ -94,7 +94,7 @@ def build_attachment_rows(
 
 
 def insert_attachments(connection: sa.Connection, new: InsertBatch) -> None:
-    """Insert the rows of :func:`build_attachment_rows` one by one."""
+    """Insert the rows built by :func:`build_attachment_rows`."""
     if new.rows:
         rows = [dict(zip(_INSERT_COLUMNS, row, strict=True)) for row in new.rows]
         connection.execute(sa.insert(PACKAGE_ATTACHMENT), rows)
@@ -135,7 +135,7 @@ def select_attachment_reports(
 
 
 def filter_quarantined(connection: sa.Connection, delivery_ids: Collection[UUID]) -> list[UUID]:
-    """Return the given deliveries whose packages have a quarantined attachment."""
+    """Filter deliveries to those whose package has a quarantined attachment."""
     ids = list(delivery_ids)
     has_one = sa.exists().where(
         _ATTACHMENT_COLUMNS.package_id == DELIVERY.c.package_id, _ATTACHMENT_COLUMNS.quarantined
@@ -152,7 +152,10 @@ def filter_quarantined(connection: sa.Connection, delivery_ids: Collection[UUID]
 
 
 def find_upgrade_time(connection: sa.Connection) -> datetime | None:
-    """Return when the installation began to inspect attachments; None if it always has."""
+    """Return when attachment inspection was introduced by an upgrade.
+
+    Return None if this installation has always inspected attachments.
+    """
     return connection.scalar(sa.select(ATTACHMENT_UPGRADE.c.at))
 
 
@@ -195,7 +198,10 @@ def schedule_signature_check(
     report_id: bytes | None,
     due_at: datetime | None,
 ) -> bool:
-    """Set an attachment's report and next check time; return whether the report changed."""
+    """Save an attachment's signature report ID and schedule its next check.
+
+    Return whether the report changed.
+    """
     result = connection.execute(
         sa.update(PACKAGE_ATTACHMENT)
         .where(
@@ -251,7 +257,7 @@ def save_signature_report(
 
 
 def read_report_files(connection: sa.Connection, report_ids: Collection[bytes]) -> dict[str, bytes]:
-    """Return signature reports and their evidence as files named by their SHA-256."""
+    """Return signature reports and their evidence as files, each named by its SHA-256 digest."""
     files: dict[str, bytes] = {}
     used: set[bytes] = set()
     query = sa.select(SIGNATURE_REPORT).where(SIGNATURE_REPORT.c.id.in_(report_ids))
@@ -281,7 +287,7 @@ def find_seal_office(connection: sa.Connection, certificate: bytes, *, at: datet
 def count_signature_statuses(
     connection: sa.Connection, *, begin: datetime, end: datetime
 ) -> list[tuple[str, str, int]]:
-    """Count the PDF files accepted in a period, by sending office and status."""
+    """Count the PDF files accepted in a period, by sending office and signature status."""
     status = sa.func.coalesce(SIGNATURE_REPORT.c.status, sa.literal_column(f"'{PENDING_STATUS}'"))
     query = (
         sa.select(PACKAGE.c.sender_office, status, sa.func.count())
@@ -345,7 +351,7 @@ def list_file_blocks(
 
 
 def find_packages_with_file(connection: sa.Connection, sha256: bytes) -> set[UUID]:
-    """Return the packages that contain a file, as an attachment or inside a ZIP file."""
+    """Return the IDs of packages that contain a given file, directly or in a ZIP archive."""
     return set(
         connection.scalars(
             sa.select(_ATTACHMENT_COLUMNS.package_id).where(_build_file_filter(sha256))
@@ -354,7 +360,7 @@ def find_packages_with_file(connection: sa.Connection, sha256: bytes) -> set[UUI
 
 
 def mark_attachments_blocked(connection: sa.Connection, sha256: bytes, *, again: bool) -> set[UUID]:
-    """Mark the attachments that contain a file as blocked, and return their packages.
+    """Block the attachments that contain a given file and return their package IDs.
 
     Without ``again``, attachments that are already marked are left out.
     """
@@ -367,7 +373,7 @@ def mark_attachments_blocked(connection: sa.Connection, sha256: bytes, *, again:
 
 
 def find_legacy_packages_with_file(connection: sa.Connection, sha256: bytes) -> dict[UUID, int]:
-    """Return the pre-upgrade packages that contain a file, with the file's position.
+    """Find a file in the packages that predate attachment inspection, and return its positions.
 
     Only their ledger entries name their attachments, so this reads the whole ledger.
     """
@@ -401,7 +407,7 @@ def find_legacy_packages_with_file(connection: sa.Connection, sha256: bytes) -> 
 def index_legacy_packages(
     connection: sa.Connection, sha256: bytes, positions: Mapping[UUID, int]
 ) -> None:
-    """Add a row for a file to each package that :func:`find_legacy_packages_with_file` returned."""
+    """Add attachment rows for the packages found by :func:`find_legacy_packages_with_file`."""
     rows = [
         {"package_id": package_id, "position": position, "content_id": sha256.hex()[:12]}
         for package_id, position in positions.items()

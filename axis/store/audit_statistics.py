@@ -31,7 +31,7 @@ class AuditStatistics:
 def select_audit_statistics(
     connection: sa.Connection, begin: datetime, end: datetime, now: datetime
 ) -> AuditStatistics:
-    """Return statistics on the packages validated from ``begin`` to before ``end``."""
+    """Return statistics on the packages validated in a period (``end`` is exclusive)."""
     period = sa.and_(PACKAGE.c.decided_at >= begin, PACKAGE.c.decided_at < end)
     days: dict[date, tuple[int, int]] = {}
     refusals: Counter[str] = Counter()

@@ -15,7 +15,7 @@ import sqlalchemy as sa
 def insert_rows(
     connection: sa.Connection, table: sa.Table, rows: Sequence[Mapping[str, Any]]
 ) -> None:
-    """Insert ``rows``, which all have the same keys, in the caller's transaction.
+    """Bulk-insert rows with identical keys in the caller's transaction.
 
     Raises:
         sqlalchemy.exc.IntegrityError: a row exists already; the transaction must be rolled back.
@@ -75,7 +75,7 @@ _POSTGRES_TYPES: Final = (
 
 @cache
 def get_postgres_types(table: sa.Table, names: Sequence[str]) -> Mapping[str, str]:
-    """Return the PostgreSQL types of columns, for :class:`InsertBatch`."""
+    """Map column names to their PostgreSQL types, for use in an :class:`InsertBatch`."""
 
     def type_of(name: str) -> str:
         given: Any = table.c[name].type
@@ -169,7 +169,10 @@ def is_postgresql(connection: sa.Connection) -> bool:
 def select_rows_by_ids(
     connection: sa.Connection, statement: str, ids: Collection[UUID] | Collection[str]
 ) -> Sequence[Sequence[Any]]:
-    """Return the rows of a statement whose only parameter, ``%b``, is an array of ids."""
+    """Run a query for the given ids and return its rows.
+
+    The statement's only parameter, ``%b``, must be an array of ids.
+    """
     return connection.exec_driver_sql(statement, (list(ids),)).fetchall()
 
 

@@ -11,7 +11,7 @@ from axis.store.tables.ledger import LEDGER_CHECKPOINT, LEDGER_COSIGNATURE, LEDG
 
 
 class SignedCheckpoint(NamedTuple):
-    """A checkpoint with its signed note."""
+    """A ledger checkpoint with its text in the signed-note format."""
 
     log: int
     size: int
@@ -31,7 +31,10 @@ def insert_checkpoint(connection: sa.Connection, checkpoint: SignedCheckpoint) -
 def find_last_checkpoint(
     connection: sa.Connection, log: int, *, below: int | None = None
 ) -> SignedCheckpoint | None:
-    """Return the latest checkpoint of a log, optionally with at most ``below`` entries."""
+    """Return a log's latest checkpoint, or None.
+
+    If ``below`` is given, only checkpoints with at most that many entries are considered.
+    """
     query = sa.select(LEDGER_CHECKPOINT).where(LEDGER_CHECKPOINT.c.log == log)
     if below is not None:
         query = query.where(LEDGER_CHECKPOINT.c.size <= below)
@@ -63,7 +66,7 @@ def list_checkpoints(connection: sa.Connection, log: int) -> list[SignedCheckpoi
 
 
 class TimestampRecord(NamedTuple):
-    """The token that a time-stamping authority issued for a checkpoint, or the failure."""
+    """The result of a timestamp request for a checkpoint, either a token or a failure."""
 
     log: int
     size: int
@@ -73,14 +76,17 @@ class TimestampRecord(NamedTuple):
 
 
 def insert_timestamp(connection: sa.Connection, timestamp: TimestampRecord) -> None:
-    """Record the successful or failed result of a timestamp request."""
+    """Record the result of a timestamp request, whether it succeeded or failed."""
     connection.execute(sa.insert(LEDGER_TIMESTAMP).values(**timestamp._asdict()))
 
 
 def find_last_timestamp(
     connection: sa.Connection, log: int, *, only_tokens: bool = False
 ) -> TimestampRecord | None:
-    """Return the result of the last timestamp request; ``only_tokens`` skips failures."""
+    """Return the result of the latest timestamp request.
+
+    Failed requests are skipped if ``only_tokens`` is true.
+    """
     query = sa.select(LEDGER_TIMESTAMP).where(LEDGER_TIMESTAMP.c.log == log)
     if only_tokens:
         query = query.where(LEDGER_TIMESTAMP.c.token.is_not(None))
@@ -92,7 +98,7 @@ def find_last_timestamp(
 def find_covering_timestamp(
     connection: sa.Connection, log: int, leaf_index: int
 ) -> TimestampRecord | None:
-    """Return the earliest timestamp token for a checkpoint that includes a ledger entry."""
+    """Return the earliest timestamp token that covers a given ledger entry."""
     return _row_to_timestamp(
         connection.execute(
             sa.select(LEDGER_TIMESTAMP)
@@ -115,7 +121,7 @@ def _row_to_timestamp(row: sa.Row[Any] | None) -> TimestampRecord | None:
 
 
 class CosignatureRecord(NamedTuple):
-    """The signature of a witness for a checkpoint."""
+    """A witness's signature on a checkpoint."""
 
     log: int
     size: int
@@ -152,7 +158,7 @@ def list_cosignatures(connection: sa.Connection, log: int, size: int) -> list[Co
 def find_last_cosigned_checkpoint(
     connection: sa.Connection, log: int, *, at_least: int
 ) -> SignedCheckpoint | None:
-    """Return the largest checkpoint with at least ``at_least`` cosignatures."""
+    """Return the latest checkpoint that has the required number of cosignatures."""
     size = connection.scalar(
         sa.select(LEDGER_COSIGNATURE.c.size)
         .where(LEDGER_COSIGNATURE.c.log == log)

@@ -88,7 +88,7 @@ _WRITE_PRIVILEGES: Final = ("INSERT", "UPDATE", "DELETE", "TRUNCATE")
 
 
 class PrivilegeMismatch(NamedTuple):
-    """A privilege that a database role lacks, or has but must not have."""
+    """A missing or excess privilege of a database role."""
 
     role: str
     table: str
@@ -97,7 +97,10 @@ class PrivilegeMismatch(NamedTuple):
 
 
 def find_privilege_mismatches(connection: sa.Connection) -> list[PrivilegeMismatch] | None:
-    """Return the missing and excess privileges of the database roles, or None if none exist."""
+    """Return the privileges that the database roles lack or should not have.
+
+    Return None on SQLite, or if none of the roles exists.
+    """
     if connection.dialect.name != "postgresql":
         return None
     existing = set(
@@ -180,7 +183,7 @@ def _parse_leaf_time(leaf: Any) -> datetime | None:
 
 
 class ParkedDeliveryGroup(NamedTuple):
-    """The number of parked deliveries with one reason, and the time of the oldest."""
+    """A summary of the deliveries that are parked for the same reason."""
 
     reason: str
     deliveries: int
@@ -190,7 +193,10 @@ class ParkedDeliveryGroup(NamedTuple):
 def count_parked_by_reason(
     connection: sa.Connection, state: DeliveryState = DeliveryState.PARKED
 ) -> list[ParkedDeliveryGroup]:
-    """Count the parked deliveries (or those in another given state) by reason."""
+    """Count the parked deliveries by reason.
+
+    Pass ``state`` to count the deliveries in another state instead.
+    """
     query = (
         sa.select(DELIVERY.c.held_reason, sa.func.count(), sa.func.min(DELIVERY.c.routed_at))
         .where(DELIVERY.c.state == state.value)
@@ -204,7 +210,7 @@ def count_parked_by_reason(
 def find_oldest_unnotified(
     connection: sa.Connection, systems: Sequence[str]
 ) -> Mapping[PriorityLane, datetime]:
-    """Return, for each lane, the routing time of the oldest delivery without a notice."""
+    """Return the routing time of the oldest unnotified delivery in each priority lane."""
     query = (
         sa.select(DELIVERY.c.lane, sa.func.min(DELIVERY.c.routed_at))
         .where(
@@ -218,7 +224,7 @@ def find_oldest_unnotified(
 
 
 class FailingSystem(NamedTuple):
-    """A system whose queue or webhook does not accept notices."""
+    """A system whose queue or webhook is rejecting delivery notifications."""
 
     system_id: str
     way: str
@@ -239,7 +245,7 @@ def list_failing_systems(connection: sa.Connection) -> list[FailingSystem]:
 
 
 def list_recent_send_times(connection: sa.Connection, *, most: int) -> Mapping[str, list[datetime]]:
-    """Return the times of the latest packages of each active system, newest first."""
+    """Return the times at which each active system sent its latest packages, newest first."""
     systems = connection.scalars(
         sa.select(SYSTEM.c.system_id)
         .where(SYSTEM.c.until_version.is_(None), SYSTEM.c.state == "active")

@@ -12,7 +12,7 @@ from axis.store.tables.console import CONSOLE_ACCOUNT, CONSOLE_SESSION
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AccountRecord:
-    """An account of the console."""
+    """A web console account."""
 
     name: str
     kind: str
@@ -31,7 +31,7 @@ class AccountRecord:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SessionRecord:
-    """The session of a browser that is signed in."""
+    """A signed-in browser session."""
 
     account: str
     created_at: datetime
@@ -46,7 +46,7 @@ def find_account(connection: sa.Connection, name: str) -> AccountRecord | None:
 
 
 def select_accounts(connection: sa.Connection) -> list[AccountRecord]:
-    """Return the accounts that were not removed."""
+    """Return the console accounts that have not been removed."""
     query = sa.select(CONSOLE_ACCOUNT).where(CONSOLE_ACCOUNT.c.removed_at.is_(None))
     rows = connection.execute(query.order_by(CONSOLE_ACCOUNT.c.name))
     return [AccountRecord(**row._asdict()) for row in rows]
@@ -70,9 +70,10 @@ def replace_removed_account(connection: sa.Connection, account: AccountRecord) -
 def update_account(
     connection: sa.Connection, name: str, *, if_password: str | None = None, **values: object
 ) -> bool:
-    """Update the given columns of an account; return False if it has been removed.
+    """Update the given columns of a console account.
 
-    With ``if_password`` (an Argon2id hash), also return False if the password has changed.
+    Return False if the account has been removed. If ``if_password`` (an Argon2id hash) is given,
+    also return False if the password has changed.
     """
     c = CONSOLE_ACCOUNT.c
     changed = sa.update(CONSOLE_ACCOUNT).where(c.name == name, c.removed_at.is_(None))
@@ -84,7 +85,7 @@ def update_account(
 def bind_openid_identity(
     connection: sa.Connection, name: str, *, issuer: str, subject: str
 ) -> bool:
-    """Bind an account without a password to a user identity at an OpenID provider.
+    """Link a passwordless account to a user's OpenID identity.
 
     Return False if the account is bound to another identity, has a password, or was removed.
     """
@@ -100,7 +101,7 @@ def bind_openid_identity(
 
 
 def mark_totp_step_used(connection: sa.Connection, account: AccountRecord, step: int) -> bool:
-    """Record the time step of a TOTP code as used, so that it cannot be replayed.
+    """Mark a TOTP time step as used so that its code cannot be replayed.
 
     Return False if this or a later step was already used, or if the account was removed or its
     password changed since it was read.
@@ -142,13 +143,19 @@ def delete_session(connection: sa.Connection, digest: bytes) -> None:
 
 
 def delete_account_sessions(connection: sa.Connection, account: str, *, but: bytes = b"") -> None:
-    """Delete all sessions of an account except the session with the digest ``but``."""
+    """Delete an account's browser sessions.
+
+    The session whose digest is ``but`` is kept.
+    """
     c = CONSOLE_SESSION.c
     connection.execute(sa.delete(CONSOLE_SESSION).where(c.account == account, c.digest != but))
 
 
 def delete_expired_sessions(connection: sa.Connection, *, idle: datetime, whole: datetime) -> None:
-    """Delete the sessions last used before ``idle`` or created before ``whole``."""
+    """Delete the sessions that have been idle too long or have reached their maximum age.
+
+    These are the sessions last used before ``idle`` or created before ``whole``.
+    """
     c = CONSOLE_SESSION.c
     connection.execute(
         sa.delete(CONSOLE_SESSION).where(sa.or_(c.seen_at < idle, c.created_at < whole))

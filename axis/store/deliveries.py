@@ -149,7 +149,7 @@ def build_delivery_rows(deliveries: Sequence[Delivery]) -> InsertBatch:
 def list_package_deliveries(
     connection: sa.Connection, package_ids: Collection[UUID], *, only_open: bool = False
 ) -> list[Delivery]:
-    """Return the deliveries of packages, in the order of the addressees."""
+    """Return the deliveries for the given packages, in addressee order."""
     query = sa.select(DELIVERY).where(DELIVERY.c.package_id.in_(package_ids))
     if only_open:
         query = query.where(DELIVERY.c.state.in_(OPEN_STATE_VALUES))
@@ -160,7 +160,7 @@ def list_package_deliveries(
 def select_mailbox(
     connection: sa.Connection, system_id: str, *, office_id: str | None = None, limit: int = 100
 ) -> list[ListedDelivery]:
-    """Return the pending deliveries of a system, express lane first and then oldest first."""
+    """Return a system's pending deliveries, ordered by priority and then by age."""
     query = _build_mailbox_query(system_id, office_id, limit)
     return [row_to_listed_delivery(row) for row in connection.execute(query)]
 
@@ -205,7 +205,7 @@ def _build_mailbox_query(system_id: str, office_id: str | None, limit: int) -> s
 
 
 def row_to_listed_delivery(row: sa.Row[Any]) -> ListedDelivery:
-    """Convert a row of a mailbox query to a listed delivery."""
+    """Convert a mailbox query row to a :class:`ListedDelivery`."""
     return ListedDelivery(
         delivery=row_to_delivery(row),
         digest=row.digest,
@@ -224,7 +224,7 @@ def row_to_listed_delivery(row: sa.Row[Any]) -> ListedDelivery:
 def lock_delivery_with_digest(
     connection: sa.Connection, delivery_id: UUID, system_id: str
 ) -> tuple[Delivery, bytes] | None:
-    """Lock and return a delivery of a system, with the digest of its body."""
+    """Lock one of a system's deliveries and return it with its body digest."""
     query = (
         sa.select(DELIVERY, PACKAGE.c.digest)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
@@ -238,7 +238,7 @@ def lock_delivery_with_digest(
 def find_deliveries_with_bodies(
     connection: sa.Connection, delivery_ids: Collection[UUID]
 ) -> dict[UUID, DeliveryWithBody]:
-    """Return deliveries with the digests of their bodies, without locking."""
+    """Return deliveries with their body digests, without locking them."""
     if is_postgresql(connection):
         return _rows_to_deliveries_by_id(
             select_rows_by_ids(connection, _SELECT_WITH_BODIES_SQL, delivery_ids)
@@ -250,7 +250,7 @@ def find_deliveries_with_bodies(
 def lock_deliveries_with_bodies(
     connection: sa.Connection, delivery_ids: Collection[UUID]
 ) -> dict[UUID, DeliveryWithBody]:
-    """Return deliveries with the digests of their bodies, locked until the transaction ends."""
+    """Lock deliveries until the transaction ends, and return them with their body digests."""
     if is_postgresql(connection):
         return _rows_to_deliveries_by_id(
             select_rows_by_ids(connection, _LOCK_WITH_BODIES_SQL, delivery_ids)
@@ -284,7 +284,7 @@ def row_to_delivery_with_body(row: sa.Row[Any]) -> DeliveryWithBody:
 def lock_deliveries(
     connection: sa.Connection, delivery_ids: Collection[UUID]
 ) -> dict[UUID, Delivery]:
-    """Return deliveries by id, locked until the transaction ends."""
+    """Lock the given deliveries until the transaction ends, and return them by id."""
     found: dict[UUID, Delivery] = {}
     ids = sorted(set(delivery_ids))  # always the same order, so that processes do not deadlock
     if is_postgresql(connection):
@@ -328,7 +328,7 @@ def save_deliveries(connection: sa.Connection, deliveries: Sequence[Delivery]) -
 
 
 def mark_offered(connection: sa.Connection, delivery_ids: Sequence[UUID], *, at: datetime) -> None:
-    """Record that the notices of the given deliveries were published to RabbitMQ.
+    """Record that notifications for the given deliveries were published to RabbitMQ.
 
     A locked delivery is skipped, because it is being fetched or confirmed, and neither should wait
     for the other. The scheduler publishes the notice of an unmarked delivery once more.
@@ -349,7 +349,10 @@ def _to_insert_values(delivery: Delivery) -> tuple[Any, ...]:
 
 
 def _to_stored_state(state: DeliveryState) -> str:
-    """Return the stored value of a state; OFFERED is stored as routed with ``offered_at``."""
+    """Convert a delivery state to its database value.
+
+    OFFERED is stored as ROUTED with ``offered_at`` set.
+    """
     return DeliveryState.ROUTED.value if state is DeliveryState.OFFERED else state.value
 
 
@@ -361,7 +364,7 @@ def _delivery_to_row(delivery: Delivery) -> dict[str, Any]:
 
 
 def row_to_delivery(row: sa.Row[Any]) -> Delivery:
-    """Convert a row of the delivery table to a delivery."""
+    """Convert a delivery table row to a :class:`Delivery`."""
     return _values_to_delivery([getattr(row, name) for name in _FIELDS])
 
 
@@ -381,7 +384,7 @@ def _values_to_delivery(row: Sequence[Any]) -> Delivery:
 def list_system_deliveries(
     connection: sa.Connection, system_id: str, *, since: datetime | None, until: datetime | None
 ) -> list[sa.Row[Any]]:
-    """Return the deliveries of document packages to a system, routed in a period, oldest first."""
+    """Return the document deliveries routed to a system during a period, oldest first."""
     query = (
         sa.select(
             DELIVERY.c.id,
@@ -406,7 +409,7 @@ def list_system_deliveries(
 
 
 class SchedulerRun(NamedTuple):
-    """The time of one scheduler run, and any pause in expiry after a time gap."""
+    """A record of when the scheduler ran and whether delivery expiry is paused."""
 
     at: datetime
     resumes_at: datetime | None = None  #: after a gap in time: nothing expires before this
@@ -414,7 +417,7 @@ class SchedulerRun(NamedTuple):
 
 
 class DeliveryDestination(NamedTuple):
-    """The destination of open deliveries, as address, office and system."""
+    """The address, office and system to which a delivery is routed."""
 
     address: str
     office_id: str
@@ -422,7 +425,7 @@ class DeliveryDestination(NamedTuple):
 
 
 def build_due_filter(at: sa.Column[datetime], now: datetime) -> sa.ColumnElement[bool]:
-    """Build an SQL condition that a scheduled time is due.
+    """Build an SQL condition that matches rows whose scheduled time has arrived.
 
     A time impossibly far in the future was written by a wrong clock, and counts as due, too.
     """
@@ -455,7 +458,7 @@ def _lock_oldest_deliveries(
 def lock_parked_deliveries(
     connection: sa.Connection, reasons: Collection[str], *, after: Delivery | None, limit: int
 ) -> list[Delivery]:
-    """Lock and return a page of the deliveries parked for given reasons, oldest first."""
+    """Lock and return a page of deliveries parked for the given reasons, oldest first."""
     c = DELIVERY.c
     query = sa.select(DELIVERY).where(
         c.state == DeliveryState.PARKED.value, c.held_reason.in_(list(reasons))
@@ -464,7 +467,7 @@ def lock_parked_deliveries(
 
 
 def build_registered_filter() -> sa.ColumnElement[bool]:
-    """Build an SQL condition that a delivery was fetched and registered by its office."""
+    """Build an SQL condition for deliveries that the receiver has fetched and registered."""
     status = sa.func.coalesce(DELIVERY.c.status_code, "")
     return sa.and_(DELIVERY.c.fetched_at.is_not(None), status.in_(sorted(REGISTERED_STATUSES)))
 
@@ -472,7 +475,7 @@ def build_registered_filter() -> sa.ColumnElement[bool]:
 def lock_overdue_deliveries(
     connection: sa.Connection, lane: PriorityLane, *, before: datetime, limit: int
 ) -> list[Delivery]:
-    """Lock and return the unfinished deliveries of a lane routed before a given time."""
+    """Lock and return a priority lane's unfinished deliveries that were routed before a cutoff."""
     query = (
         sa.select(DELIVERY)
         .where(
@@ -510,7 +513,10 @@ def lock_open_deliveries(
 
 
 def find_last_scheduler_run(connection: sa.Connection) -> SchedulerRun | None:
-    """Return the scheduler's last run, falling back to the time of the last verdict."""
+    """Return the scheduler's last run.
+
+    If none is recorded, the time of the latest package verdict is used instead.
+    """
     row = connection.execute(sa.select(SCHEDULER_ROUND)).first()
     if row is not None:
         return SchedulerRun(row.at, row.resumes_at)

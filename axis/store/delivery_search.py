@@ -29,7 +29,10 @@ _HELD_OR_PARKED = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LateThresholds:
-    """The routing time, for each lane, before which an unconfirmed delivery is late."""
+    """The cutoff times that determine which unconfirmed deliveries are late.
+
+    Each priority lane has its own cutoff. A delivery is late if it was routed before it.
+    """
 
     express: datetime
     normal: datetime
@@ -37,7 +40,10 @@ class LateThresholds:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeliveryFilter:
-    """A filter for deliveries; fields that are not set match everything."""
+    """Criteria for selecting deliveries.
+
+    A field that is not set matches everything.
+    """
 
     ids: tuple[UUID, ...] = ()
     system_id: str | None = None  #: includes deliveries held until this system is connected
@@ -53,7 +59,7 @@ class DeliveryFilter:
     )
 
     def to_facts(self) -> dict[str, Any]:
-        """Return the filter's set fields as JSON values, for recording an operator action."""
+        """Return the non-empty criteria as JSON values for the operator action log."""
         return {
             name: [str(item) for item in value] if isinstance(value, tuple) else str(value)
             for name, value in asdict(self).items()
@@ -76,7 +82,7 @@ class DeliveryMatch:
 def select_deliveries(
     connection: sa.Connection, chosen: DeliveryFilter, *, limit: int
 ) -> list[DeliveryMatch]:
-    """Return the deliveries that match a filter, oldest first, at most ``limit``.
+    """Return up to ``limit`` deliveries that match a filter, oldest first.
 
     Without ``ids`` and ``states`` in the filter, only unfinished deliveries match.
     """
@@ -108,7 +114,7 @@ def find_unknown_delivery_ids(connection: sa.Connection, ids: Collection[UUID]) 
 
 
 def is_known_address(connection: sa.Connection, code: str) -> bool:
-    """Return whether an office has or had this code, or a delivery went to it."""
+    """Return whether a code has ever belonged to an office or been used as a delivery address."""
     known = (
         sa.exists().where(OFFICE_CODE.c.code == code),
         sa.exists().where(DELIVERY.c.address == code),
@@ -171,7 +177,10 @@ def _build_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
 
 
 def _build_cause_expression() -> sa.ColumnElement[str]:
-    """Build an SQL expression for the key of a delivery's cause in ``CAUSES`` or ``WAITING``."""
+    """Build an SQL expression for the reason why a delivery is still unfinished.
+
+    Its value is a key of ``DELIVERY_CAUSES`` or ``WAITING_CAUSES``.
+    """
     return sa.case(
         (DELIVERY.c.held_reason.is_not(None), DELIVERY.c.held_reason),
         (DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)), QUEUE_REJECTS_CAUSE),
@@ -197,7 +206,7 @@ def count_matching_deliveries(connection: sa.Connection, chosen: DeliveryFilter)
 
 
 def count_by_cause(connection: sa.Connection, chosen: DeliveryFilter) -> list[DeliveryCount]:
-    """Count the deliveries that match a filter, grouped by cause."""
+    """Count the deliveries that match a filter, grouped by the reason for their delay."""
     return _count_grouped(connection, chosen, _build_cause_expression())
 
 
@@ -289,7 +298,7 @@ def _count_grouped(
 
 
 def _build_recent_filter(chosen: DeliveryFilter) -> sa.ColumnElement[bool]:
-    """Build an SQL condition that a delivery began to match the filter in the last day.
+    """Build an SQL condition for deliveries that began to match a filter in the last 24 hours.
 
     A late delivery matches from the time it became late, and any other delivery from the time it
     was routed.
@@ -310,7 +319,7 @@ def _build_recent_filter(chosen: DeliveryFilter) -> sa.ColumnElement[bool]:
 
 
 def _build_system_filter(system_id: str) -> sa.ColumnElement[bool]:
-    """Build an SQL condition that a delivery is for a system, even an unconnected one."""
+    """Build an SQL condition that matches a system's deliveries, even if it is not connected."""
     offices = sa.select(SYSTEM_OFFICE.c.office_id).where(
         SYSTEM_OFFICE.c.system_id == system_id,
         build_valid_at_filter(SYSTEM_OFFICE, datetime.now(UTC)),
@@ -322,7 +331,7 @@ def _build_system_filter(system_id: str) -> sa.ColumnElement[bool]:
 
 
 def _build_address_filter(code: str) -> sa.ColumnElement[bool]:
-    """Build an SQL condition that a delivery is addressed to a code or to its office.
+    """Build an SQL condition that matches deliveries to an office under any of its codes.
 
     An office has several codes, such as ``H56`` and ``000.00.00.H56``.
     """

@@ -25,7 +25,10 @@ _DIGEST_COLUMNS: Final = {"sha256": PART.c.digest, "sha384": PART.c.sha384, "sha
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DetachedAttachmentRecord:
-    """An attachment that a system uploaded; its bytes are in the body store."""
+    """An attachment that a system uploaded separately from its package.
+
+    Its content is in the body store.
+    """
 
     system_id: str
     digest: bytes  #: SHA-256 of the exact bytes (32 bytes)
@@ -37,7 +40,7 @@ class DetachedAttachmentRecord:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PackageAttachmentRecord:
-    """An attachment of an accepted package that was uploaded separately."""
+    """A separately uploaded attachment that belongs to an accepted package."""
 
     package_id: UUID
     content_id: str  #: without ``cid:``
@@ -49,7 +52,10 @@ class PackageAttachmentRecord:
 
 
 def save_detached_attachment(connection: sa.Connection, part: DetachedAttachmentRecord) -> None:
-    """Record that a system uploaded an attachment; a repeated upload renews its timestamps."""
+    """Record that a system uploaded an attachment.
+
+    Uploading the same attachment again refreshes its timestamps.
+    """
     new = build_upsert(connection, PART).values(
         system_id=part.system_id,
         digest=part.digest,
@@ -80,7 +86,7 @@ def find_uploaded_attachments(
     *,
     now: datetime | None = None,
 ) -> Mapping[tuple[str, bytes], DetachedAttachmentRecord]:
-    """Return the requested attachments that a system uploaded, by algorithm and digest.
+    """Look up a system's uploaded attachments by hash algorithm and digest.
 
     Args:
         connection: the transaction.
@@ -155,7 +161,7 @@ def select_detached_attachments(
 def expire_unused_attachments(
     connection: sa.Connection, *, before: datetime, now: datetime, limit: int
 ) -> int:
-    """Expire the unreferenced attachments not used since ``before`` and return the count.
+    """Expire unreferenced attachments that were last used before a cutoff, and return the count.
 
     Packages can no longer refer to expired attachments, and their files can be deleted.
     """
@@ -182,7 +188,7 @@ def expire_unused_attachments(
 def list_expired_attachments(
     connection: sa.Connection, *, after: tuple[str, bytes] | None, limit: int
 ) -> list[tuple[str, bytes, bool]]:
-    """Return expired attachments, each with whether its content is still needed elsewhere."""
+    """Return the expired attachments, each with a flag that says if its content is still in use."""
     other = PART.alias("other")
     query = (
         sa.select(
@@ -223,7 +229,10 @@ def delete_expired_attachment(connection: sa.Connection, system_id: str, digest:
 def list_unpurged_attachments(
     connection: sa.Connection, last: tuple[UUID, str] | None, *, limit: int
 ) -> list[PackageAttachmentRecord]:
-    """Return a page of the detached attachments of unpurged packages, in key order."""
+    """Return a page of the detached attachments whose packages have not been purged.
+
+    They are sorted by package ID and content ID.
+    """
     key = sa.tuple_(PACKAGE_PART.c.package_id, PACKAGE_PART.c.content_id)
     purged = sa.exists().where(BODY_PURGE.c.package_id == PACKAGE_PART.c.package_id)
     query = sa.select(PACKAGE_PART).where(~purged)
@@ -238,7 +247,10 @@ def list_unpurged_attachments(
 
 
 def _build_referenced_filter() -> sa.ColumnElement[bool]:
-    """Build an SQL condition that an unpurged package of its system uses an attachment."""
+    """Build an SQL condition for attachments that a package still refers to.
+
+    Only unpurged packages from the system that uploaded the attachment count.
+    """
     return (
         sa.exists()
         .where(PACKAGE_PART.c.digest == PART.c.digest)
@@ -283,7 +295,7 @@ def lock_upload_quota(connection: sa.Connection, system_id: str) -> None:
 def count_reserved_bytes(
     connection: sa.Connection, system_id: str, *, besides: UUID, now: datetime
 ) -> int:
-    """Return the bytes reserved by a system's unfinished uploads, excluding one upload."""
+    """Return the number of bytes reserved by a system's other unfinished uploads."""
     c = PART_UPLOAD.c
     query = sa.select(sa.func.coalesce(sa.func.sum(c.reserved_bytes), 0)).where(
         c.system_id == system_id,
@@ -306,7 +318,10 @@ def update_reserved_bytes(
 
 
 def delete_expired_uploads(connection: sa.Connection, system_id: str, *, now: datetime) -> None:
-    """Delete a system's expired single-request uploads, whose process has died."""
+    """Delete a system's expired single-request uploads.
+
+    Such uploads are left behind when the process that handled them dies.
+    """
     expired = sa.and_(PART_UPLOAD.c.system_id == system_id, PART_UPLOAD.c.expires_at <= now)
     connection.execute(sa.delete(PART_UPLOAD).where(expired))
 
@@ -320,7 +335,7 @@ def insert_upload(connection: sa.Connection, upload: UploadRecord) -> None:
 def select_upload(
     connection: sa.Connection, upload_id: UUID, system_id: str
 ) -> UploadRecord | None:
-    """Return an upload of a system; None if this system has no such upload."""
+    """Return one of a system's uploads by ID, or None if there is no such upload."""
     query = sa.select(PART_UPLOAD).where(
         PART_UPLOAD.c.id == upload_id, PART_UPLOAD.c.system_id == system_id
     )
@@ -329,7 +344,7 @@ def select_upload(
 
 
 def count_uploads(connection: sa.Connection, system_id: str) -> int:
-    """Return the number of unfinished resumable uploads of a system."""
+    """Count a system's unfinished resumable uploads."""
     query = sa.select(sa.func.count()).where(
         PART_UPLOAD.c.system_id == system_id,
         PART_UPLOAD.c.completed.is_(None),
@@ -339,7 +354,10 @@ def count_uploads(connection: sa.Connection, system_id: str) -> int:
 
 
 def update_upload_size(connection: sa.Connection, upload_id: UUID, size_bytes: int) -> bool:
-    """Record the final size of an upload; return False if another size was announced before."""
+    """Record an upload's final size.
+
+    Return False if a different size was already announced.
+    """
     announced = PART_UPLOAD.c.size_bytes
     result = connection.execute(
         sa.update(PART_UPLOAD)
@@ -369,7 +387,7 @@ def mark_upload_completed(
 
 
 def delete_upload_record(connection: sa.Connection, upload_id: UUID) -> None:
-    """Delete the row of an upload."""
+    """Delete an upload's database row."""
     connection.execute(sa.delete(PART_UPLOAD).where(PART_UPLOAD.c.id == upload_id))
 
 

@@ -118,13 +118,16 @@ class _ValueInterner:
         return self._ends if name == "valid_to" else self._texts
 
     def list_timestamps(self) -> Iterator[object]:
-        """Yield all timestamps that were read so far."""
+        """Yield all timestamps that have been interned so far."""
         yield from self._starts.values()
         yield from self._ends.values()
 
 
 def select_directory_version(connection: sa.Connection) -> int:
-    """Return the directory version, which every change increments, or 0 if it is empty."""
+    """Return the directory version, which is incremented on every change.
+
+    An empty directory has version 0.
+    """
     return connection.scalar(sa.select(DIRECTORY_VERSION.c.version)) or 0
 
 
@@ -171,7 +174,10 @@ def _disable_garbage_collection() -> Iterator[None]:
 
 
 def refresh_directory(connection: sa.Connection, directory: Directory) -> Directory:
-    """Return the current directory: the same object if nothing changed, else an updated copy."""
+    """Bring a directory snapshot up to date.
+
+    Return the same object if nothing has changed, and an updated copy otherwise.
+    """
     version = select_directory_version(connection)
     if version == directory.version:
         return directory
@@ -183,7 +189,7 @@ def refresh_directory(connection: sa.Connection, directory: Directory) -> Direct
 def select_directory_changes(
     connection: sa.Connection, old: int, new: int, *, groups: bool = False
 ) -> DirectoryChange:
-    """Return the directory facts that were added and retired between two versions.
+    """Return the directory entries that were added or retired between two versions.
 
     Facts about groups are included only with ``groups``, because a snapshot does not need them.
     """
@@ -202,7 +208,7 @@ def select_directory_changes(
 def select_facts(
     connection: sa.Connection, kind: type[Any], where: sa.ColumnElement[bool]
 ) -> Iterator[Any]:
-    """Yield the recorded directory facts of one type that match an SQL condition."""
+    """Yield the directory entries of one type that match an SQL condition."""
     statement = _build_fact_query(kind, connection.dialect.name, where)
     return _read_facts(connection, kind, statement, _ValueInterner(), {})
 
@@ -221,7 +227,7 @@ def _read_facts(
     shared: _ValueInterner,
     values_of: Mapping[str, int],
 ) -> Iterator[Any]:
-    """Yield the directory facts that a statement selects, interning equal keys and times.
+    """Run a query and yield its rows as directory entries, interning repeated values.
 
     Interning halves the memory use. Fetching half a million rows one by one would take most of the
     time, so the database returns each column of many rows as one JSON array.
@@ -246,7 +252,7 @@ def _read_column_batches(
     *,
     numbered: bool,
 ) -> Iterator[list[list[Any]]]:
-    """Yield the columns of the rows that a statement selects, in batches and in order."""
+    """Run a query in batches and yield each batch as a list of columns."""
     after = {"after": 0} if numbered else {}
     while True:
         *texts, end = connection.execute(statement, {**values_of, **after}).one()
@@ -261,7 +267,7 @@ def _read_column_batches(
 
 @cache
 def _build_version_query(kind: type[Any], dialect: str, choice: str) -> sa.Select[Any]:
-    """Build the query for the facts valid at version ``new``, or changed since ``old``.
+    """Build a query for the directory entries in one version or changed between two versions.
 
     It is cached: for a small directory, compiling the statements takes longer than running them.
     """
@@ -300,7 +306,10 @@ def _build_fact_query(
 
 
 def _build_column_expression(column: sa.Column[Any], dialect: str) -> sa.ColumnElement[Any]:
-    """Return the expression that reads a column; times become whole microseconds since 1970."""
+    """Return the SQL expression that selects a column.
+
+    Timestamps are converted to whole microseconds since 1970.
+    """
     if not isinstance(column.type, UtcTimestamp):
         return column
     if dialect == "sqlite":
@@ -315,7 +324,7 @@ _CODE_BATCH_SIZE = 500
 def find_office_names(
     connection: sa.Connection, codes: Collection[str], *, at: datetime
 ) -> Mapping[str, str]:
-    """Map office codes to the office names at time ``at``, omitting unknown codes.
+    """Map each known office code to the office's name at a given time.
 
     A closed office has its last name.
     """
@@ -343,7 +352,7 @@ def find_office_names(
 def find_successors(
     connection: sa.Connection, office_ids: Collection[str], *, at: datetime | None
 ) -> dict[str, str]:
-    """Map each office that merged into a single office to its successor at time ``at``."""
+    """Map each office that has exactly one successor to its latest successor at a given time."""
     c = SUCCESSION.c
     into: dict[str, set[str]] = {}
     pending = set(office_ids)
@@ -371,7 +380,10 @@ def find_successors(
 
 
 def build_valid_at_filter(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
-    """Build an SQL condition that a directory fact is uncorrected and valid at time ``at``."""
+    """Build an SQL condition for directory entries that are valid at a given time.
+
+    Entries that were superseded by a correction do not match.
+    """
     return sa.and_(
         build_started_by_filter(table, at),
         sa.or_(table.c.valid_to.is_(None), table.c.valid_to > at),
@@ -379,7 +391,10 @@ def build_valid_at_filter(table: sa.Table, at: datetime) -> sa.ColumnElement[boo
 
 
 def build_started_by_filter(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
-    """Build an SQL condition that a directory fact is uncorrected and began by time ``at``."""
+    """Build an SQL condition for directory entries that had taken effect by a given time.
+
+    Entries that were superseded by a correction do not match.
+    """
     return sa.and_(
         table.c.until_version.is_(None),
         sa.or_(table.c.valid_from.is_(None), table.c.valid_from <= at),
@@ -387,10 +402,11 @@ def build_started_by_filter(table: sa.Table, at: datetime) -> sa.ColumnElement[b
 
 
 def find_changed_offices(connection: sa.Connection, *, since: int, until: int) -> dict[str, int]:
-    """Return the offices changed after version ``since`` up to ``until``, with their last version.
+    """Map each office that changed between two directory versions to its latest version.
 
-    Only changes of an office's own facts count: a new name of a parent does not affect its
-    children. With ``since=0``, all offices are returned.
+    ``since`` is exclusive and ``until`` is inclusive. Only changes to an office's own entries
+    count, so renaming a parent does not affect its children. With ``since=0``, all offices are
+    returned.
     """
     touched: dict[str, int] = {}
     for table, _ in FACT_TABLES.values():
@@ -418,7 +434,7 @@ _UNFINISHED_STATES = ("held", "routed", "fetched", "parked")
 
 
 def list_unfinished_deliveries(connection: sa.Connection) -> list[UndeliveredDocument]:
-    """Return the unfinished deliveries, in the order of routing."""
+    """Return the unfinished deliveries in the order in which they were routed."""
     from axis.directory.dry_run import UndeliveredDocument
 
     c = DELIVERY.c

@@ -56,7 +56,7 @@ class PlannedChange(Protocol):
 
     @property
     def change(self) -> DirectoryChange:
-        """The directory facts to add and retire."""
+        """The directory entries to add and to retire."""
 
     def summary(self) -> Mapping[str, Any]:
         """Return the summary that is stored with the change and shown in the history."""
@@ -69,7 +69,7 @@ ProgressCallback = Callable[[int, int], None]
 
 
 def lock_directory(connection: sa.Connection) -> int:
-    """Lock the directory for changes until the transaction ends; return its version.
+    """Lock the directory until the transaction ends, and return its version.
 
     A plan made on the snapshot of this version stays valid until then.
     """
@@ -80,7 +80,7 @@ def lock_directory(connection: sa.Connection) -> int:
 
 
 def ignore_progress(_done: int, _total: int) -> None:
-    """Ignore progress reports; this is the default progress callback."""
+    """Do nothing, as the default progress callback."""
 
 
 def insert_directory_change(
@@ -145,7 +145,7 @@ def update_directory(
     dry_run: bool = False,
     progress: ProgressCallback = ignore_progress,
 ) -> tuple[P, int]:
-    """Plan a change on the current directory and record it, in one transaction.
+    """Plan and record a change to the current directory in one transaction.
 
     Return the result of ``plan`` and the new version. The version stays the same if there is
     nothing to change, or with ``dry_run``.
@@ -219,7 +219,7 @@ class RecordedChange:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FactHistoryEntry:
-    """A directory fact with the change that recorded it and any change that corrected it."""
+    """A directory entry with the change that added it and any change that corrected it."""
 
     fact: SnapshotFact
     told: RecordedChange
@@ -227,7 +227,7 @@ class FactHistoryEntry:
 
 
 def list_office_history(connection: sa.Connection, office_id: str) -> list[FactHistoryEntry]:
-    """Return all facts about an office, including corrected facts, in recording order.
+    """Return all directory entries for an office, including corrected ones, oldest first.
 
     The result includes facts of other offices that name this office as their successor.
     """

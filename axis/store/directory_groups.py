@@ -16,7 +16,7 @@ from axis.store.tables.directory import OFFICE_GROUP, OFFICE_GROUP_MEMBER
 
 
 def load_office_groups(connection: sa.Connection) -> OfficeGroups:
-    """Return all current groups of addressees."""
+    """Return all current office groups."""
     return OfficeGroups(
         groups=list(select_facts(connection, GroupFact, OFFICE_GROUP.c.until_version.is_(None))),
         members=list(
@@ -28,7 +28,7 @@ def load_office_groups(connection: sa.Connection) -> OfficeGroups:
 def save_office_group(
     engine: sa.Engine, group_id: str, *, start: datetime, by: str, at: datetime, **wanted: Any
 ) -> tuple[GroupChangePlan, int]:
-    """Create or change an office group as of ``start``; return the plan and new version.
+    """Create or change an office group, and return the plan and the new directory version.
 
     ``wanted`` contains the name, rule, members and left_out arguments of
     :func:`axis.directory.groups.plan_group_change`.

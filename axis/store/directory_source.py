@@ -114,7 +114,7 @@ def import_vn2025_files(
 
 
 def export_vn2025_files(connection: sa.Connection) -> dict[str, bytes]:
-    """Export the current directory as the three 2025 reform files, keyed by file name.
+    """Export the directory as the 2025 province, commune and succession files, keyed by name.
 
     Raises:
         AxisError: ``directory.never-imported``: the files were never imported.
@@ -132,7 +132,7 @@ def _compare_with_earlier_import(
     files: ReformDataFiles,
     problems: TableErrorCollector,
 ) -> None:
-    """Report the lines of the files that differ from the earlier import."""
+    """Report the lines in the given files that differ from the earlier import."""
     lines = {
         PROVINCES_FILE: files.provinces,
         COMMUNES_FILE: files.communes,

@@ -38,10 +38,11 @@ _FILE_CREATION_LOCK: Final = threading.Lock()
 
 
 def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
-    """Create a lazily connecting engine for ``sqlite:///FILE`` or ``postgresql+psycopg://…``.
+    """Create an SQLAlchemy engine that connects to SQLite or PostgreSQL on first use.
 
-    The most recently used connection is reused first, because it has prepared the usual statements.
-    An idle connection is checked before use. Errors are logged, so they show no parameter values.
+    ``url`` is ``sqlite:///FILE`` or ``postgresql+psycopg://…``. The most recently used connection
+    is reused first, because it has prepared the usual statements. An idle connection is checked
+    before use. Errors omit parameter values because they are logged.
     """
     if url.startswith("sqlite"):
         path = url.removeprefix("sqlite:///")
@@ -113,7 +114,7 @@ def open_read_only_engine(url: str, *, answer_s: float = 4.0) -> sa.Engine:
 
 @contextmanager
 def transaction(engine: sa.Engine) -> Iterator[sa.Connection]:
-    """Run the block in a transaction, which is durable when the block has ended.
+    """Run a block in a transaction and commit it durably on exit.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached, or the connection was lost. It is
@@ -179,7 +180,7 @@ _MISSING_OBJECT_SQLSTATES: Final = frozenset({"42P01", "42703"})
 
 
 def _translate_database_error(engine: sa.Engine, error: DBAPIError) -> None:
-    """Raise a specific error for a database driver error, or return if none applies.
+    """Raise the application error that corresponds to a database driver error, if any.
 
     Raises:
         SchemaOutdatedError: a table or column is missing because the schema has another revision.
@@ -197,7 +198,7 @@ def _translate_database_error(engine: sa.Engine, error: DBAPIError) -> None:
 
 
 def _restrict_file_permissions(path: str) -> None:
-    """Create or restrict the SQLite database files so that only the owner can read them.
+    """Make the SQLite database files readable only by their owner, creating them if needed.
 
     SQLite gives its auxiliary files the mode of the database file.
     """
@@ -246,7 +247,10 @@ class RoleMembership:
 
 
 def select_role_membership(connection: sa.Connection, role: str) -> RoleMembership:
-    """Return whether the user of this connection has ``role``; SQLite has no roles."""
+    """Return whether the connected user has a given database role.
+
+    SQLite has no roles.
+    """
     if connection.dialect.name != "postgresql":
         return RoleMembership(user="", has_role=False, is_superuser=False)
     row = connection.execute(
@@ -285,7 +289,7 @@ _VERSION: Final = sa.table("alembic_version", sa.column("version_num"))
 
 @cache
 def get_head_revision() -> str:
-    """Return the latest migration revision, which this version of the software requires."""
+    """Return the latest schema revision, which is the one that this release requires."""
     declared: dict[str, set[str]] = {"revision": set(), "down_revision": set()}
     for file in files("migrations").joinpath("versions").iterdir():
         if file.name.endswith(".py"):
@@ -296,7 +300,7 @@ def get_head_revision() -> str:
 
 
 def select_current_revision(connection: sa.Connection) -> str | None:
-    """Return the revision of the schema; None if the database is empty."""
+    """Return the database's schema revision, or None if the database is empty."""
     if not sa.inspect(connection).has_table(_VERSION.name):
         return None
     revision: str | None = connection.scalar(sa.select(_VERSION.c.version_num))
@@ -304,7 +308,7 @@ def select_current_revision(connection: sa.Connection) -> str | None:
 
 
 def raise_if_schema_outdated(engine: sa.Engine, error: BaseException) -> None:
-    """Raise an error if a schema revision mismatch explains a missing table or column.
+    """Raise an error if a table or column is missing because the schema is out of date.
 
     If this function returns, ``error`` is caused by a bug in the axis.
 

@@ -13,7 +13,7 @@ from axis.store.tables.webhooks import ENROLLMENT
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EnrollmentRecord:
-    """The stored enrollment of a system for an office."""
+    """The stored enrollment of an office and its system."""
 
     id: str
     digest: bytes  #: SHA-256 of the secret part of the code

@@ -6,7 +6,10 @@ from axis.errors import AxisError
 
 
 class DatabaseUnavailableError(AxisError):
-    """The database is unreachable; the current operation may or may not have taken effect."""
+    """The database is unreachable.
+
+    The current operation may or may not have taken effect.
+    """
 
     code = "store.unavailable"
 

@@ -9,7 +9,7 @@ from axis.store.ledger import append_ledger_entries
 
 
 def insert_export_entry(connection: sa.Connection, entry: SealedLedgerEntry) -> None:
-    """Add the ledger entry for an export to the ledger inbox, idempotently.
+    """Record an export in the ledger inbox, unless it is already recorded.
 
     On PostgreSQL this calls a function that runs with its owner's rights and accepts only such
     entries, so that an auditor needs no write access.

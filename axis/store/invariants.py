@@ -63,7 +63,10 @@ INVARIANT_QUERIES: Final[Mapping[str, str]] = {
 def find_invariant_violations(
     connection: sa.Connection, name: str, *, limit: int = 1000
 ) -> list[UUID]:
-    """Return the ids of rows that violate the invariant ``name`` of :data:`INVARIANT_QUERIES`."""
+    """Return the ids of rows that violate the named invariant.
+
+    ``name`` is a key of :data:`INVARIANT_QUERIES`.
+    """
     query = sa.text(f"{INVARIANT_QUERIES[name]} limit {limit:d}")
     return [_to_uuid(value) for value in connection.scalars(query)]
 
@@ -71,7 +74,11 @@ def find_invariant_violations(
 def find_missing_ledger_entries(
     connection: sa.Connection, entry_ids: Mapping[UUID, UUID]
 ) -> list[UUID]:
-    """Return the keys of ``entry_ids`` whose entry is neither in the ledger nor in its inbox."""
+    """Return the IDs of objects whose ledger entry is missing.
+
+    ``entry_ids`` maps each object ID to its entry ID. An entry is missing if it is neither in the
+    ledger nor in the ledger inbox.
+    """
     known: set[UUID] = set()
     for table in ("ledger_inbox", "ledger_entry"):  # in the direction in which entries move
         column = sa.column("entry_id", sa.Uuid)

@@ -105,7 +105,7 @@ class SequencingResult(NamedTuple):
 
 
 def build_ledger_rows(entries: Sequence[SealedLedgerEntry]) -> InsertBatch:
-    """Build the rows for a PostgreSQL bulk insert of ledger entries about new packages.
+    """Build the rows for bulk-inserting new packages' ledger entries into PostgreSQL.
 
     These entries cannot be in the inbox yet, so the duplicate check of
     :func:`append_ledger_entries` is not needed.
@@ -131,7 +131,10 @@ def append_ledger_entries(connection: sa.Connection, entries: Sequence[SealedLed
 
 
 def claim_notary_role(connection: sa.Connection, holder: str, now: datetime) -> int:
-    """Make the caller the active notary and return its epoch; the previous notary is fenced off."""
+    """Make the caller the active notary and return its epoch.
+
+    The previous notary is fenced off.
+    """
     current = connection.scalar(sa.select(LEDGER_NOTARY.c.epoch).with_for_update())
     if current is None:
         connection.execute(
@@ -145,7 +148,9 @@ def claim_notary_role(connection: sa.Connection, holder: str, now: datetime) -> 
 
 
 def require_notary_epoch(connection: sa.Connection, epoch: int) -> None:
-    """Lock the notary's row until the transaction ends, so that no other notary can take over.
+    """Check that the caller is still the active notary.
+
+    The notary's row stays locked until the transaction ends, so no other notary can take over.
 
     Raises:
         AxisError: ``notary.fenced``: another notary has taken over already.
@@ -158,7 +163,9 @@ def require_notary_epoch(connection: sa.Connection, epoch: int) -> None:
 def sequence_entries(
     connection: sa.Connection, *, log: int, epoch: int, limit: int
 ) -> SequencingResult:
-    """Move up to ``limit`` entries from the inbox to the log, oldest first; drop duplicates.
+    """Move up to ``limit`` entries from the ledger inbox to the log, oldest first.
+
+    Duplicates are dropped.
 
     Raises:
         AxisError: ``notary.fenced``: another notary has taken over.
@@ -182,7 +189,7 @@ def sequence_entries(
 
 
 def find_log_size(connection: sa.Connection, log: int) -> int | None:
-    """Return the number of entries in a log; None if the log does not exist."""
+    """Return the number of entries in a log, or None if the log does not exist."""
     size: int | None = connection.scalar(
         sa.select(LEDGER_HEAD.c.size).where(LEDGER_HEAD.c.log == log)
     )
@@ -190,7 +197,7 @@ def find_log_size(connection: sa.Connection, log: int) -> int | None:
 
 
 def find_latest_log(connection: sa.Connection) -> int | None:
-    """Return the year of the newest log; None if there is none."""
+    """Return the year of the newest ledger log, or None if there is none."""
     log: int | None = connection.scalar(sa.select(sa.func.max(LEDGER_HEAD.c.log)))
     return log
 
@@ -208,7 +215,10 @@ def has_inbox_entries(connection: sa.Connection) -> bool:
 def list_package_entries(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> list[StoredLedgerEntry]:
-    """Return all ledger entries about packages, sequenced entries first and in order."""
+    """Return all ledger entries for the given packages.
+
+    Entries in the log come first, in order, followed by entries that are still in the inbox.
+    """
     if connection.dialect.name == "postgresql":
         ids = list(package_ids)
         rows = connection.exec_driver_sql(_SELECT_BY_PACKAGE_SQL, (ids, ids)).fetchall()
@@ -264,7 +274,7 @@ def find_entry_by_id(connection: sa.Connection, entry_id: UUID) -> StoredLedgerE
 def list_entries_in_range(
     connection: sa.Connection, log: int, start: int, stop: int, *, chunk: int = 2000
 ) -> Iterator[StoredLedgerEntry]:
-    """Yield the entries of a log from index ``start`` to before ``stop``, in constant memory."""
+    """Stream the log entries in the index range ``[start, stop)``."""
     for low in range(start, stop, chunk):
         rows = connection.execute(
             sa.select(LEDGER_ENTRY)
@@ -281,7 +291,7 @@ def list_entries_in_range(
 def select_entries_in_bulk(
     connection: sa.Connection, log: int, start: int, stop: int
 ) -> list[StoredLedgerEntry]:
-    """Return the log entries from index ``start`` to before ``stop`` in one fast query."""
+    """Return the log entries in the index range ``[start, stop)`` using a single query."""
     if connection.dialect.name != "postgresql":
         return list(list_entries_in_range(connection, log, start, stop, chunk=stop - start or 1))
     driver: Any = connection.connection.driver_connection
@@ -293,7 +303,7 @@ def select_entries_in_bulk(
 def select_raw_entries(
     connection: sa.Connection, log: int, start: int, stop: int
 ) -> list[LedgerRowTuple]:
-    """Return raw log rows from index ``start`` to before ``stop`` for verification.
+    """Return the raw log rows in the index range ``[start, stop)`` for verification.
 
     The rows are the input of :func:`examine_rows`.
     """
@@ -310,7 +320,7 @@ def select_raw_entries(
 def list_leaves_in_range(
     engine: sa.Engine, log: int, start: int, stop: int, *, chunk: int
 ) -> Iterator[bytes]:
-    """Yield the leaf bytes of log entries from ``start`` until ``stop`` or the first gap."""
+    """Yield the Merkle leaves in the index range ``[start, stop)``, stopping at the first gap."""
     expected = start
     for low in range(start, stop, chunk):
         high = min(low + chunk, stop)
@@ -348,7 +358,10 @@ def _select_leaves(
 
 
 def insert_log(connection: sa.Connection, log: int, first: SealedLedgerEntry | None) -> None:
-    """Create a ledger log with ``first`` as entry 0, under the caller's notary lock."""
+    """Create a ledger log with an optional first entry.
+
+    The caller must hold the notary lock.
+    """
     connection.execute(sa.insert(LEDGER_HEAD).values(log=log, size=0 if first is None else 1))
     if first is not None:
         row = {name: getattr(first, name) for name in _COLUMNS}

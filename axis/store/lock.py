@@ -30,7 +30,10 @@ _ADVISORY_KEYS: Final = {
 
 
 class RoleLock:
-    """A held lock on a process role, which is lost if the database connection is lost."""
+    """A lock that lets only one process act in a given role.
+
+    The lock is lost if the database connection is lost.
+    """
 
     def __init__(self, engine: sa.Engine, connection: sa.Connection | None) -> None:
         self._engine = engine
@@ -46,7 +49,9 @@ class RoleLock:
             self.run_query(lambda connection: connection.exec_driver_sql("select 1"))
 
     def run_query(self, query: Callable[[sa.Connection], T]) -> T:
-        """Run a query in the session that holds the lock, which also verifies the lock.
+        """Run a query in the database session that holds the lock.
+
+        A successful query also confirms that the lock is still held.
 
         Raises:
             DatabaseUnavailableError: the session was closed.
@@ -62,7 +67,9 @@ class RoleLock:
 
 @contextmanager
 def hold_role_lock(engine: sa.Engine, office: str = "notary") -> Iterator[RoleLock]:
-    """Hold the lock of a process role (``notary`` or ``clock``) for the block.
+    """Hold the lock for a process role while the ``with`` block runs.
+
+    The role is ``notary`` or ``clock`` (the scheduler).
 
     Raises:
         NotaryBusyError: another process or thread holds the lock.
@@ -77,7 +84,7 @@ def hold_role_lock(engine: sa.Engine, office: str = "notary") -> Iterator[RoleLo
 
 
 def is_role_lock_held(engine: sa.Engine, office: str) -> bool:
-    """Return whether any process holds the lock of a role.
+    """Return whether any process holds the lock for a given role.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -105,7 +112,7 @@ def is_role_lock_held(engine: sa.Engine, office: str) -> bool:
 
 
 def find_lock_holder_address(engine: sa.Engine, office: str) -> str | None:
-    """Return the address of the client that holds a role's lock on PostgreSQL, or None.
+    """Return the address of the PostgreSQL client that holds a role lock, or None.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.

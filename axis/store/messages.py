@@ -25,7 +25,7 @@ RevisionSeries = tuple[str, str, str]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MessageRecord:
-    """The message-specific data that is stored in addition to a package."""
+    """The type, version and other metadata of the message in a package."""
 
     package_id: UUID
     type: str
@@ -62,7 +62,7 @@ def insert_messages(connection: sa.Connection, messages: Sequence[MessageRecord]
 def insert_package_cases(
     connection: sa.Connection, stories: Mapping[UUID, Collection[tuple[str, str]]]
 ) -> None:
-    """Record the cases that packages belong to."""
+    """Record which cases (groups of related messages) each package belongs to."""
     rows = [
         {"package_id": package_id, "type": name, "key": key}
         for package_id, named in stories.items()
@@ -99,7 +99,10 @@ def list_revisions(
 def find_messages(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, MessageRecord]:
-    """Return the message records of the given packages, omitting packages without one."""
+    """Return the message records for the given package IDs.
+
+    Packages without a message record are omitted.
+    """
     names = MessageRecord.__slots__
     query = sa.select(*(MESSAGE.c[name] for name in names)).where(
         MESSAGE.c.package_id.in_(package_ids)
@@ -113,7 +116,7 @@ def find_messages(
 def list_package_cases(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, list[tuple[str, str]]]:
-    """Return the cases that packages belong to."""
+    """Return the cases (groups of related messages) that each package belongs to."""
     found: dict[UUID, list[tuple[str, str]]] = {}
     query = sa.select(STORY).where(STORY.c.package_id.in_(package_ids))
     for row in connection.execute(query.order_by(STORY.c.type, STORY.c.key)):
@@ -135,14 +138,17 @@ def list_case_packages(
 
 
 def find_cases_by_key(connection: sa.Connection, key: str) -> list[tuple[str, str]]:
-    """Return the cases with a key, such as the code of a task."""
+    """Return the cases that have a given key, such as a task code."""
     query = sa.select(STORY.c.type, STORY.c.key).where(STORY.c.key == key).distinct()
     return [(row.type, row.key) for row in connection.execute(query.order_by(STORY.c.type))]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UndeliveredMessage:
-    """A message that has not reached a receiver yet, or was refused and not resent."""
+    """A message that has not reached its receiver.
+
+    It is either still in transit, or it was refused and has not been resent.
+    """
 
     type: str
     number: str | None
@@ -161,9 +167,9 @@ class UndeliveredMessage:
 def list_undelivered_messages(
     connection: sa.Connection, name: str, *, refused_since: datetime
 ) -> Iterator[UndeliveredMessage]:
-    """Yield the undelivered messages of a type, first unfinished and then refused messages.
+    """Yield the undelivered messages of a given type.
 
-    Both groups are sorted by time, oldest first.
+    Unfinished messages come before refused ones. Both groups are sorted by time, oldest first.
 
     Args:
         connection: the transaction.
@@ -238,7 +244,10 @@ def list_undelivered_messages(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RefusedPackageCount:
-    """The number of refused and not resent packages with one sender, type and cause."""
+    """The number of refused packages for one sender, message type and error code.
+
+    Packages that were later resent successfully are not counted.
+    """
 
     type: str
     sender: str  #: the sender code in the packages
@@ -254,7 +263,7 @@ def count_refused_packages(
     until: datetime,
     as_of: datetime,
 ) -> list[RefusedPackageCount]:
-    """Return the packages that were refused in a period and not sent again successfully.
+    """Count the packages that were refused in a period and never resent successfully.
 
     Args:
         connection: the transaction.

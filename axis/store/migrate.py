@@ -32,7 +32,10 @@ def upgrade_schema(engine: sa.Engine, revision: str = "head") -> str:
 
 
 def downgrade_schema(engine: sa.Engine, revision: str) -> None:
-    """Migrate the schema back to ``revision``; only for tests of the migrations."""
+    """Migrate the schema back to ``revision``.
+
+    This is only used to test the migrations.
+    """
     from alembic import command
 
     with transaction(engine) as connection:
@@ -40,7 +43,7 @@ def downgrade_schema(engine: sa.Engine, revision: str) -> None:
 
 
 def check_schema_revision(engine: sa.Engine) -> None:
-    """Check that the schema has the revision that this version needs.
+    """Check that the database schema is at the revision that this release requires.
 
     Raises:
         SchemaOutdatedError: the schema is older or newer.
@@ -54,7 +57,10 @@ def check_schema_revision(engine: sa.Engine) -> None:
 
 
 def find_schema_differences(engine: sa.Engine) -> list[Any]:
-    """Return the differences between schema and table definitions, as alembic operations."""
+    """Compare the database schema with the table definitions.
+
+    The differences are returned as Alembic operations.
+    """
     from alembic.autogenerate import compare_metadata
     from alembic.migration import MigrationContext
 

@@ -31,7 +31,10 @@ _OPEN_STATE_VALUES = (DeliveryState.ROUTED.value, DeliveryState.FETCHED.value)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PendingNotification:
-    """A delivery whose system must be notified, with the package data for the notice."""
+    """A delivery that still has to be announced to the receiving system.
+
+    It includes the package data needed for the notification.
+    """
 
     delivery: Delivery
     digest: bytes
@@ -56,9 +59,10 @@ def list_pending_notifications(
 def list_unnotified_deliveries(
     connection: sa.Connection, system_id: str, *, before: datetime, limit: int
 ) -> list[PendingNotification]:
-    """Return a system's deliveries routed before a given time that have no notice yet.
+    """Return the deliveries that a system has not been notified of yet.
 
-    Express deliveries come first, and each lane is sorted oldest first.
+    Only deliveries routed earlier than ``before`` are included. Express deliveries come first, and
+    each lane is sorted oldest first.
     """
     query = (
         _select_open_deliveries()
@@ -73,7 +77,10 @@ def list_unnotified_deliveries(
 def list_unconfirmed_deliveries(
     connection: sa.Connection, system_id: str, *, before: datetime, limit: int
 ) -> list[PendingNotification]:
-    """Return a system's unconfirmed deliveries that were last notified before a given time."""
+    """Return the deliveries that a system was notified of but has not confirmed.
+
+    Only deliveries whose last notification was earlier than ``before`` are included.
+    """
     query = (
         _select_open_deliveries()
         .where(DELIVERY.c.system_id == system_id, DELIVERY.c.offered_at < before)
@@ -86,7 +93,10 @@ def list_unconfirmed_deliveries(
 def list_open_deliveries_after(
     connection: sa.Connection, system_id: str, last: Delivery | None, *, limit: int
 ) -> list[PendingNotification]:
-    """Return the next open deliveries of a system after ``last``, in the order of its mailbox."""
+    """Return the next page of a system's open deliveries, in mailbox order.
+
+    The page starts after ``last``.
+    """
     order = (DELIVERY.c.lane, DELIVERY.c.routed_at, DELIVERY.c.id)
     query = (
         _select_open_deliveries()
@@ -136,7 +146,10 @@ def _row_to_notification(row: sa.Row[Any]) -> PendingNotification:
 def filter_open_deliveries(
     connection: sa.Connection, system_id: str, delivery_ids: Collection[UUID]
 ) -> Mapping[UUID, ListedDelivery]:
-    """Return the given deliveries that are still open for a system, with package data."""
+    """Return those of the given deliveries that are still open for a system.
+
+    The results include package data.
+    """
     query = (
         sa.select(*MAILBOX_COLUMNS)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
@@ -149,7 +162,7 @@ def filter_open_deliveries(
 def select_systems_by_method(
     connection: sa.Connection, receives_by: ReceiveMethod
 ) -> frozenset[str]:
-    """Return the systems that use a given delivery method and are not closed."""
+    """Return the systems that use a given delivery method, excluding closed systems."""
     query = sa.select(SYSTEM.c.system_id).where(
         SYSTEM.c.until_version.is_(None),
         SYSTEM.c.receives_by == receives_by.value,
@@ -168,7 +181,7 @@ def find_delivery_method(connection: sa.Connection, system_id: str) -> ReceiveMe
 
 
 def count_open_by_type(connection: sa.Connection, system_id: str) -> Mapping[str, int]:
-    """Return the number of open deliveries of a system, by message type."""
+    """Count a system's open deliveries by message type."""
     query = (
         sa.select(PACKAGE.c.kind, sa.func.count())
         .join(DELIVERY, PACKAGE.c.id == DELIVERY.c.package_id)
@@ -181,7 +194,10 @@ def count_open_by_type(connection: sa.Connection, system_id: str) -> Mapping[str
 def select_delivery_ids_in_range(
     connection: sa.Connection, system_id: str, first: UUID, last: UUID
 ) -> list[UUID]:
-    """Return at most two of a system's delivery IDs in a range, to test for uniqueness."""
+    """Return up to two of a system's delivery IDs that fall within an ID range.
+
+    Two results are enough to tell whether a match is unique.
+    """
     query = sa.select(DELIVERY.c.id).where(
         DELIVERY.c.id.between(first, last), DELIVERY.c.system_id == system_id
     )
@@ -191,7 +207,10 @@ def select_delivery_ids_in_range(
 def select_package_ids_in_range(
     connection: sa.Connection, system_id: str, first: UUID, last: UUID
 ) -> list[UUID]:
-    """Return at most two of a system's package IDs in a range, to test for uniqueness."""
+    """Return up to two of a system's package IDs that fall within an ID range.
+
+    Two results are enough to tell whether a match is unique.
+    """
     query = sa.select(PACKAGE.c.id).where(
         PACKAGE.c.id.between(first, last), PACKAGE.c.system_id == system_id
     )
@@ -254,7 +273,10 @@ _SELECT_MAILBOXES: Final = sa.select(_MAILBOX_SUBQUERY).select_from(
 def find_packages_with_deliveries(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, tuple[Package, list[Delivery]]]:
-    """Return the given packages that have a verdict, each with its deliveries."""
+    """Return the packages with the given IDs, together with their deliveries.
+
+    Packages that have no verdict yet are omitted.
+    """
     found: dict[UUID, tuple[Package, list[Delivery]]] = {
         row.id: (row_to_package(row), [])
         for row in connection.execute(_SELECT_PACKAGES, {"ids": list(package_ids)})
@@ -285,7 +307,7 @@ def select_mailboxes(
 def find_newest_open_times(
     connection: sa.Connection, system_ids: Collection[str]
 ) -> dict[str, tuple[object, ...]]:
-    """Return, for each system, the routing time of the newest open delivery in each lane.
+    """Return when the newest open delivery was routed, per system and priority lane.
 
     The times are raw database values, and only good for comparison with each other.
     """

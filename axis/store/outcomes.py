@@ -19,7 +19,10 @@ from axis.store.webhooks import delete_webhook_pushes
 
 
 def find_confirmed_copies(connection: sa.Connection, deliveries: Collection[Delivery]) -> set[UUID]:
-    """Return the deliveries whose system has confirmed the same package for another office."""
+    """Return the IDs of the deliveries whose package the receiving system already has.
+
+    This is the case if the system has confirmed the same package for another office.
+    """
     packages = {delivery.package_id for delivery in deliveries}
     if not packages:
         return set()
@@ -41,7 +44,7 @@ def find_confirmed_copies(connection: sa.Connection, deliveries: Collection[Deli
 def lock_failed_deliveries(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> list[Delivery]:
-    """Lock and return the deliveries that ended without the office keeping the document.
+    """Lock and return the deliveries that failed or whose document was returned.
 
     This includes deliveries that the office returned, either with status 02 or by agreeing (status
     15) to a recall that came after the document.
@@ -71,7 +74,7 @@ def lock_failed_deliveries(
 def find_return_times(
     connection: sa.Connection, deliveries: Collection[Delivery]
 ) -> dict[UUID, datetime]:
-    """Return, for each delivery, the time at which its document was recalled or returned.
+    """Return when the document of each delivery was recalled or returned.
 
     This is when the axis received the recall that stopped the delivery, the answer 15 to a recall,
     or the status 02.
@@ -105,9 +108,10 @@ def find_return_times(
 
 
 def reset_notifications(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
-    """Reset the notifications of deliveries, so that they are treated as new.
+    """Reset the notification state of the given deliveries.
 
-    The deliveries are then forwarded to another axis, or pushed to a webhook, once more.
+    The deliveries are then treated as new, so they are forwarded to a peer or pushed to a webhook
+    again.
     """
     delete_forwarded_deliveries(connection, delivery_ids)
     delete_webhook_pushes(connection, delivery_ids)

@@ -82,7 +82,7 @@ def insert_packages(connection: sa.Connection, packages: Sequence[Package]) -> N
 
 
 def build_package_rows(packages: Sequence[Package]) -> InsertBatch:
-    """Build the rows for a bulk insert of validated packages on PostgreSQL."""
+    """Build the rows for bulk-inserting validated packages into PostgreSQL."""
     types = {**get_postgres_types(PACKAGE, _INSERT_COLUMNS), "refusal": "json"}
     return InsertBatch(PACKAGE.name, types, [_to_insert_values(package) for package in packages])
 
@@ -138,7 +138,11 @@ def find_document_types(connection: sa.Connection, ids: Collection[UUID]) -> dic
 def find_earlier_packages(
     connection: sa.Connection, named: Collection[tuple[str, str]]
 ) -> dict[tuple[str, str], UUID]:
-    """Map each (DocumentId, sending office) pair to its latest original document package."""
+    """Find the most recent package that was sent for each of the given documents.
+
+    A document is identified by its (DocumentId, sending office) pair. Only original document
+    packages are considered.
+    """
     if not named:
         return {}
     if is_postgresql(connection):
@@ -158,25 +162,28 @@ def find_earlier_packages(
 
 
 def lock_document_ids(connection: sa.Connection, document_ids: Iterable[str]) -> None:
-    """Lock DocumentIds exclusively, so that a document and its changes commit in sequence.
+    """Take exclusive locks on the given DocumentIds.
 
-    Without the lock, a recall and its document that two relays record at the same time would not
-    see each other. Documents take shared locks, so only changes wait. Call this before locking
-    anything else.
+    The lock makes a document and its changes commit in sequence. Without it, a recall and its
+    document that two relays record at the same time would not see each other. Documents take shared
+    locks, so only changes wait. Call this before locking anything else.
     """
     if is_postgresql(connection):  # SQLite has one writer at a time
         connection.exec_driver_sql(_EXCLUSIVE_LOCK_SQL, (_compute_lock_keys(document_ids),))
 
 
 def _compute_lock_keys(document_ids: Iterable[str]) -> list[int]:
-    """Return the advisory lock keys of DocumentIds, sorted to ensure a common lock order."""
+    """Return the advisory lock keys for the given DocumentIds.
+
+    The keys are sorted so that all transactions take their locks in the same order.
+    """
     return sorted({crc32(name.encode()) - (1 << 31) for name in document_ids})
 
 
 def find_verdicts_and_predecessors(
     connection: sa.Connection, ids: Collection[UUID], named: Collection[tuple[str, str]]
 ) -> tuple[dict[UUID, StoredVerdict], dict[tuple[str, str], UUID]]:
-    """Return stored verdicts and earlier packages of documents in one round trip.
+    """Look up stored verdicts and earlier packages in a single database query.
 
     This combines :func:`find_verdicts` and :func:`find_earlier_packages`. It also locks the
     DocumentIds; see :func:`lock_document_ids`.
@@ -200,7 +207,10 @@ def find_verdicts_and_predecessors(
 
 
 def replace_verdicts(connection: sa.Connection, packages: Sequence[Package]) -> None:
-    """Replace the refusals of packages with new verdicts; the ledger keeps both."""
+    """Replace the verdicts on previously refused packages.
+
+    The ledger keeps both the old and the new verdict.
+    """
     for package in packages:
         # The bytes were stored again, even if those of the refused package were purged.
         connection.execute(sa.delete(BODY_PURGE).where(BODY_PURGE.c.package_id == package.id))
@@ -258,7 +268,7 @@ def select_sent_packages(
 def find_packages_by_reference(
     connection: sa.Connection, name: str, *, party: str | None = None, limit: int = 200
 ) -> list[Package]:
-    """Return the packages with a DocumentId or number/notation, oldest first.
+    """Return the packages that match a DocumentId or document number, oldest first.
 
     The name may have any spelling from :func:`list_number_spellings`. With ``party``, return only
     packages that this office sent or received under any of its codes.
@@ -290,7 +300,7 @@ def _build_party_filter(office: str) -> sa.ColumnElement[bool]:
 def list_document_packages(
     connection: sa.Connection, document_id: str, *, limit: int = 200
 ) -> list[Package]:
-    """Return the packages with one DocumentId, including its changes and statuses."""
+    """Return all packages for a DocumentId, including change and status packages."""
     query = (
         sa.select(PACKAGE)
         .where(PACKAGE.c.document_id == document_id)
@@ -301,7 +311,10 @@ def list_document_packages(
 
 
 def _to_insert_values(package: Package) -> tuple[Any, ...]:
-    """Convert a package to column values for the driver, with the refusal last."""
+    """Convert a package to a tuple of column values for an INSERT.
+
+    The refusal is the last value.
+    """
     refusal = refusal_to_json(package.refusal)
     return (*_INSERT_VALUES_GETTER(package), None if refusal is None else json.dumps(refusal))
 
@@ -320,7 +333,7 @@ def row_to_package(row: sa.Row[Any]) -> Package:
 
 
 def refusal_to_json(refusal: Refusal | None) -> dict[str, Any] | None:
-    """Return a refusal as JSON for the database."""
+    """Convert a refusal to JSON for storage in the database."""
     if refusal is None:
         return None
     place = refusal.place
@@ -335,7 +348,7 @@ def refusal_to_json(refusal: Refusal | None) -> dict[str, Any] | None:
 
 
 def refusal_from_json(value: Mapping[str, Any] | None) -> Refusal | None:
-    """Return a refusal from its JSON in the database."""
+    """Convert stored JSON back to a refusal."""
     if value is None:
         return None
     return Refusal(
@@ -349,7 +362,10 @@ def refusal_from_json(value: Mapping[str, Any] | None) -> Refusal | None:
 def find_answered_documents(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, tuple[str, ...]]:
-    """Return the DocumentIds that each package replies to, omitting packages without any."""
+    """Map each package ID to the DocumentIds that the package replies to.
+
+    Packages that are not replies are omitted.
+    """
     c = DOCUMENT_ANSWER.c
     query = sa.select(c.package_id, c.document_id).where(c.package_id.in_(package_ids))
     found: dict[UUID, tuple[str, ...]] = {}
@@ -361,7 +377,7 @@ def find_answered_documents(
 def insert_answered_documents(
     connection: sa.Connection, answers: Mapping[UUID, Collection[str]]
 ) -> None:
-    """Record the documents that accepted packages reply to.
+    """Record which documents each accepted package replies to.
 
     Args:
         answers: package → the DocumentIds in its ResponseFor.
@@ -393,7 +409,10 @@ class LedgerEntryContext:
 def find_entry_contexts(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[object, LedgerEntryContext]:
-    """Return the ledger entry context of packages and their deliveries, keyed by ID."""
+    """Return the package and delivery details needed to describe ledger entries.
+
+    The result is keyed by package ID or delivery ID.
+    """
     packages = {
         row.id: row
         for row in connection.execute(

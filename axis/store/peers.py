@@ -25,7 +25,10 @@ from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerRecord:
-    """A peer axis, which is also a system with the same ID in the directory."""
+    """The address and connection state of a peer server.
+
+    Each peer is also listed in the directory as a system with the same ID.
+    """
 
     system_id: str
     url: str
@@ -39,7 +42,7 @@ class PeerRecord:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ForwardingBundle:
-    """A package with its deliveries that are to be forwarded to one peer axis."""
+    """A package and those of its deliveries that must be forwarded to one peer."""
 
     package_id: UUID
     digest: bytes
@@ -51,7 +54,7 @@ class ForwardingBundle:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ForwardedDelivery:
-    """A delivery that a peer axis has accepted."""
+    """A delivery that a peer has accepted."""
 
     delivery_id: UUID
     system_id: str
@@ -64,7 +67,7 @@ class ForwardedDelivery:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerRefusalRecord:
-    """The reason why a peer axis did not accept a package, and the time of the retry."""
+    """A record of why a peer refused a package and when to retry it."""
 
     package_id: UUID
     system_id: str
@@ -79,7 +82,7 @@ class PeerRefusalRecord:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerBacklog:
-    """The counts of unfinished deliveries to one peer axis."""
+    """Statistics on the unfinished deliveries to one peer."""
 
     waiting: int  #: not yet accepted by the peer
     refused: int  #: the pending deliveries whose last attempt was refused
@@ -88,7 +91,10 @@ class PeerBacklog:
 
 
 def save_peer(connection: sa.Connection, peer: PeerRecord) -> None:
-    """Insert a peer axis or update its address, keeping its connection state."""
+    """Insert a peer, or update its address if it already exists.
+
+    The connection state of an existing peer is preserved.
+    """
     values = {"url": peer.url, "token_file": peer.token_file, "ca_file": peer.ca_file}
     result = connection.execute(
         sa.update(PEER).where(PEER.c.system_id == peer.system_id).values(values)
@@ -99,13 +105,13 @@ def save_peer(connection: sa.Connection, peer: PeerRecord) -> None:
 
 
 def select_peers(connection: sa.Connection) -> Sequence[PeerRecord]:
-    """Return the peer axes, sorted by ID."""
+    """Return all peers, sorted by ID."""
     rows = connection.execute(sa.select(PEER).order_by(PEER.c.system_id))
     return [PeerRecord(**row._asdict()) for row in rows]
 
 
 def save_peer_response(connection: sa.Connection, system_id: str, *, at: datetime) -> None:
-    """Record that a peer axis responded."""
+    """Record that a peer responded."""
     values = {"answered_at": at, "failed_at": None, "failure": None}
     connection.execute(sa.update(PEER).where(PEER.c.system_id == system_id).values(values))
 
@@ -113,7 +119,7 @@ def save_peer_response(connection: sa.Connection, system_id: str, *, at: datetim
 def save_peer_failure(
     connection: sa.Connection, system_id: str, *, reason: str, at: datetime
 ) -> None:
-    """Record that a peer axis did not respond, or responded with an error."""
+    """Record that a request to a peer failed."""
     since = sa.func.coalesce(PEER.c.failed_at, sa.literal(at, PEER.c.failed_at.type))
     connection.execute(
         sa.update(PEER).where(PEER.c.system_id == system_id).values(failed_at=since, failure=reason)
@@ -123,7 +129,7 @@ def save_peer_failure(
 def list_bundles_to_forward(
     connection: sa.Connection, system_id: str, *, now: datetime, limit: int
 ) -> list[ForwardingBundle]:
-    """Return the packages to forward to a peer axis, urgent first and then oldest first.
+    """Return the packages to forward to a peer, ordered by urgency and then by age.
 
     Packages that the peer did not accept wait for their retry time, unless the sender recalls them.
     A change or recall waits until the peer has accepted the document that it refers to.
@@ -182,7 +188,7 @@ def list_bundles_to_forward(
 def save_forwarded_deliveries(
     connection: sa.Connection, relayed: Sequence[ForwardedDelivery]
 ) -> None:
-    """Record the deliveries that a peer axis has accepted, replacing earlier records."""
+    """Record the deliveries that a peer has accepted, replacing earlier records."""
     delete_forwarded_deliveries(connection, [delivery.delivery_id for delivery in relayed])
     rows = [
         {name: getattr(delivery, name) for name in ForwardedDelivery.__slots__}
@@ -193,12 +199,15 @@ def save_forwarded_deliveries(
 
 
 def delete_forwarded_deliveries(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
-    """Delete the forwarding records of deliveries, so that open deliveries are sent again."""
+    """Delete the forwarding records for the given deliveries.
+
+    Deliveries that are still open will then be forwarded again.
+    """
     connection.execute(sa.delete(PEER_RELAY).where(PEER_RELAY.c.delivery_id.in_(delivery_ids)))
 
 
 def count_peer_refusals(connection: sa.Connection, package_id: UUID, system_id: str) -> int:
-    """Return the number of times that a peer axis did not accept a package."""
+    """Return how many times a peer has refused a package."""
     query = sa.select(PEER_REFUSAL.c.tries).where(
         PEER_REFUSAL.c.package_id == package_id, PEER_REFUSAL.c.system_id == system_id
     )
@@ -206,7 +215,7 @@ def count_peer_refusals(connection: sa.Connection, package_id: UUID, system_id: 
 
 
 def save_peer_refusal(connection: sa.Connection, refused: PeerRefusalRecord) -> None:
-    """Record why a peer axis did not accept a package, replacing the previous reason."""
+    """Record why a peer refused a package, replacing the previous reason."""
     where = (
         PEER_REFUSAL.c.package_id == refused.package_id,
         PEER_REFUSAL.c.system_id == refused.system_id,
@@ -217,7 +226,10 @@ def save_peer_refusal(connection: sa.Connection, refused: PeerRefusalRecord) -> 
 
 
 def mark_package_resent(connection: sa.Connection, package_id: UUID, system_id: str) -> None:
-    """Record that a package is being resent, so the peer axis may have it from now on."""
+    """Record that a package is being resent to a peer.
+
+    From then on, it can no longer be assumed that the peer does not have the package.
+    """
     connection.execute(
         sa.update(PEER_REFUSAL)
         .where(PEER_REFUSAL.c.package_id == package_id, PEER_REFUSAL.c.system_id == system_id)
@@ -228,7 +240,7 @@ def mark_package_resent(connection: sa.Connection, package_id: UUID, system_id: 
 def find_peer_refusals(
     connection: sa.Connection, deliveries: Collection[Delivery]
 ) -> Mapping[UUID, PeerRefusalRecord]:
-    """Map each pending delivery that a peer axis did not accept to the peer's refusal."""
+    """Return the peer's refusal, if any, for each of the given pending deliveries."""
     ids = [delivery.id for delivery in deliveries if delivery.state in OPEN_STATES]
     query = (
         sa.select(DELIVERY.c.id, PEER_REFUSAL)
@@ -266,7 +278,7 @@ def list_deliveries_to_poll(
 def mark_delivery_polled(
     connection: sa.Connection, delivery_id: UUID, *, at: datetime, again: datetime | None
 ) -> None:
-    """Record that the peer axis was polled for the status of a delivery.
+    """Record that a peer was polled for the status of a delivery.
 
     ``again`` is the time of the next poll, or None if the delivery has ended at the peer.
     """
@@ -278,7 +290,7 @@ def mark_delivery_polled(
 
 
 def count_peer_backlog(connection: sa.Connection, system_id: str) -> PeerBacklog:
-    """Return the counts of unfinished deliveries to a peer axis."""
+    """Count the unfinished deliveries to a peer."""
     waiting = (
         sa.select(
             sa.func.count().label("waiting"),
@@ -300,7 +312,7 @@ def count_peer_backlog(connection: sa.Connection, system_id: str) -> PeerBacklog
 
 
 def _join_peer_records(system_id: str, deliveries: sa.FromClause) -> sa.FromClause:
-    """Join deliveries with a peer axis's acceptance and refusal records."""
+    """Join deliveries with a peer's acceptance and refusal records."""
     return deliveries.outerjoin(PEER_RELAY, PEER_RELAY.c.delivery_id == DELIVERY.c.id).outerjoin(
         PEER_REFUSAL,
         sa.and_(
@@ -311,7 +323,7 @@ def _join_peer_records(system_id: str, deliveries: sa.FromClause) -> sa.FromClau
 
 
 def _build_pending_conditions(system_id: str) -> tuple[sa.ColumnElement[bool], ...]:
-    """Build the SQL conditions that a delivery is still to be forwarded to a peer axis."""
+    """Build SQL conditions that match deliveries waiting to be forwarded to a peer."""
     return (
         DELIVERY.c.system_id == system_id,
         DELIVERY.c.state.in_(OPEN_STATE_VALUES),

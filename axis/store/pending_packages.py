@@ -46,7 +46,10 @@ class PendingPackage:
     times_set_aside: int
 
     def is_due(self, now: datetime) -> bool:
-        """Return whether the notice is due for republishing; never true if set aside."""
+        """Return whether the package's intake notice is due to be republished.
+
+        This is never true for a package that was set aside.
+        """
         wait = REPUBLISH_AFTER * 2 ** min(self.tries, _MAX_BACKOFF_DOUBLINGS)
         is_too_soon = (
             timedelta(0) <= now - self.published_at < wait
@@ -57,7 +60,7 @@ class PendingPackage:
 def insert_pending_packages(
     connection: sa.Connection, notices: Iterable[IntakeNotice], answers: Iterable[str] = ()
 ) -> None:
-    """Insert pending packages whose senders await a verdict, skipping existing rows.
+    """Record packages as awaiting a verdict, skipping those already recorded.
 
     Args:
         connection: the transaction.
@@ -79,7 +82,10 @@ def insert_pending_packages(
 def mark_packages_set_aside(
     connection: sa.Connection, causes: Iterable[tuple[IntakeNotice, str]], *, at: datetime
 ) -> None:
-    """Record that the axis failed to process packages, with the causes."""
+    """Mark packages as set aside because the server failed to process them.
+
+    The cause of each failure is stored with the package.
+    """
     rows = [
         _notice_to_row(notice) | {"cause": cause[:64], "set_aside_at": at, "times_set_aside": 1}
         for notice, cause in causes
@@ -101,21 +107,30 @@ def mark_packages_set_aside(
 
 
 def delete_validated_pending_rows(connection: sa.Connection) -> None:
-    """Delete the pending rows of validated packages, unless a verdict must still be sent."""
+    """Remove validated packages from the table of pending packages.
+
+    A row is kept if its verdict still has to be sent to the sender.
+    """
     connection.execute(
         sa.delete(UNJUDGED_PACKAGE).where(_HAS_VERDICT, UNJUDGED_PACKAGE.c.answer.is_(None))
     )
 
 
 def delete_pending_packages(connection: sa.Connection, package_ids: Collection[UUID]) -> None:
-    """Delete the pending rows of packages whose senders have received the verdict."""
+    """Remove the given packages from the table of pending packages.
+
+    Call this once their senders have received the verdict.
+    """
     connection.execute(
         sa.delete(UNJUDGED_PACKAGE).where(UNJUDGED_PACKAGE.c.package_id.in_(package_ids))
     )
 
 
 def list_unsent_verdicts(connection: sa.Connection) -> list[str]:
-    """Return the data that APIs stored for verdicts that they have not sent yet."""
+    """Return the stored reply details for verdicts that have not been sent yet.
+
+    An API stores these details so that it can send the verdict to the sender later.
+    """
     query = sa.select(UNJUDGED_PACKAGE.c.answer).where(UNJUDGED_PACKAGE.c.answer.is_not(None))
     return [row.answer for row in connection.execute(query)]
 
@@ -140,7 +155,7 @@ def list_pending_packages(
 def mark_notices_republished(
     connection: sa.Connection, packages: Iterable[PendingPackage], *, at: datetime
 ) -> None:
-    """Record that the notices of pending packages were republished.
+    """Record that the intake notices for the given packages were republished.
 
     The packages are then no longer set aside.
     """

@@ -20,22 +20,22 @@ _ACCOUNT_COLUMNS = (ADMINISTRATOR.c.account, CONSOLE_ACCOUNT.c.name, CONSOLE_SES
 
 
 def count_account_rows(connection: sa.Connection, account: str) -> int:
-    """Return the number of roles, console accounts and sessions of an account."""
+    """Count the roles, console accounts and sessions that belong to an account name."""
     return _count_matches(connection, _ACCOUNT_COLUMNS, account)
 
 
 def count_account_accesses(connection: sa.Connection, account: str) -> int:
-    """Return the number of access log entries of an account."""
+    """Count the access log entries for an account."""
     return _count_matches(connection, [READING.c.who], account)
 
 
 def count_account_actions(connection: sa.Connection, account: str) -> int:
-    """Return the number of times that records name an account as the author of an action."""
+    """Count the recorded actions that an account has performed."""
     return _count_matches(connection, list(_list_actor_columns()), account)
 
 
 def count_email_references(connection: sa.Connection, email: str) -> int:
-    """Return the number of office contacts and reminders with an email address."""
+    """Count the office contacts and reminders that use a given email address."""
     columns = [sa.func.lower(column) for column in (OFFICE_CONTACT.c.email, REMINDER.c.contact)]
     return _count_matches(connection, columns, email.lower())
 
@@ -47,7 +47,10 @@ def count_certificates_by_name(connection: sa.Connection, words: Sequence[str]) 
 
 
 def _list_actor_columns() -> Iterator[sa.Column[str]]:
-    """Yield the ``who`` and ``…_by`` columns that hold account names, except the access log's."""
+    """Yield the table columns that record which account performed an action.
+
+    These are the ``who`` and ``…_by`` columns that hold account names. The access log is excluded.
+    """
     for table in METADATA.tables.values():
         for column in table.columns:
             names_account = column.name == "who" or column.name.endswith("_by")

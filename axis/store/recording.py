@@ -42,7 +42,10 @@ class PackageRecords:
 
     @property
     def name(self) -> tuple[str, str] | None:
-        """The DocumentId and sending office of a new document, or None for other packages."""
+        """The (DocumentId, sending office) pair that identifies a new document.
+
+        This is None for all other packages.
+        """
         package = self.package
         if not package.accepted or package.business_type != BusinessType.NEW.value:
             return None
@@ -52,7 +55,7 @@ class PackageRecords:
 def save_package_batch(
     connection: sa.Connection, batch: Sequence[PackageRecords], *, judged_again: Collection[UUID]
 ) -> None:
-    """Save the records of packages, in the caller's transaction.
+    """Save the records for a batch of packages in the caller's transaction.
 
     Args:
         connection: the transaction.

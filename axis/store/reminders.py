@@ -19,10 +19,11 @@ from axis.store.tables.delivery_tracking import REMINDER
 def lock_deliveries_to_remind(
     connection: sa.Connection, kind: str, lane: PriorityLane, *, before: datetime, limit: int
 ) -> list[Delivery]:
-    """Return unfinished deliveries routed before a time that have no reminder of this kind yet.
+    """Lock and return the unfinished deliveries that are due for a reminder.
 
-    A reminder from before a delivery was sent again does not count, and neither does a delivery
-    whose office has reported that it registered the document.
+    A delivery is due if it was routed earlier than ``before`` and has no reminder of this kind yet.
+    Reminders from before a delivery was resent are ignored. A delivery is skipped if its office has
+    reported that it registered the document.
     """
     is_reminded = sa.exists().where(
         REMINDER.c.delivery_id == DELIVERY.c.id,
@@ -48,7 +49,7 @@ def lock_deliveries_to_remind(
 def find_reminder_times(
     connection: sa.Connection, deliveries: Collection[UUID]
 ) -> dict[UUID, dict[str, datetime]]:
-    """Return the time of each kind of reminder for each of the given deliveries."""
+    """Return the reminder times for the given deliveries, by reminder kind."""
     found: dict[UUID, dict[str, datetime]] = {}
     query = sa.select(REMINDER).where(REMINDER.c.delivery_id.in_(list(deliveries)))
     for row in connection.execute(query):
@@ -63,7 +64,10 @@ def save_reminders(
     kind: str,
     at: datetime,
 ) -> None:
-    """Save reminders as (delivery ID, contact) pairs, replacing any of the same kind."""
+    """Save reminders, replacing earlier reminders of the same kind.
+
+    Each reminder is a (delivery ID, contact) pair.
+    """
     if reminders:
         new = build_upsert(connection, REMINDER)
         connection.execute(

@@ -126,7 +126,7 @@ _TIMESTAMP_TYPE = PACKAGE.c.decided_at.type
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SentDocumentCount:
-    """The number of documents from one sending office that share the same properties."""
+    """The number of documents in one category that an office has sent."""
 
     office_id: str
     weak: str | None
@@ -138,7 +138,7 @@ class SentDocumentCount:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeliveryOutcomeCount:
-    """The number of deliveries to one office with the same lane, outcome and duration."""
+    """An office's delivery count for one priority lane, outcome and duration range."""
 
     office_id: str
     lane: str
@@ -149,7 +149,7 @@ class DeliveryOutcomeCount:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeadlineRow:
-    """A delivery of a document with a DueDate."""
+    """A report row for a delivery whose document has a due date."""
 
     delivery_id: UUID
     office_id: str
@@ -221,7 +221,7 @@ def count_sent_documents(
 def count_sent_deliveries(
     connection: sa.Connection, *, begin: datetime, end: datetime, as_of: datetime
 ) -> dict[str, int]:
-    """Count the deliveries of each sending office's documents, excluding redirects."""
+    """Count deliveries by sending office, excluding redirects."""
     query = (
         sa.select(PACKAGE.c.sender_office, sa.func.count())
         .join(DELIVERY, DELIVERY.c.package_id == PACKAGE.c.id)
@@ -295,10 +295,11 @@ def count_delivery_outcomes(
 def select_delivery_deadlines(
     connection: sa.Connection, *, first: date, last: date, as_of: datetime
 ) -> list[DeadlineRow]:
-    """Return the deliveries with a DueDate in a period, unless recalled or redirected.
+    """Return the deliveries whose document has a due date in a given period.
 
-    Recall packages themselves have no due date. A delivery that was recalled before it was fetched,
-    or that the office agreed to give back (status 15), needs no answer any more.
+    Recalled and redirected deliveries are excluded. Recall packages themselves have no due date. A
+    delivery no longer needs an answer if it was recalled before it was fetched, or if the office
+    agreed to return it (status 15).
     """
     due, d = _select_due_packages(connection, first, last, as_of), DELIVERY.c
     status = PACKAGE.alias("status")
@@ -363,7 +364,7 @@ def select_delivery_deadlines(
 def find_first_answer_times(
     connection: sa.Connection, *, first: date, last: date, as_of: datetime
 ) -> dict[tuple[str, str], datetime]:
-    """Return when each document with a DueDate in a period was first answered by another document.
+    """Return the time of the first reply to each document that is due in a period.
 
     Returns:
         (DocumentId answered, answering office) → when the answer was accepted.
@@ -394,7 +395,7 @@ def find_directory_version_at(connection: sa.Connection, at: datetime) -> int:
 
 
 def find_first_verdict_time(connection: sa.Connection) -> datetime | None:
-    """Return the time at which the first package was validated, or None."""
+    """Return when the first package was validated, or None if there is none."""
     query = sa.select(PACKAGE.c.decided_at).order_by(PACKAGE.c.decided_at).limit(1)
     found: datetime | None = connection.scalar(query)
     return found
@@ -455,7 +456,7 @@ def _build_seconds_between(
 def _to_microseconds(
     connection: sa.Connection, at: sa.ColumnElement[Any] | datetime
 ) -> sa.ColumnElement[Any]:
-    """Build an SQL expression for a timestamp in microseconds, as SQLite stores it."""
+    """Build an SQLite expression that gives a timestamp in microseconds."""
     if isinstance(at, datetime):
         micros = UtcTimestamp().process_bind_param(at, connection.dialect)
         return sa.literal(micros, sa.BigInteger)
@@ -464,7 +465,7 @@ def _to_microseconds(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClosedReport:
-    """One revision of the final statistics of a reporting period."""
+    """One revision of the final report for a closed reporting period."""
 
     period: str
     revision: int
@@ -488,7 +489,7 @@ class ReportFile:
 
 
 def select_closed_report(connection: sa.Connection, period: str) -> ClosedReport | None:
-    """Return the latest revision of a period's report, or None if it is not closed."""
+    """Return the latest revision of a period's report, or None if the period is open."""
     c = CLOSED_REPORT.c
     query = sa.select(CLOSED_REPORT).where(c.period == period).order_by(c.revision.desc()).limit(1)
     row = connection.execute(query).first()
@@ -512,7 +513,7 @@ def find_last_closed_period(connection: sa.Connection, *, like: str) -> str | No
 
 
 def insert_closed_report(connection: sa.Connection, report: ClosedReport) -> bool:
-    """Insert a revision of a closed report; return False if it already exists."""
+    """Insert a revision of a closed report, and return whether it is new."""
     values = {
         "period": report.period,
         "revision": report.revision,
@@ -530,7 +531,7 @@ def insert_closed_report(connection: sa.Connection, report: ClosedReport) -> boo
 def find_last_written_period(
     connection: sa.Connection, name: str, form: str, *, like: str
 ) -> str | None:
-    """Return the last period for which a scheduled file was written, or None.
+    """Return the latest period for which a scheduled report was written, or None.
 
     Args:
         name: the entry in the schedule.
@@ -554,7 +555,11 @@ def insert_report_file(connection: sa.Connection, file: ReportFile) -> None:
 def find_unmailed_report_file(
     connection: sa.Connection, names: Collection[str], *, since: datetime
 ) -> ReportFile | None:
-    """Return the oldest unmailed report file of given schedule entries since a given time."""
+    """Return the oldest report file that has not been emailed yet.
+
+    Only files that were written for the given schedule entries at or after ``since`` are
+    considered.
+    """
     c = REPORT_FILE.c
     query = (
         sa.select(REPORT_FILE)
@@ -567,7 +572,7 @@ def find_unmailed_report_file(
 
 
 def mark_report_mailed(connection: sa.Connection, file: ReportFile, *, at: datetime) -> None:
-    """Record that a report file was sent by mail."""
+    """Record that a report file was emailed."""
     c = REPORT_FILE.c
     connection.execute(
         sa.update(REPORT_FILE)

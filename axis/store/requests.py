@@ -37,7 +37,7 @@ class ChangeRequestRecord:
 
     @property
     def request(self) -> ChangeRequest:
-        """The change request as the value that the business status rules use."""
+        """This record converted to a :class:`ChangeRequest`."""
         return ChangeRequest(
             package_id=self.package_id,
             target_package_id=self.target_package_id,
@@ -80,7 +80,7 @@ def save_change_request_answers(
 def reset_change_requests(
     connection: sa.Connection, requests: Iterable[ChangeRequestRecord]
 ) -> None:
-    """Overwrite change requests that are made again, discarding earlier answers."""
+    """Overwrite resubmitted change requests, discarding their earlier answers."""
     for request in requests:
         connection.execute(
             sa.update(CHANGE_REQUEST)
@@ -93,7 +93,10 @@ def reset_change_requests(
 
 
 def mark_requests_stopped(connection: sa.Connection, delivery_id: UUID) -> None:
-    """Close the open requests about a delivery that was stopped before its office received it."""
+    """Close the open change requests for a stopped delivery.
+
+    This applies to a delivery that was stopped before the office received it.
+    """
     connection.execute(
         sa.update(CHANGE_REQUEST)
         .where(
@@ -106,7 +109,7 @@ def mark_requests_stopped(connection: sa.Connection, delivery_id: UUID) -> None:
 
 
 def close_obsolete_requests(connection: sa.Connection, stopped: Collection[Delivery]) -> None:
-    """Close the change requests that can no longer be answered after deliveries stop.
+    """Close the change requests that became obsolete when deliveries were stopped.
 
     These are updates of a document that its office will never get, and changes whose own delivery
     was stopped.
@@ -126,7 +129,7 @@ def close_obsolete_requests(connection: sa.Connection, stopped: Collection[Deliv
 def transfer_change_requests(
     connection: sa.Connection, moved: Collection[tuple[UUID, str, str]]
 ) -> None:
-    """Transfer open change requests to the offices that now receive their packages.
+    """Reassign open change requests to the new receiving offices.
 
     Args:
         connection: the transaction.
@@ -147,7 +150,10 @@ def transfer_change_requests(
 def list_change_requests(
     connection: sa.Connection, package_ids: Collection[UUID], *, lock: bool = False
 ) -> list[ChangeRequestRecord]:
-    """Return the change requests made by or about the given packages, oldest first."""
+    """Return the change requests that involve the given packages, oldest first.
+
+    A package is involved if it makes the request or is its target.
+    """
     if not package_ids:
         return []
     query = (
@@ -170,7 +176,10 @@ def list_change_requests(
 def list_request_outcomes(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> list[tuple[UUID, ChangeKind, ChangeOutcome]]:
-    """Return the delivery ID, kind and outcome of the change requests about packages."""
+    """Return the outcomes of the change requests that target the given packages.
+
+    Each item is a (delivery ID, kind, outcome) tuple.
+    """
     if not package_ids:
         return []
     c = CHANGE_REQUEST.c
@@ -195,7 +204,7 @@ class EarlyRecall(NamedTuple):
     at: datetime  #: when the recall was received
 
     def is_about(self, package: Package) -> bool:
-        """Return whether this recall refers to a newly validated package."""
+        """Return whether this recall applies to the given newly validated package."""
         return (
             package.accepted
             and package.document_id == self.document_id

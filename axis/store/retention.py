@@ -31,7 +31,9 @@ _NOT_PURGED_CONDITION = sa.text("not package.purged")
 def list_purgeable_bodies(
     connection: sa.Connection, *, kind: str | None, accepted: bool, before: datetime, limit: int
 ) -> list[PurgeableBody]:
-    """Return packages whose bodies can be purged: old, finished and without legal hold.
+    """Return the package bodies that can be purged.
+
+    A body can be purged if its package is old enough, finished and not under legal hold.
 
     Args:
         connection: the transaction.
@@ -90,7 +92,7 @@ def _build_purgeable_conditions(
 def mark_bodies_purged(
     connection: sa.Connection, bodies: Sequence[PurgeableBody], *, retention: str, at: datetime
 ) -> None:
-    """Record that bodies are purged, after which they are no longer served."""
+    """Mark package bodies as purged so that they are no longer served."""
     if bodies:
         connection.execute(
             sa.update(PACKAGE)
@@ -114,7 +116,10 @@ def mark_bodies_purged(
 def list_pending_removals(
     connection: sa.Connection, *, after: UUID | None, limit: int
 ) -> list[tuple[UUID, bytes, bool]]:
-    """Return purged packages whose files may remain, each with whether its file is shared."""
+    """Return the purged packages whose files have not been marked as deleted yet.
+
+    Each item also says whether another package or an attachment shares the file.
+    """
     other = PACKAGE.alias("other")
     needed = (
         sa.exists()
@@ -139,7 +144,7 @@ def list_pending_removals(
 def mark_bodies_removed(
     connection: sa.Connection, package_ids: Sequence[UUID], *, at: datetime
 ) -> None:
-    """Record that the files of purged packages are deleted."""
+    """Record that the files of purged packages have been deleted."""
     if package_ids:
         connection.execute(
             sa.update(BODY_PURGE)
@@ -160,19 +165,19 @@ def filter_purged_packages(connection: sa.Connection, package_ids: Collection[UU
 
 
 def undo_body_purge(connection: sa.Connection, package_ids: Collection[UUID]) -> None:
-    """Undo the purge of packages whose bytes were stored again."""
+    """Clear the purge mark from packages whose bodies have been stored again."""
     connection.execute(sa.delete(BODY_PURGE).where(BODY_PURGE.c.package_id.in_(package_ids)))
     connection.execute(sa.update(PACKAGE).where(PACKAGE.c.id.in_(package_ids)).values(purged=False))
 
 
 def filter_purged_digests(connection: sa.Connection, digests: Collection[bytes]) -> set[bytes]:
-    """Return the given digests that were purged for at least one package."""
+    """Return those of the given digests that belong to at least one purged package."""
     query = sa.select(BODY_PURGE.c.digest).where(BODY_PURGE.c.digest.in_(digests))
     return {bytes(digest) for digest in connection.scalars(query)}
 
 
 def find_legal_holds(connection: sa.Connection, package_ids: Sequence[UUID]) -> dict[UUID, UUID]:
-    """Map the ID of each package under legal hold to the ID of the hold."""
+    """Return the legal hold ID for each of the given packages that is under hold."""
     query = sa.select(LEGAL_HOLD.c.package_id, LEGAL_HOLD.c.id).where(
         LEGAL_HOLD.c.package_id.in_(package_ids), LEGAL_HOLD.c.lifted_at.is_(None)
     )

@@ -20,7 +20,7 @@ _SELECT_NEW_RESPONSES: Final = sa.select(
 
 
 class RevocationVersions(NamedTuple):
-    """Counters that are incremented for every stored CRL and OCSP response."""
+    """Version counters that increase whenever a CRL or OCSP response is stored."""
 
     crls: int = 0
     responses: int = 0
@@ -32,13 +32,13 @@ def select_revocation_versions(connection: sa.Connection) -> RevocationVersions:
 
 
 def list_crl_versions(connection: sa.Connection) -> dict[str, int]:
-    """Return the version of each stored CRL by its URL."""
+    """Map the URL of each stored CRL to its version."""
     rows = connection.execute(sa.select(REVOCATION_LIST.c.url, REVOCATION_LIST.c.version))
     return {row.url: row.version for row in rows}
 
 
 def find_crl(connection: sa.Connection, url: str) -> bytes | None:
-    """Return the stored CRL from a URL, in DER."""
+    """Return the stored DER-encoded CRL for a URL."""
     der: bytes | None = connection.scalar(
         sa.select(REVOCATION_LIST.c.der).where(REVOCATION_LIST.c.url == url)
     )
@@ -46,7 +46,7 @@ def find_crl(connection: sa.Connection, url: str) -> bytes | None:
 
 
 def save_crl(connection: sa.Connection, url: str, der: bytes, *, next_update: datetime) -> None:
-    """Store a CRL in place of the previous one from its URL."""
+    """Store a CRL, replacing the previous one from the same URL."""
     values = {
         "der": der,
         "next_update": next_update,
@@ -67,26 +67,32 @@ def delete_expired_crls(connection: sa.Connection, keep: Collection[str], *, now
 def list_ocsp_responses(
     connection: sa.Connection, *, after: int
 ) -> Iterator[tuple[int, bytes, bytes]]:
-    """Yield the serial, certificate digest and DER of OCSP responses newer than a version."""
+    """Yield the OCSP responses that were stored after a given version.
+
+    Each item is a (serial number, certificate digest, DER response) tuple.
+    """
     for serial, sha256, der in connection.execute(_SELECT_NEW_RESPONSES, {"after": after}):
         yield int(serial, 16), sha256, der
 
 
 def find_ocsp_response(connection: sa.Connection, certificate_sha256: bytes) -> bytes | None:
-    """Return the stored OCSP response for a certificate, in DER."""
+    """Return the stored DER-encoded OCSP response for a certificate."""
     about = OCSP_RESPONSE.c.certificate_sha256 == certificate_sha256
     der: bytes | None = connection.scalar(sa.select(OCSP_RESPONSE.c.der).where(about))
     return der
 
 
 def list_valid_ocsp_digests(connection: sa.Connection, *, at: datetime) -> set[bytes]:
-    """Return the digests of the certificates with an OCSP response valid at a given time."""
+    """Return the digests of the certificates that have an unexpired OCSP response."""
     query = sa.select(OCSP_RESPONSE.c.certificate_sha256).where(OCSP_RESPONSE.c.next_update >= at)
     return set(connection.scalars(query))
 
 
 def list_fresh_ocsp_digests(connection: sa.Connection, *, at: datetime) -> set[bytes]:
-    """Return the digests of the certificates whose OCSP response needs no refresh yet."""
+    """Return the digests of the certificates whose OCSP response is still fresh.
+
+    A response is fresh until its refresh time.
+    """
     query = sa.select(OCSP_RESPONSE.c.certificate_sha256).where(OCSP_RESPONSE.c.refresh_at > at)
     return set(connection.scalars(query))
 

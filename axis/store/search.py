@@ -123,7 +123,10 @@ def _scan_newest(
     depth: int,
     limit: int,
 ) -> Sequence[Any]:
-    """Return the matches among the newest documents, up to one more than the page size."""
+    """Search the newest documents for matches.
+
+    At most one row more than the page size is returned.
+    """
     newest = (
         sa.select(
             _SEARCH_COLUMNS.package_id,
@@ -151,7 +154,10 @@ def _search_stuck_documents(
     within: Sequence[sa.ColumnElement[bool]],
     limit: int,
 ) -> SearchHits:
-    """Search the held and parked documents, starting from their few deliveries."""
+    """Search the documents that have a held or parked delivery.
+
+    The query starts from those deliveries, because there are few of them.
+    """
     plain = replace(wanted, standing=None)
     stuck = sa.select(DELIVERY.c.package_id).where(
         DELIVERY.c.state.in_((DeliveryState.HELD.value, DeliveryState.PARKED.value))
@@ -193,7 +199,10 @@ def _search_by_index(
     within: Sequence[sa.ColumnElement[bool]],
     limit: int,
 ) -> SearchHits:
-    """Search with the index over words and offices, which is fast if few documents match."""
+    """Search for documents using the word and office index.
+
+    This is fast if few documents match.
+    """
     if connection.dialect.name == "postgresql":
         # The planner knows the frequency of each word, but not of combinations; force this index.
         connection.execute(sa.text("set local enable_indexscan = off"))
@@ -311,7 +320,7 @@ def _build_status_filter(
 def _build_visibility_filter(
     office_id: str, among: sa.ColumnElement[bool]
 ) -> sa.ColumnElement[bool]:
-    """Build an SQL condition for the deliveries that an office sent or receives.
+    """Build an SQL condition that matches deliveries from or to an office.
 
     ``among`` restricts the packages that are looked up.
     """
@@ -322,10 +331,11 @@ def _build_visibility_filter(
 def count_delivery_states(
     connection: sa.Connection, package_ids: Collection[UUID], *, only_of: str | None = None
 ) -> Mapping[UUID, Mapping[DeliveryState, int]]:
-    """Count the deliveries of each package by state, counting offered as routed.
+    """Count each package's deliveries by state.
 
-    With ``only_of``, count only the deliveries that this office may see. For a package that it did
-    not send, these are its own deliveries.
+    Deliveries in the state ``offered`` are counted as ``routed``. If ``only_of`` names an office,
+    only the deliveries that it may see are counted. For a package that it did not send, these are
+    its own deliveries.
     """
     found: dict[UUID, dict[DeliveryState, int]] = {}
     query = (
@@ -343,7 +353,7 @@ def count_delivery_states(
 def filter_office_packages(
     connection: sa.Connection, package_ids: Collection[UUID], office_id: str
 ) -> set[UUID]:
-    """Return the IDs of the given packages that an office sent or receives."""
+    """Filter package IDs to those that were sent by or addressed to a given office."""
     sent = sa.select(PACKAGE.c.id).where(
         PACKAGE.c.id.in_(package_ids), PACKAGE.c.sender_office == office_id
     )
@@ -376,9 +386,10 @@ def find_last_indexed_time(connection: sa.Connection) -> datetime | None:
 def list_unindexed_packages(
     connection: sa.Connection, *, since: datetime | None, limit: int
 ) -> list[sa.Row[Any]]:
-    """Return the packages validated since a given time that are not indexed, oldest first.
+    """Return the validated packages that are missing from the search index.
 
-    Each row has ``id``, ``decided_at``, ``subject``, ``sign`` and ``sender_office``.
+    Only packages validated since ``since`` are included, oldest first. Each row has ``id``,
+    ``decided_at``, ``subject``, ``sign`` and ``sender_office``.
     """
     known = sa.select(_INDEX_COLUMNS.package_id).where(
         _INDEX_COLUMNS.package_id == PACKAGE.c.id, _INDEX_COLUMNS.at == PACKAGE.c.decided_at
@@ -406,7 +417,7 @@ def list_unindexed_packages(
 
 
 def list_redirected_packages(connection: sa.Connection, *, since: datetime) -> list[sa.Row[Any]]:
-    """Return the packages redirected since a given time, as rows for the search index.
+    """Return search index rows for the packages redirected since a given time.
 
     The columns are those of :func:`list_unindexed_packages`.
     """
@@ -496,7 +507,10 @@ class DocumentStatusFilter(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SearchQuery:
-    """A search query; fields that are not set match everything."""
+    """The criteria for a document search.
+
+    Fields that are not set match everything.
+    """
 
     text: str = ""  #: the text as typed
     office_ids: tuple[str, ...] = ()  #: sent by, or addressed to, one of these offices
@@ -512,7 +526,7 @@ class SearchQuery:
 
     @property
     def name(self) -> str:
-        """The search text as a possible document number or DocumentId."""
+        """The search text, normalised for matching a document number or DocumentId."""
         return " ".join(self.text.split())
 
     @property
@@ -525,11 +539,14 @@ class SearchQuery:
 
     @property
     def is_empty(self) -> bool:
-        """Whether the query has no condition."""
+        """Whether the query has no search criteria."""
         return not (self.words or self.office_ids or self.since or self.until or self.standing)
 
 
 def extract_search_words(*texts: str | None) -> tuple[str, ...]:
-    """Return the distinct words of texts, lower case and without diacritics, in order."""
+    """Split texts into distinct lowercase words without diacritics.
+
+    The words keep the order in which they first appear.
+    """
     words = (word for text in texts if text for word in fold_diacritics(text).split())
     return tuple(dict.fromkeys(word[:MAX_WORD_LENGTH] for word in words))

@@ -24,7 +24,10 @@ ALL_OFFICES: Final = "*"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TrafficCount:
-    """The number of deliveries in one hour with the same office levels, lane and duration."""
+    """The number of deliveries in one hour for one traffic category.
+
+    A category is a combination of sender level, receiver level, priority lane and duration bucket.
+    """
 
     hour: datetime
     sender_level: str
@@ -106,7 +109,7 @@ def save_hourly_traffic(connection: sa.Connection, hour: datetime, *, now: datet
 
 
 def list_counted_hours(connection: sa.Connection, *, since: datetime) -> dict[datetime, datetime]:
-    """Map each hour that has traffic counts to the time at which they were computed."""
+    """Return when the traffic counts for each hour were computed."""
     query = sa.select(TRAFFIC_HOUR).where(TRAFFIC_HOUR.c.hour >= since)
     return {row.hour: row.counted_at for row in connection.execute(query)}
 
@@ -144,7 +147,7 @@ def list_hourly_traffic(
 def list_daily_traffic(
     connection: sa.Connection, *, since: datetime, until: datetime
 ) -> list[TrafficCount]:
-    """Return the traffic counts of a period, summed by day in Vietnamese time.
+    """Return the daily traffic counts for a period, using Vietnam time.
 
     ``hour`` is the first hour of each day.
     """
@@ -165,7 +168,7 @@ def list_daily_traffic(
 def list_hourly_totals(
     connection: sa.Connection, *, since: datetime, until: datetime
 ) -> list[tuple[datetime, int, int]]:
-    """Return the total and confirmed number of deliveries for each hour of a period."""
+    """Return the hourly counts of all deliveries and confirmed deliveries in a period."""
     total = sa.func.sum(TRAFFIC.c.deliveries)
     confirmed = sa.func.sum(sa.case((TRAFFIC.c.bucket >= 0, TRAFFIC.c.deliveries), else_=0))
     query = (
@@ -178,7 +181,10 @@ def list_hourly_totals(
 
 
 def count_refusals_by_code(connection: sa.Connection, *, since: datetime) -> list[tuple[str, int]]:
-    """Count the packages refused since a given time by error code, most frequent first."""
+    """Count refused packages by error code, most frequent code first.
+
+    Only packages refused since ``since`` are counted.
+    """
     code = PACKAGE.c.refusal["code"].as_string()
     count = sa.func.count()
     query = (
@@ -191,7 +197,7 @@ def count_refusals_by_code(connection: sa.Connection, *, since: datetime) -> lis
 
 
 def count_current_backlog(connection: sa.Connection, *, limit: int) -> tuple[int, Sequence[Any]]:
-    """Return the number of unfinished deliveries and the offices with the largest backlog."""
+    """Count all unfinished deliveries and list the offices with the largest backlogs."""
     unfinished = DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES)
     count = sa.func.count().label("waiting")
     rows = connection.execute(
@@ -217,7 +223,7 @@ def save_backlog(
 
 
 def has_backlog_sample(connection: sa.Connection, hour: datetime) -> bool:
-    """Return whether the backlog of an hour has been recorded."""
+    """Return whether a backlog sample has been recorded for a given hour."""
     query = sa.select(BACKLOG.c.waiting).where(
         BACKLOG.c.hour == hour, BACKLOG.c.office_id == ALL_OFFICES
     )
@@ -232,7 +238,10 @@ def delete_old_backlog(connection: sa.Connection, *, before: datetime) -> None:
 def list_backlog_samples(
     connection: sa.Connection, *, since: datetime, until: datetime, total: bool = False
 ) -> list[BacklogSample]:
-    """Return the backlog samples of a period by office, or with ``total`` for all offices."""
+    """Return the backlog samples for a period.
+
+    If ``total`` is true, the samples are totals over all offices. Otherwise they are per office.
+    """
     is_total = BACKLOG.c.office_id == sa.literal_column(
         f"'{ALL_OFFICES}'"
     )  # as in the index of the sums
@@ -274,7 +283,7 @@ def find_peak_backlog(
 
 
 def _build_bucket_expression(connection: sa.Connection) -> sa.ColumnElement[int]:
-    """Build an SQL expression for the histogram bucket of a delivery's confirmation time.
+    """Build an SQL expression that maps a confirmation time to its histogram bucket.
 
     The time is measured from the verdict. Ended and unfinished deliveries have their own buckets.
     """
@@ -312,9 +321,10 @@ _ROUNDING_TOLERANCE: Final = 1e-9
 
 
 def estimate_percentile(buckets: Mapping[int, int], share: float) -> float | None:
-    """Estimate a percentile of the delivery time in seconds, or None if data is too sparse.
+    """Estimate a delivery time percentile, in seconds.
 
-    The median needs at least 2 confirmed deliveries, and the 99th percentile at least 100.
+    The result is None if there is too little data. The median needs at least 2 confirmed
+    deliveries, and the 99th percentile at least 100.
 
     Args:
         buckets: bucket → number of deliveries; unconfirmed ones are ignored.
@@ -344,7 +354,10 @@ TimeSpan = tuple[datetime, datetime]
 
 @dataclass(slots=True, kw_only=True)
 class HourlyCount:
-    """The package and delivery counts of one office or level, message type and hour."""
+    """The package and delivery counts for one hour and message type.
+
+    The counts cover either one office or all offices of one administrative level.
+    """
 
     hour: datetime
     office_id: str  #: empty in the counts of a level
@@ -368,7 +381,7 @@ def count_hourly_by_office(
     office_id: str | None = None,
     code: str | None = None,
 ) -> list[HourlyCount]:
-    """Return hourly package and delivery counts, sorted by hour, office and message type.
+    """Count packages and deliveries, grouped and sorted by hour, office and type.
 
     Args:
         connection: the transaction.
@@ -400,7 +413,7 @@ def count_hourly_by_office(
 def count_hourly_by_level(
     connection: sa.Connection, *, spans: Sequence[TimeSpan], kind: str | None = None
 ) -> list[HourlyCount]:
-    """Return hourly package and delivery counts, sorted by hour, level and message type.
+    """Count packages and deliveries, grouped and sorted by hour, office level and type.
 
     Refused packages have no verified sender; they are counted by the sender code that they name.
 
@@ -438,7 +451,7 @@ def count_hourly_by_level(
 
 
 def _select_office_levels(at: datetime) -> sa.Subquery:
-    """Build a subquery for the level of each office just before a given time."""
+    """Build a subquery for each office's administrative level just before a given time."""
     c = OFFICE_STANDING.c
     before = sa.literal(at, c.valid_from.type)
     return (

@@ -106,7 +106,10 @@ def list_system_states(connection: sa.Connection) -> dict[str, str]:
 
 
 def list_queued_systems(connection: sa.Connection) -> frozenset[str]:
-    """Return the systems that are notified of deliveries through a queue, whatever their state."""
+    """Return the systems that receive delivery notifications through a queue.
+
+    Systems are included regardless of their state.
+    """
     rows = connection.execute(
         sa.select(SYSTEM.c.system_id).where(
             SYSTEM.c.until_version.is_(None),
@@ -117,7 +120,10 @@ def list_queued_systems(connection: sa.Connection) -> frozenset[str]:
 
 
 def save_last_requests(connection: sa.Connection, calls: Mapping[str, LastSystemActivity]) -> None:
-    """Record the last API requests of systems; an older time never replaces a newer one."""
+    """Record the latest API request from each of the given systems.
+
+    An older time never replaces a newer one.
+    """
     if not calls:
         return
     new = build_upsert(connection, SYSTEM_CALL)
@@ -161,10 +167,11 @@ def list_last_requests(connection: sa.Connection) -> Mapping[str, LastSystemActi
 def mark_connection_checks_sent(
     connection: sa.Connection, *, quiet_since: datetime, limit: int | None, at: datetime
 ) -> int:
-    """Mark connection checks as sent to idle systems that support them; return the count.
+    """Record that a connection check was sent to each idle system.
 
-    A system is idle if it has not fetched, confirmed or responded since ``quiet_since``. A system
-    that has not responded to its last check gets no new check.
+    Only systems that support connection checks are marked, and their number is returned. A system
+    is idle if it has not fetched, confirmed or responded since ``quiet_since``. A system that has
+    not responded to its last check gets no new check.
     """
     call = SYSTEM_CALL.c
     chosen = (
@@ -183,7 +190,7 @@ def mark_connection_checks_sent(
 
 
 def list_unanswered_checks(connection: sa.Connection) -> Mapping[str, datetime]:
-    """Map each system with an unanswered connection check to the time it was sent."""
+    """Return when each unanswered connection check was sent, by system ID."""
     call = SYSTEM_CALL.c
     query = sa.select(call.system_id, call.checked_at).where(
         call.answers_checks, _build_unanswered_filter()
@@ -192,7 +199,7 @@ def list_unanswered_checks(connection: sa.Connection) -> Mapping[str, datetime]:
 
 
 def _build_unanswered_filter() -> sa.ColumnElement[bool]:
-    """Build an SQL condition that a system has not answered its last connection check.
+    """Build an SQL condition that matches systems with an unanswered connection check.
 
     This is the equivalent of :attr:`LastSystemActivity.is_unanswered`.
     """
@@ -206,7 +213,7 @@ def _build_unanswered_filter() -> sa.ColumnElement[bool]:
 def count_system_offices(
     connection: sa.Connection, system_ids: Collection[str], at: datetime
 ) -> Mapping[str, int]:
-    """Return the number of offices that each active, connected system acts for at ``at``."""
+    """Count the offices that each active, connected system serves at a given time."""
     query = (
         sa.select(SYSTEM_OFFICE.c.system_id, sa.func.count().label("offices"))
         .join(SYSTEM, SYSTEM.c.system_id == SYSTEM_OFFICE.c.system_id)
@@ -237,7 +244,7 @@ def list_queue_health(connection: sa.Connection) -> Mapping[str, NotificationHea
 def save_queue_health(
     connection: sa.Connection, system_id: str, health: NotificationHealth, reason: str
 ) -> None:
-    """Record that the queue of a system rejected notices."""
+    """Record that publishing notifications to a system's queue failed."""
     delete_queue_health(connection, system_id)
     connection.execute(
         sa.insert(SYSTEM_HEALTH).values(
@@ -251,7 +258,7 @@ def save_queue_health(
 
 
 def delete_queue_health(connection: sa.Connection, system_id: str) -> None:
-    """Record that the queue of a system works again."""
+    """Clear the failure record for a system's queue."""
     connection.execute(sa.delete(SYSTEM_HEALTH).where(SYSTEM_HEALTH.c.system_id == system_id))
 
 
@@ -262,7 +269,11 @@ def select_systems_to_notify(
     untold: datetime,
     unanswered: datetime,
 ) -> list[str]:
-    """Return the systems with deliveries that lack a notice or are long unconfirmed."""
+    """Return the systems that are due to be notified of open deliveries.
+
+    A notification is due if none has been sent for a delivery yet, or if the delivery has remained
+    unconfirmed for too long.
+    """
     query = (
         sa.select(DELIVERY.c.system_id)
         .distinct()
@@ -283,9 +294,10 @@ def select_systems_to_notify(
 
 
 def count_unconfirmed_by_system(connection: sa.Connection) -> Mapping[str, tuple[int, datetime]]:
-    """Return each system's number of unconfirmed deliveries and their oldest routing time.
+    """Count each system's unconfirmed deliveries.
 
-    For a system that is not connected, this includes the deliveries held for its offices.
+    Each count is paired with the routing time of the oldest delivery. For a system that is not
+    connected, the deliveries held for its offices are included.
     """
     oldest = sa.func.min(DELIVERY.c.routed_at, type_=DELIVERY.c.routed_at.type)
     query = (
@@ -308,7 +320,7 @@ def count_unconfirmed_by_system(connection: sa.Connection) -> Mapping[str, tuple
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UnconnectedOffice:
-    """An active office that no connected system acts for."""
+    """An active office that is not served by any connected system."""
 
     code: str
     name: str
@@ -318,7 +330,10 @@ class UnconnectedOffice:
 def find_unconnected_offices(
     connection: sa.Connection, at: datetime, *, limit: int
 ) -> tuple[int, list[UnconnectedOffice]]:
-    """Count the offices without a connected system and list those with most held deliveries."""
+    """Find the offices that have no connected system.
+
+    The result is their total number and a list of those with the most held deliveries.
+    """
     served = (
         sa.select(SYSTEM_OFFICE.c.office_id)
         .join(SYSTEM, SYSTEM.c.system_id == SYSTEM_OFFICE.c.system_id)
@@ -369,7 +384,7 @@ def find_unconnected_offices(
 
 
 def build_unconnected_filter() -> sa.ColumnElement[bool]:
-    """Build an SQL condition that a delivery is held for lack of a connected system."""
+    """Build an SQL condition for deliveries held because no system is connected."""
     return sa.and_(
         DELIVERY.c.state == DeliveryState.HELD.value,
         DELIVERY.c.system_id.is_(None),
@@ -380,7 +395,10 @@ def build_unconnected_filter() -> sa.ColumnElement[bool]:
 def lock_parked_for_system(
     connection: sa.Connection, system_id: str, reasons: Collection[str], *, limit: int
 ) -> list[Delivery]:
-    """Lock and return a system's deliveries parked for the given reasons, oldest first."""
+    """Lock and return a system's parked deliveries, oldest first.
+
+    Only deliveries that were parked for one of the given reasons are included.
+    """
     query = (
         sa.select(DELIVERY)
         .where(

@@ -31,7 +31,7 @@ from axis.trust.values import SignatureWeakness
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WeakSignatureCount:
-    """Number of packages of a system that were accepted with a weak signature."""
+    """The number of weakly signed packages that were accepted from one system."""
 
     system_id: str
     weak: SignatureWeakness
@@ -47,7 +47,10 @@ def select_registry_version(connection: sa.Connection) -> int:
 def load_certificate_registry(
     connection: sa.Connection, material: TrustMaterial | None = None
 ) -> CertificateRegistry:
-    """Load the certificate registry, with ``material`` as the trust files for path checks."""
+    """Load the certificate registry from the database.
+
+    The registry uses ``material`` to validate certificate paths.
+    """
     version = select_registry_version(connection)
     policies = [
         SystemSignaturePolicy(
@@ -99,7 +102,7 @@ def select_registered_certificates(
 
 
 def find_certificate_by_prefix(connection: sa.Connection, digest: str) -> RegisteredCertificate:
-    """Return the certificate whose SHA-256 starts with these hexadecimal digits.
+    """Return the certificate whose SHA-256 fingerprint starts with a given hex prefix.
 
     Raises:
         AxisError: ``certificate.not-found``: there is none, or more than one.
@@ -115,7 +118,7 @@ def find_certificate_by_prefix(connection: sa.Connection, digest: str) -> Regist
 
 
 def find_certificate_der(connection: sa.Connection, sha256: bytes) -> bytes | None:
-    """Return the registered certificate with this SHA-256 in DER, or None."""
+    """Look up a registered certificate by SHA-256 and return its DER bytes, or None."""
     der: bytes | None = connection.scalar(
         sa.select(CERTIFICATE.c.der).where(CERTIFICATE.c.sha256 == sha256)
     )
@@ -125,7 +128,7 @@ def find_certificate_der(connection: sa.Connection, sha256: bytes) -> bytes | No
 def insert_certificate(
     connection: sa.Connection, certificate: Certificate, *, at: datetime
 ) -> bool:
-    """Add a certificate to the registry; return False if it is registered already."""
+    """Add a certificate to the registry, and return whether it is new."""
     known = connection.scalar(
         sa.select(CERTIFICATE.c.registered_at).where(CERTIFICATE.c.sha256 == certificate.sha256)
     )
@@ -185,7 +188,10 @@ def insert_certificate_binding(
 def mark_certificate_revoked(
     connection: sa.Connection, certificate_sha256: bytes, *, at: datetime, reason: str
 ) -> bool:
-    """Revoke a certificate as of ``at``; return False if it is already revoked."""
+    """Mark a certificate as revoked from a given time.
+
+    The result is False if it was already revoked.
+    """
     increment_registry_version(connection)
     result = connection.execute(
         sa.update(CERTIFICATE)
@@ -229,7 +235,10 @@ def select_signature_policies(connection: sa.Connection) -> list[SystemSignature
 
 
 def increment_registry_version(connection: sa.Connection) -> None:
-    """Increment the certificate registry's version; the row lock serialises changes."""
+    """Increment the version of the certificate registry.
+
+    The update locks the version row, which serialises changes to the registry.
+    """
     result = connection.execute(
         sa.update(TRUST_VERSION).values(version=TRUST_VERSION.c.version + 1)
     )
@@ -240,7 +249,7 @@ def increment_registry_version(connection: sa.Connection) -> None:
 def count_weak_signatures(
     connection: sa.Connection, *, since: datetime, until: datetime
 ) -> list[WeakSignatureCount]:
-    """Return the numbers of weakly signed packages accepted in a period, by system."""
+    """Count the weakly signed packages accepted in a period, grouped by system."""
     accepted = sa.and_(
         PACKAGE.c.weak.is_not(None),
         PACKAGE.c.accepted.is_(True),

@@ -37,14 +37,19 @@ class MessageTypeRecord:
 
 
 def select_types_version(connection: sa.Connection) -> int:
-    """Return the version of the message type registry, which every change increments."""
+    """Return the current version of the message type registry.
+
+    Every change to the registry increments the version.
+    """
     return connection.scalar(sa.select(TYPE_CHANGE.c.version)) or 0
 
 
 def load_type_registry(
     connection: sa.Connection, *, only: Collection[str] | None = None
 ) -> TypeRegistry:
-    """Load the message types and their subscribers; type rules are parsed on first use.
+    """Load the message types and their subscribers.
+
+    The rules of each type are parsed on first use.
 
     Args:
         connection: the transaction.
@@ -65,7 +70,7 @@ def load_type_registry(
 
 
 def select_type_roles(connection: sa.Connection) -> MessageTypeRoles:
-    """Return the message types grouped by role, such as letters and documents.
+    """Return the message types grouped by role, such as letter or document.
 
     This costs one query of a small table.
     """
@@ -85,7 +90,7 @@ _RULES_CACHE: dict[bytes, MessageTypeRules] = {}
 
 
 def list_type_records(connection: sa.Connection) -> list[MessageTypeRecord]:
-    """Return all message types that were added, without their files."""
+    """Return all stored message types, without their definition files."""
     columns = [MESSAGE_TYPE.c[name] for name in MessageTypeRecord.__slots__]
     query = sa.select(*columns).order_by(MESSAGE_TYPE.c.type, MESSAGE_TYPE.c.added_at)
     return [
@@ -97,7 +102,10 @@ def list_type_records(connection: sa.Connection) -> list[MessageTypeRecord]:
 def save_message_type(
     connection: sa.Connection, name: str, version: str, files: Mapping[str, bytes], *, at: datetime
 ) -> bool:
-    """Insert a message type version or replace its files; return whether it is new."""
+    """Save a message type version, and return whether it is new.
+
+    If the version already exists, its files are replaced.
+    """
     _increment_version(connection)
     packed = msgspec.msgpack.encode(dict(sorted(files.items())))
     values = {"files": packed, "digest": hashlib.sha256(packed).digest()}
@@ -134,7 +142,10 @@ def update_type_state(
 def save_type_subscription(
     connection: sa.Connection, kind: str, taker: str, name: str, version: str, *, at: datetime
 ) -> None:
-    """Subscribe an office or system to a message type version, idempotently."""
+    """Subscribe an office or system to a message type version.
+
+    This operation is idempotent.
+    """
     delete_type_subscription(connection, kind, taker, name, version)
     connection.execute(
         sa.insert(TYPE_TAKER).values(kind=kind, taker=taker, type=name, version=version, since=at)
@@ -144,7 +155,10 @@ def save_type_subscription(
 def delete_type_subscription(
     connection: sa.Connection, kind: str, taker: str, name: str, version: str
 ) -> bool:
-    """Unsubscribe an office or system from a type version; return whether it was subscribed."""
+    """Unsubscribe an office or system from a message type version.
+
+    The result is False if it was not subscribed.
+    """
     _increment_version(connection)
     c = TYPE_TAKER.c
     result = connection.execute(
@@ -178,7 +192,10 @@ def list_type_subscribers(
 def list_stored_messages(
     connection: sa.Connection, name: str, version: str, *, most: int
 ) -> Iterator[tuple[str, bytes]]:
-    """Yield the ID and digest of the newest unpurged packages of a message type version."""
+    """Yield the newest stored packages that use a given message type version.
+
+    Each item is a (package ID, digest) pair. Purged packages are skipped.
+    """
     query = (
         sa.select(PACKAGE.c.id, PACKAGE.c.digest)
         .join(MESSAGE, MESSAGE.c.package_id == PACKAGE.c.id)
@@ -191,7 +208,7 @@ def list_stored_messages(
 
 
 def count_stored_messages(connection: sa.Connection, name: str, version: str) -> int:
-    """Return the number of accepted messages of a message type version."""
+    """Count the accepted messages that use a given message type version."""
     query = (
         sa.select(sa.func.count())
         .select_from(MESSAGE)
@@ -208,7 +225,10 @@ def _select_subscriptions(connection: sa.Connection) -> AcceptedTypeMap:
 
 
 def _increment_version(connection: sa.Connection) -> None:
-    """Increment the message type registry's version; the row lock serialises changes."""
+    """Increment the version of the message type registry.
+
+    The update locks the version row, which serialises changes to the registry.
+    """
     connection.execute(sa.update(TYPE_CHANGE).values(version=TYPE_CHANGE.c.version + 1))
 
 

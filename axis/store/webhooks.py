@@ -42,7 +42,7 @@ class WebhookPushSummary:
 
 
 def save_webhook(connection: sa.Connection, webhook: WebhookRecord) -> None:
-    """Set or replace the webhook of a system; its health is reset."""
+    """Set or replace a system's webhook and reset its health record."""
     connection.execute(sa.delete(WEBHOOK).where(WEBHOOK.c.system_id == webhook.system_id))
     connection.execute(
         sa.insert(WEBHOOK).values(
@@ -56,7 +56,10 @@ def save_webhook(connection: sa.Connection, webhook: WebhookRecord) -> None:
 
 
 def delete_webhook(connection: sa.Connection, system_id: str) -> bool:
-    """Delete a system's webhook and its notifications; return False if there is none."""
+    """Delete a system's webhook and its notifications.
+
+    The result is False if the system has no webhook.
+    """
     connection.execute(sa.delete(WEBHOOK_PUSH).where(WEBHOOK_PUSH.c.system_id == system_id))
     delete_webhook_health(connection, system_id)
     query = sa.delete(WEBHOOK).where(WEBHOOK.c.system_id == system_id)
@@ -75,7 +78,7 @@ def list_webhooks(connection: sa.Connection) -> list[WebhookRecord]:
 def save_webhook_pushes(
     connection: sa.Connection, system_id: str, delivery_ids: Collection[UUID], *, at: datetime
 ) -> None:
-    """Queue webhook notifications for deliveries of a system.
+    """Queue webhook notifications for the given deliveries to a system.
 
     A notification that was already sent is repeated only if it is older than
     :data:`MIN_RENOTIFY_INTERVAL`.
@@ -103,7 +106,10 @@ def save_webhook_pushes(
 def insert_missed_pushes(
     connection: sa.Connection, system_id: str, *, at: datetime, limit: int
 ) -> int:
-    """Queue notifications for open deliveries that have none yet, and return the count."""
+    """Queue a webhook notification for each open delivery that has none yet.
+
+    The result is the number of notifications queued.
+    """
     known = sa.select(WEBHOOK_PUSH.c.delivery_id).where(WEBHOOK_PUSH.c.delivery_id == DELIVERY.c.id)
     query = (
         sa.select(DELIVERY.c.id)
@@ -120,16 +126,20 @@ def insert_missed_pushes(
 
 
 def delete_webhook_pushes(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:
-    """Delete the webhook notifications of deliveries, so that they are treated as new."""
+    """Delete the webhook notifications for the given deliveries.
+
+    The deliveries are then treated as new.
+    """
     connection.execute(sa.delete(WEBHOOK_PUSH).where(WEBHOOK_PUSH.c.delivery_id.in_(delivery_ids)))
 
 
 def claim_webhook_pushes(
     connection: sa.Connection, system_id: str, *, now: datetime, until: datetime, limit: int
 ) -> Sequence[ListedDelivery]:
-    """Claim due notifications, so that other webhook senders skip them until ``until``.
+    """Claim the due webhook notifications so that other senders skip them.
 
-    After a crash they are due again at that time. Deliveries that ended meanwhile are left out.
+    The claim expires at ``until``, so after a crash the notifications become due again at that
+    time. Deliveries that have ended in the meantime are omitted.
     """
     # The lock on the webhook serialises the claims of several webhook senders for this system.
     connection.execute(
@@ -175,7 +185,7 @@ def mark_pushes_delivered(
     at: datetime,
     answer: str,
 ) -> None:
-    """Record that a webhook accepted the notification of the claimed deliveries.
+    """Mark the claimed deliveries as pushed to their webhook.
 
     ``until`` is the end of the claim. Deliveries that were requested or claimed again in the
     meantime stay due.
@@ -195,7 +205,7 @@ def mark_pushes_delivered(
 def mark_pushes_failed(
     connection: sa.Connection, delivery_ids: Collection[UUID], *, due: datetime, answer: str
 ) -> None:
-    """Record that a webhook did not accept a notification, and schedule a retry at ``due``."""
+    """Record that a webhook notification failed, and schedule a retry."""
     connection.execute(
         sa.update(WEBHOOK_PUSH)
         .where(WEBHOOK_PUSH.c.delivery_id.in_(delivery_ids))
@@ -211,7 +221,10 @@ def requeue_webhook_pushes(
     since: datetime | None = None,
     delivery_ids: Collection[UUID] = (),
 ) -> int:
-    """Requeue the notifications of a system's unconfirmed deliveries and return the count."""
+    """Requeue the webhook notifications for a system's unconfirmed deliveries.
+
+    The result is the number of notifications requeued.
+    """
     insert_missed_pushes(connection, system_id, at=at, limit=1_000_000)
     open_ = sa.select(DELIVERY.c.id).where(
         DELIVERY.c.system_id == system_id, DELIVERY.c.state.in_(OPEN_STATE_VALUES)
@@ -278,7 +291,7 @@ def save_webhook_health(
 
 
 def delete_webhook_health(connection: sa.Connection, system_id: str) -> None:
-    """Record that a system's webhook endpoint works again."""
+    """Clear the failure record for a system's webhook."""
     query = sa.delete(WEBHOOK_HEALTH).where(WEBHOOK_HEALTH.c.system_id == system_id)
     connection.execute(query)
 
@@ -294,6 +307,9 @@ def _build_push_row(delivery_id: UUID, system_id: str, at: datetime) -> dict[str
 
 
 def _build_push_insert(connection: sa.Connection, rows: Sequence[Mapping[str, Any]]) -> sa.Insert:
-    """Build an INSERT of notifications that skips rows added by another webhook sender."""
+    """Build an INSERT statement for webhook notifications that skips existing rows.
+
+    Another webhook sender may already have added them.
+    """
     new: sa.Insert = build_upsert(connection, WEBHOOK_PUSH).values(rows).on_conflict_do_nothing()
     return new

@@ -32,7 +32,7 @@ _TRANSLATIONS: Final[Mapping[str, tuple[str, str]]] = {
 
 
 class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
-    """An attachment with the results of the signature check and of the malware screening."""
+    """The signature check and malware screening results for one attachment."""
 
     content_id: str
     name: str | None
@@ -56,7 +56,7 @@ class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
     def with_results(
         self, signatures: SignatureReport | None, finding: AttachmentFinding | None
     ) -> AttachmentReport:
-        """Return this report with the results that are available."""
+        """Return a copy of this report with the given check results added."""
         report = self
         if finding is not None:
             report = msgspec.structs.replace(
@@ -75,7 +75,7 @@ class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
         )
 
     def explain_finding(self) -> Refusal | None:
-        """Return the warning about the content, if there is one."""
+        """Return the screening warning for the attachment, if there is one."""
         if self.finding is None:
             return None
         facts = {"name": self.label, "detail": self.finding_detail or "–"}
@@ -92,7 +92,10 @@ def translate_status(status: str, lang: Lang) -> str:
 
 
 def describe_status(report: AttachmentReport, lang: Lang) -> str | None:
-    """Return the signature status and its reason in one line; None if the file is not a PDF."""
+    """Describe an attachment's signature status and the reason for it in one line.
+
+    The result is None if the file is not a PDF.
+    """
     if report.status is None:
         return None
     text = translate_status(report.status, lang)
@@ -107,7 +110,7 @@ def describe_status(report: AttachmentReport, lang: Lang) -> str | None:
 
 
 def describe_signature(signature: PdfSignature, lang: Lang) -> str:
-    """Return the signer, time and status of one signature in one line."""
+    """Describe a signature's signer, time and status in one line."""
     signer = signature.signer or translate_status("unknown", lang)
     if signature.office_seal:
         seal = filter(None, (translate_status("seal", lang), signature.office))
@@ -122,7 +125,10 @@ def describe_signature(signature: PdfSignature, lang: Lang) -> str:
 
 
 def describe_report(report: AttachmentReport, lang: Lang) -> list[str]:
-    """Format an attachment report as lines for its warning, status and each signature."""
+    """Format an attachment report as lines of text.
+
+    The lines give the warning, the signature status and each signature.
+    """
     lines = [warning.text(lang)] if (warning := report.explain_finding()) else []
     if (status := describe_status(report, lang)) is not None:
         lines.append(f"{report.label}: {status}")
@@ -130,7 +136,10 @@ def describe_report(report: AttachmentReport, lang: Lang) -> list[str]:
 
 
 def summarize_report(report: AttachmentReport, lang: Lang) -> str | None:
-    """Return a report in one line, with each signer once; None if there is nothing to report."""
+    """Summarise an attachment report in one line.
+
+    Each signer is listed once. The result is None if there is nothing to report.
+    """
     parts = [line for line in describe_report(report, lang) if not line.startswith("- ")]
     signers = Counter(signature.signer for signature in report.signatures if signature.signer)
     names = ", ".join(name if n == 1 else f"{name} ×{n}" for name, n in signers.items())

@@ -45,11 +45,14 @@ class AuthorityIndex:
             self._intermediates.setdefault(link.subject, []).append(link)
 
     def list_intermediates(self, subject: NormalizedName) -> Sequence[PathCertificate]:
-        """Return the installed and document-supplied intermediates with the given subject."""
+        """Return the intermediate certificates that have the given subject.
+
+        Both installed certificates and those supplied with a document are included.
+        """
         return self._intermediates.get(subject, ())
 
     def list_named(self, subject: NormalizedName) -> list[PathCertificate]:
-        """Return the anchors and then the intermediates that have this subject."""
+        """Return all CA certificates that have the given subject, trust anchors first."""
         anchors = [anchor for anchor in self.anchors if anchor.subject == subject]
         return [*anchors, *self.list_intermediates(subject)]
 
@@ -58,7 +61,7 @@ class AuthorityIndex:
         return link.fingerprint in self._legacy
 
     def has_issued(self, issuer: PathCertificate, link: PathCertificate) -> bool:
-        """Return whether an authority signed a certificate with a hash that is allowed for it."""
+        """Return whether a CA signed a certificate using a permitted hash algorithm."""
         sha1 = self.is_legacy(issuer) and (
             not link.is_authority or link.fingerprint in self._installed
         )
@@ -71,7 +74,10 @@ class AuthorityIndex:
         )
 
     def find_issuer(self, link: PathCertificate) -> PathCertificate | None:
-        """Return the authority that signed a certificate; its own path is not validated."""
+        """Return the CA certificate that signed a given certificate.
+
+        The issuer's own path is not validated.
+        """
         named = self.list_named(link.issuer)
         return next((issuer for issuer in named if self.has_issued(issuer, link)), None)
 
@@ -91,7 +97,10 @@ class AuthorityIndex:
         return []
 
     def knows_signer(self, crl: x509.CertificateRevocationList) -> bool:
-        """Return whether an indexed authority signed a CRL, without validating its path."""
+        """Return whether a CRL was signed by a CA in this index.
+
+        The signer's path is not validated.
+        """
         try:
             named = self.list_named(normalize_x509_name(crl.issuer))
         except ValueError:

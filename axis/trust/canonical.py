@@ -33,7 +33,7 @@ def canonicalize_unsigned(
 def split_around_signature(
     whole: bytes, element: etree._Element, signature: etree._Element
 ) -> tuple[memoryview, memoryview]:
-    """Return the bytes before and after the signature in an element's canonical form.
+    """Split a canonicalised element into the bytes before and after its signature.
 
     ``signature`` must be a descendant of ``element``, and the only one with its name and namespace.
 

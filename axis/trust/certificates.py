@@ -42,12 +42,12 @@ class Certificate:
 
     @property
     def subject(self) -> str:
-        """The subject for display (RFC 4514), which is never used for decisions."""
+        """The subject name in RFC 4514 format, for display only."""
         return format_subject(self.x509)
 
     @property
     def issuer(self) -> str:
-        """The issuer for display (RFC 4514), which is never used for decisions."""
+        """The issuer name in RFC 4514 format, for display only."""
         return format_issuer(self.x509)
 
     @property
@@ -68,7 +68,7 @@ class Certificate:
 
 @lru_cache(maxsize=8192)
 def parse_der_certificate(der: bytes) -> Certificate:
-    """Parse a DER certificate, caching the result by its bytes.
+    """Parse a DER-encoded certificate and cache the result.
 
     Raises:
         AxisError: ``certificate.unreadable``: the bytes are not a certificate.
@@ -101,7 +101,10 @@ def parse_der_certificate(der: bytes) -> Certificate:
 
 
 def format_subject(certificate: x509.Certificate) -> str:
-    """Return the subject for display, without identity numbers; ``?`` if it cannot be read."""
+    """Format a certificate's subject for display, masking personal ID numbers.
+
+    The result is ``?`` if the subject cannot be read.
+    """
     try:
         return hide_identity_numbers(certificate.subject.rfc4514_string())
     except ValueError:
@@ -109,7 +112,10 @@ def format_subject(certificate: x509.Certificate) -> str:
 
 
 def format_issuer(signed: x509.Certificate | x509.CertificateRevocationList) -> str:
-    """Return the issuer for display, without identity numbers; ``?`` if it cannot be read."""
+    """Format the issuer name for display, masking personal ID numbers.
+
+    The result is ``?`` if the issuer cannot be read.
+    """
     try:
         return hide_identity_numbers(signed.issuer.rfc4514_string())
     except ValueError:
@@ -130,7 +136,7 @@ def get_common_name(subject: str) -> str:
 def parse_certificates(
     data: bytes, *, source: str, password: bytes | None = None
 ) -> list[x509.Certificate]:
-    """Return all certificates of a PEM, DER, P7B or P12 file.
+    """Return all certificates in a PEM, DER, P7B or P12 file.
 
     For a P12 file, the owner's certificate comes first.
 
@@ -160,7 +166,10 @@ def parse_certificates(
 
 
 def _build_no_certificate_error(data: bytes, source: str, reason: str) -> AxisError:
-    """Return the error for a file without a certificate, naming the file's type if known."""
+    """Build the error for a file that contains no certificate.
+
+    The error names the file type if it is known.
+    """
     kind = describe_file_content(data)
     is_known = kind is not None and kind not in _CERTIFICATE_LABELS
     exact = "certificate.other-file" if is_known else "certificate.damaged"
@@ -170,7 +179,10 @@ def _build_no_certificate_error(data: bytes, source: str, reason: str) -> AxisEr
 
 
 def _read_block(der: bytes) -> list[x509.Certificate]:
-    """Parse a block as a certificate or as P7B, which Windows also labels as a certificate."""
+    """Parse DER data as either a single certificate or a P7B bundle.
+
+    Windows labels P7B data as a certificate too.
+    """
     try:
         return [x509.load_der_x509_certificate(der)]
     except ValueError as error:
@@ -181,7 +193,7 @@ def _read_block(der: bytes) -> list[x509.Certificate]:
 
 
 def load_certificate(path: Path, *, password: bytes | None = None) -> Certificate:
-    """Return the end-entity certificate of a file.
+    """Load the end-entity certificate from a file.
 
     Raises:
         AxisError: ``certificate.unreadable`` or ``certificate.weak-key``, as for
@@ -198,7 +210,7 @@ def load_certificate(path: Path, *, password: bytes | None = None) -> Certificat
 def parse_leaf_certificate(
     data: bytes, *, source: str, password: bytes | None = None
 ) -> Certificate:
-    """Return the end-entity certificate of a file, ignoring CA certificates.
+    """Return the end-entity certificate in a file, ignoring CA certificates.
 
     Raises:
         AxisError: ``certificate.unreadable``: there is not exactly one end-entity certificate.
@@ -221,9 +233,10 @@ def parse_leaf_certificate(
 def parse_leaf_certificates(
     data: bytes, *, source: str, password: bytes | None = None
 ) -> list[Certificate | AxisError]:
-    """Return all end-entity certificates of a file, with an error for each unusable one.
+    """Return all end-entity certificates in a file.
 
-    In a PEM file, one damaged certificate does not hide the others.
+    Each unusable certificate is replaced by an error. In a PEM file, one damaged certificate does
+    not hide the others.
     """
     blocks = [block.der for block in read_pem_blocks(data) if block.label in _CERTIFICATE_LABELS]
     found: list[Certificate | AxisError] = []

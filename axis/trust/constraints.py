@@ -15,14 +15,17 @@ from axis.trust.names import hide_identity_numbers, is_within_subtree, normalize
 
 
 class NameConstraintState:
-    """The accumulated name constraints of the authorities in a path."""
+    """The name constraints accumulated from the CAs in a certificate path."""
 
     def __init__(self) -> None:
         self._permitted: list[list[x509.GeneralName]] = []
         self._excluded: list[x509.GeneralName] = []
 
     def add(self, constraints: x509.NameConstraints | None) -> None:
-        """Add the constraints of the next authority; they apply to all following certificates."""
+        """Add the name constraints of the next CA in the path.
+
+        They apply to all subsequent certificates.
+        """
         if constraints is None:
             return
         if constraints.permitted_subtrees is not None:
@@ -30,7 +33,7 @@ class NameConstraintState:
         self._excluded += constraints.excluded_subtrees or ()
 
     def refusal(self, link: PathCertificate) -> str | None:
-        """Return why a certificate's names violate the constraints, or None."""
+        """Describe how a certificate violates the name constraints, or return None."""
         if not self._permitted and not self._excluded:
             return None
         if link.has_malformed_names:
@@ -76,7 +79,7 @@ def _matches_constraint(kind: type, value: Any, constraint: x509.GeneralName) ->
 
 
 class UnknownConstraintError(ValueError):
-    """A constraint of an unsupported kind applies to a name."""
+    """A certificate name is subject to an unsupported type of name constraint."""
 
 
 def _matches_directory_name(name: x509.Name, base: x509.Name) -> bool:

@@ -64,7 +64,7 @@ def read_oid(element: bytes) -> str:
 
 
 def _find_content(data: bytes, at: int) -> tuple[int, int]:
-    """Return the start and end offsets of the content of the DER element at an offset."""
+    """Return the start and end offsets of a DER element's content."""
     if len(data) < at + 2:
         raise ValueError("truncated")
     start, size = at + 2, data[at + 1]

@@ -12,7 +12,7 @@ class UnsignedPackageError(AxisError):
 
 
 class CertificateRevokedError(AxisError):
-    """A certificate of the path was revoked (ETSI REVOKED)."""
+    """A certificate in the path was revoked (ETSI REVOKED)."""
 
     code = "certificate.revoked"
 

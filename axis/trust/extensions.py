@@ -33,7 +33,7 @@ class MalformedExtensionError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class ParsedExtensions:
-    """The well-formed extensions, and the identifiers of the malformed ones that were skipped."""
+    """The parsed X.509 extensions and the OIDs of those skipped as malformed."""
 
     readable: x509.Extensions
     skipped: frozenset[x509.ObjectIdentifier] = frozenset()
@@ -43,9 +43,10 @@ def read_extensions(
     signed: x509.Certificate | x509.CertificateRevocationList,
     required: Collection[x509.ObjectIdentifier],
 ) -> ParsedExtensions:
-    """Return the extensions, without malformed ones that are neither critical nor ``required``.
+    """Parse the extensions of a certificate or CRL.
 
-    An extension that occurs twice counts as malformed.
+    Malformed extensions are skipped unless they are critical or listed in ``required``. An
+    extension that occurs twice counts as malformed.
 
     Raises:
         ValueError: a critical or required extension is malformed.
@@ -79,7 +80,7 @@ def read_extensions(
 
 
 def strip_malformed_extensions(der: bytes) -> bytes:
-    """Return a certificate without its malformed non-critical extensions, for a strict parser.
+    """Remove malformed non-critical extensions so that strict parsers accept a certificate.
 
     The signature of a changed copy is invalid, so the original must be used to verify the path.
 
@@ -96,7 +97,10 @@ def strip_malformed_extensions(der: bytes) -> bytes:
 
 
 def _list_encoded_extensions(der: bytes) -> list[bytes]:
-    """Return the encoded extensions of a certificate or CRL, which must have at least one."""
+    """Return the DER-encoded extensions of a certificate or CRL.
+
+    The input must have at least one extension.
+    """
     tagged = read_children(read_children(der)[0])[-1]
     return read_children(read_children(tagged)[0])
 
@@ -106,7 +110,10 @@ def _read_extension_oid(extension: bytes) -> x509.ObjectIdentifier:
 
 
 def _replace_extensions(der: bytes, extensions: Sequence[bytes]) -> bytes:
-    """Return a copy of a certificate or CRL with other extensions and an invalid signature."""
+    """Return a copy of a certificate or CRL with its extensions replaced.
+
+    The signature of the copy is no longer valid.
+    """
     body, *signature = read_children(der)
     *fields, tagged = read_children(body)
     if extensions:

@@ -18,7 +18,10 @@ def is_accessible_by_others(mode: int) -> bool:
 
 
 def restrict_to_owner(path: Path) -> None:
-    """Remove all group and other permissions from a path, if it exists and we own it."""
+    """Remove all group and other permissions from a file or folder.
+
+    Nothing happens if the path does not exist or belongs to another user.
+    """
     with suppress(FileNotFoundError, PermissionError):
         mode = stat.S_IMODE(path.stat().st_mode)
         if is_accessible_by_others(mode):
@@ -26,7 +29,10 @@ def restrict_to_owner(path: Path) -> None:
 
 
 def restrict_to_owner_and_group(folder: Path) -> None:
-    """Remove other users' permissions from a folder that we own, unless it is world-writable."""
+    """Restrict access to a folder to its owner and group.
+
+    Nothing happens if the folder is world-writable or belongs to another user.
+    """
     with suppress(PermissionError):
         mode = stat.S_IMODE(folder.stat().st_mode)
         if _HAS_POSIX_MODES and mode & 0o007 and not mode & 0o002:

@@ -20,7 +20,7 @@ from axis.trust.revocation import is_supported_crl
 
 
 def find_file_problems(loaded: LoadedTrustFolders, *, now: datetime) -> Iterator[AxisError]:
-    """Yield an error for each unreadable file, and for each unusable item in the other files.
+    """Yield an error for each unreadable file or unusable item in the trust folders.
 
     The freshness of revocation data is not checked.
     """
@@ -69,7 +69,7 @@ def _check_authority(
 
 
 def _contains_material(path: Path) -> bool:
-    """Return whether a file that was not loaded has a certificate, a CRL or an OCSP response."""
+    """Return whether a skipped file contains a certificate, CRL or OCSP response."""
     if path.name.startswith(".") or path.suffix == ".part":
         return False  # the file is still being written
     for read in (parse_certificates, read_crl, parse_ocsp_response):

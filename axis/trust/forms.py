@@ -51,7 +51,7 @@ _FORM_CACHE: Final[dict[bytes, _SignatureForm]] = {}
 
 
 def parse_signature_cached(root: etree._Element) -> ParsedSignature:
-    """Parse a package's signature and check it against the profile, using a structure cache.
+    """Parse a package's signature and check it against the signature profile, with caching.
 
     The result is the same as that of :func:`axis.trust.profile.check_signature_profile`.
 
@@ -80,13 +80,16 @@ def parse_signature_cached(root: etree._Element) -> ParsedSignature:
 
 
 def _split_form(written: bytes) -> tuple[bytes, list[bytes]]:
-    """Split a canonical signature into its structure and its list of values."""
+    """Split a canonical XML signature into its fixed structure and its variable values."""
     pieces = _VALUE_ELEMENT.split(written)
     return b"\0".join(pieces[0::3] + pieces[1::3]), pieces[2::3]
 
 
 def _has_expected_order(form: bytes, values: list[bytes], claim: ParsedSignature) -> bool:
-    """Return whether the values match the parsed signature, with the content digest first."""
+    """Return whether the values extracted from a signature are in the expected order.
+
+    They must match the parsed signature, with the content digest first.
+    """
     uris = _URI.findall(form)
     return (
         len(values) == 3 + len(claim.attachments)
@@ -102,7 +105,10 @@ def _parse_known_form(
     envelope: etree._Element,
     signature: etree._Element,
 ) -> ParsedSignature | None:
-    """Parse a signature with a cached structure, or return None if its values are invalid."""
+    """Parse a signature whose structure is already cached.
+
+    The result is None if its values are invalid.
+    """
     decoded = [_decode_strict_base64(value) for value in values]
     digests, value, certificate = decoded[:-2], decoded[-2], decoded[-1]
     if value is None or certificate is None or len(value) > 1024:
@@ -131,7 +137,10 @@ def _parse_known_form(
 
 
 def _decode_strict_base64(text: bytes) -> bytes | None:
-    """Decode a strict Base64 value, ignoring white space; None if it is not canonical."""
+    """Decode Base64 text strictly, ignoring white space.
+
+    The result is None if the encoding is not canonical.
+    """
     packed = b"".join(text.split())
     try:
         value = binascii.a2b_base64(packed, strict_mode=True)

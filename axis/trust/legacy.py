@@ -128,7 +128,7 @@ def verify_legacy_signature(root: etree._Element) -> VerifiedSignature:
 
 
 def is_placeholder_signature(signature: etree._Element) -> bool:
-    """Return whether a ``Signature`` element was filled in without signing anything.
+    """Return whether a ``Signature`` element is only a placeholder.
 
     Such an element has no certificate, or its value is empty, zero or copied from the SDK's
     example. An XML-DSig element that names a modern algorithm is never a placeholder: it comes from
@@ -159,7 +159,10 @@ def _is_certificate(element: etree._Element) -> bool:
 
 
 def build_unsigned_result() -> VerifiedSignature:
-    """Return the weak, certificate-less signature result for an unsigned package."""
+    """Build the signature result that represents an unsigned package.
+
+    The result is marked as weak and has no certificate.
+    """
     return VerifiedSignature(
         shape=SignatureShape.WHOLE,
         algorithm="",
@@ -171,7 +174,7 @@ def build_unsigned_result() -> VerifiedSignature:
 
 
 def _find_legacy_signature(root: etree._Element) -> etree._Element:
-    """Return the single signature in the envelope header, in either namespace.
+    """Return the single signature in the envelope header (XML-DSig or edXML namespace).
 
     Documents with XML comments are refused.
     """

@@ -40,7 +40,7 @@ class LexicalError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class StartTag:
-    """A start tag, parsed and in canonical form."""
+    """A parsed XML start tag and its canonical form."""
 
     uri: bytes
     local: bytes
@@ -52,7 +52,10 @@ class StartTag:
 
 
 class NamespaceScope:
-    """The XML namespaces that are in scope, and those that ancestors have already output."""
+    """The XML namespace context of an element during canonicalisation.
+
+    It tracks the namespaces that are in scope and those that ancestor elements have already output.
+    """
 
     __slots__ = ("_apex", "_known", "declared", "written")
 
@@ -63,7 +66,10 @@ class NamespaceScope:
         self._apex: NamespaceScope | None = None
 
     def apex(self) -> NamespaceScope:
-        """Return this scope as the root of a canonicalized subtree, with nothing written yet."""
+        """Return the scope to use for the root element of a canonicalised subtree.
+
+        In that scope, no namespace declarations have been output yet.
+        """
         if not self.written:
             return self
         if self._apex is None:
@@ -138,7 +144,7 @@ class NamespaceScope:
 
 
 class _TagCacheLimiter:
-    """A counter of the cached tags of all scopes, which drops the caches at its limit."""
+    """A counter that clears all XML tag caches when their total size exceeds a limit."""
 
     def __init__(self) -> None:
         self.root = NamespaceScope({}, {})
@@ -161,7 +167,10 @@ def get_root_scope() -> NamespaceScope:
 
 @dataclass(frozen=True, slots=True)
 class XmlTokens:
-    """The XML tags of a package without brackets, and the raw text after each tag."""
+    """A package's XML, split into tags and the raw text that follows each tag.
+
+    The tags do not include their angle brackets.
+    """
 
     tags: list[bytes]
     texts: list[bytes]

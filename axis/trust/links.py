@@ -93,7 +93,10 @@ class PathCertificate:
 
     @property
     def is_self_issued(self) -> bool:
-        """Whether the issuer equals the subject, as when an authority changes its key."""
+        """Whether the certificate's issuer and subject are the same.
+
+        This is the case, for example, when a CA changes its key.
+        """
         return self.subject == self.issuer
 
     @property
@@ -132,7 +135,7 @@ def parse_path_certificate(certificate: x509.Certificate) -> PathCertificate:
 
 
 def has_weak_hash(signed: SignedX509Object) -> bool:
-    """Return whether a signature uses a hash function that is weaker than SHA-256, or unknown."""
+    """Return whether a signature's hash algorithm is unknown or weaker than SHA-256."""
     try:
         hash_of = signed.signature_hash_algorithm
     except UnsupportedAlgorithm:
@@ -175,7 +178,10 @@ def is_signed_by(
 def is_issued_by(
     link: PathCertificate, issuer: PathCertificate, *, allow_sha1: bool = False
 ) -> bool:
-    """Return whether the issuer's key signed a certificate; the result is cached."""
+    """Return whether a certificate was signed with the given issuer's key.
+
+    The result is cached.
+    """
     return is_signed_by(link.certificate, issuer.key, allow_sha1=allow_sha1)
 
 
@@ -254,7 +260,7 @@ def _get_strong_key(certificate: x509.Certificate) -> PublicKey | None:
 
 
 def _parse_policy_mappings(der: bytes) -> tuple[tuple[str, str], ...]:
-    """Read PolicyMappings: SEQUENCE OF SEQUENCE { OID, OID } (RFC 5280 §4.2.1.5)."""
+    """Parse the PolicyMappings extension (RFC 5280 §4.2.1.5) into pairs of OIDs."""
     outer = split_elements(der)
     if len(outer) != 1 or outer[0][0] != SEQUENCE:
         raise ValueError("not one sequence")

@@ -59,7 +59,7 @@ class TrustMaterial:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TrustFile:
-    """The content loaded from one file of a trust folder, or its read error."""
+    """The content of one file in a trust folder, or the error from reading it."""
 
     path: Path
     certificates: tuple[x509.Certificate, ...] = ()
@@ -70,7 +70,7 @@ class TrustFile:
 
 @dataclass(frozen=True, slots=True)
 class LoadedTrustFolders:
-    """The result of loading the trust folders: the trust material, files and read errors."""
+    """The trust material, files and read errors from loading the trust folders."""
 
     material: TrustMaterial
     files: tuple[TrustFile, ...]
@@ -88,7 +88,9 @@ class LoadedTrustFolders:
 
 
 def read_crl(data: bytes, *, source: str) -> x509.CertificateRevocationList:
-    """Return the CRL of a PEM or DER file; its signature is verified when it is used.
+    """Parse a CRL from PEM or DER data.
+
+    The signature is verified later, when the CRL is used.
 
     Raises:
         AxisError: ``certificate.unreadable``: the data is not a CRL.
@@ -126,7 +128,7 @@ def load_trust_material(folder: Path) -> TrustMaterial:
 
 
 def load_trust_folders(anchors: Path, intermediates: Path, crls: Path) -> TrustMaterial:
-    """Load the folders of anchors, intermediates and CRLs, treating missing ones as empty.
+    """Load the anchor, intermediate and CRL folders, treating missing folders as empty.
 
     Raises:
         AxisError: ``certificate.unreadable``: a file in them cannot be read.
@@ -135,7 +137,7 @@ def load_trust_folders(anchors: Path, intermediates: Path, crls: Path) -> TrustM
 
 
 class TrustFolder:
-    """A loader for the three trust folders that reloads added or changed files."""
+    """A loader for trust material on disk that picks up new and changed files."""
 
     def __init__(self, anchors: Path, intermediates: Path, crls: Path) -> None:
         self.crl_folder = crls
@@ -157,7 +159,7 @@ class TrustFolder:
         return self.load().require_readable()
 
     def load(self, *, quick: bool = False) -> LoadedTrustFolders:
-        """Load the current files of the trust folders, including the unreadable ones.
+        """Load the trust folders, listing any unreadable files in the result.
 
         With ``quick``, a folder with many OCSP responses is listed only if a file was added,
         renamed or removed. A response that was overwritten in place is then not noticed.
@@ -180,7 +182,10 @@ class TrustFolder:
 
 
 class _WatchedFolder:
-    """A cache of the parsed files of one folder, with the file metadata at the time of reading."""
+    """A cache of the parsed files in one folder.
+
+    It keeps each file's metadata in order to detect changes.
+    """
 
     def __init__(self, path: Path, read: Callable[[Path], TrustFile]) -> None:
         self._path = path
@@ -193,7 +198,7 @@ class _WatchedFolder:
         return [file for _, file in self._files.values()]
 
     def refresh(self, *, quick: bool) -> bool:
-        """Read the files that are new or changed; return whether anything changed."""
+        """Read new and changed files, and return whether anything changed."""
         listed = _get_file_state(self._path)
         if (
             quick

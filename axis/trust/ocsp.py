@@ -53,7 +53,9 @@ class GoodOcspStatus:
 
 
 def parse_ocsp_response(data: bytes, *, source: str) -> list[OcspStatus]:
-    """Parse the certificate statuses of a DER OCSP response, or none if it was unsuccessful.
+    """Return the certificate statuses in a DER-encoded OCSP response.
+
+    The list is empty if the response was unsuccessful.
 
     Raises:
         AxisError: ``certificate.unreadable``: the data is not an OCSP response.
@@ -158,7 +160,7 @@ class OcspResponseIndex:
 
 
 def _matches_issuer(single: ocsp.OCSPSingleResponse, issuer: PathCertificate) -> bool:
-    """Return whether a response refers to a certificate of this issuer, by name and key."""
+    """Return whether an OCSP response matches the given issuer's name and key."""
     try:
         kind, (name, key) = single.hash_algorithm, _read_issuer_identity(issuer)
     except (ValueError, UnsupportedAlgorithm):

@@ -54,7 +54,10 @@ class _PathSearch:
     path: list[PathCertificate] = field(default_factory=list)
 
     def record_error(self, error: AxisError) -> None:
-        """Record an error, preferring the first temporary error (fault OUTAGE) over others."""
+        """Record an error found during the path search.
+
+        The first temporary error (fault OUTAGE) takes precedence over other errors.
+        """
         if self.refusal is None or (
             error.fault is FaultCategory.OUTAGE and self.refusal.fault is not FaultCategory.OUTAGE
         ):
@@ -62,7 +65,10 @@ class _PathSearch:
 
 
 class PathValidator:
-    """A certificate path validator for one set of trust material, with a result cache."""
+    """A certificate path validator that caches its results.
+
+    Each instance is bound to one set of trust material.
+    """
 
     def __init__(self, material: TrustMaterial, rules: PathRules | None = None) -> None:
         self.material = material
@@ -73,7 +79,7 @@ class PathValidator:
         self._known: dict[bytes, tuple[ValidCertificatePath, int, object]] = {}
 
     def judge(self, certificate: Certificate, at: datetime) -> ValidCertificatePath:
-        """Validate a document signer's certificate and return its path, caching the result.
+        """Validate a signing certificate and return its certificate path.
 
         Raises:
             AxisError: the result cannot be determined now (fault OUTAGE).
@@ -96,7 +102,7 @@ class PathValidator:
         return path if is_unchanged and path.since <= at <= path.until else None
 
     def derive(self, material: TrustMaterial) -> PathValidator | None:
-        """Return a validator for trust material that differs only in its stored OCSP responses.
+        """Return a copy of this validator that uses updated OCSP responses.
 
         Return None if anything else differs. The new validator shares the parsed material and the
         cached paths, so that one new response costs one validation. A new response about an
@@ -122,7 +128,7 @@ class PathValidator:
         anchor: PathCertificate | None = None,
         busy: frozenset[bytes] = frozenset(),
     ) -> ValidCertificatePath:
-        """Return a valid path from an anchor to a certificate, trying all possible paths.
+        """Search for a valid path from a trust anchor to a certificate.
 
         Args:
             link: the certificate at the end of the path.
@@ -155,7 +161,10 @@ class PathValidator:
     def _iter_candidate_paths(
         self, search: _PathSearch, anchors: Sequence[PathCertificate]
     ) -> Iterator[tuple[PathCertificate, list[PathCertificate]]]:
-        """Yield (anchor, path) for all paths whose names and signatures match."""
+        """Yield each candidate certificate path together with its trust anchor.
+
+        A path is a candidate if its issuer names and signatures match.
+        """
         last = search.path[-1]
         search.attempts += 1
         if search.attempts > MAX_PATH_ATTEMPTS:
@@ -189,7 +198,10 @@ class PathValidator:
         rules: PathRules,
         busy: frozenset[bytes],
     ) -> ValidCertificatePath:
-        """Validate one path (§6.1.2 to §6.1.5), then check revocation from the anchor down."""
+        """Validate one certificate path (RFC 5280 §6.1.2 to §6.1.5).
+
+        Revocation is then checked, starting from the trust anchor.
+        """
         count = len(links)
         policies = PolicyState(
             count,
@@ -269,7 +281,9 @@ def get_path_validator(material: TrustMaterial, rules: PathRules = _DEFAULT_RULE
 
 
 def check_validity(certificate: x509.Certificate, at: datetime) -> None:
-    """Raise an error unless a time is within a certificate's validity period, inclusive.
+    """Raise an error unless a certificate is within its validity period at a given time.
+
+    Both ends of the period are inclusive.
 
     Raises:
         AxisError: the certificate is not yet valid or has expired.
@@ -286,7 +300,7 @@ def check_validity(certificate: x509.Certificate, at: datetime) -> None:
 
 
 def check_pinned_certificate(certificate: Certificate, at: datetime) -> None:
-    """Check a pinned certificate by the rules for the end-entity certificate of a path.
+    """Check that a pinned certificate meets the requirements for a signing certificate.
 
     Raises:
         AxisError: one of the ``certificate.…`` codes with fault INPUT.
@@ -307,7 +321,7 @@ def check_key_usage(link: PathCertificate) -> None:
 
 
 def check_path_certificate(link: PathCertificate, at: datetime) -> None:
-    """Check a certificate's validity, key and critical extensions, without its issuer.
+    """Check a single certificate's validity period, key and critical extensions.
 
     Raises:
         AxisError: one of the ``certificate.…`` codes with fault INPUT.

@@ -24,14 +24,17 @@ _DER_SEQUENCE_TAG: Final = 0x30  #: the first byte of DER and P12 files
 
 @dataclass(frozen=True, slots=True)
 class PemBlock:
-    """A decoded block of a PEM file with its label, such as ``CERTIFICATE``, if it has one."""
+    """A decoded PEM block and its optional label, such as ``CERTIFICATE``."""
 
     label: str
     der: bytes
 
 
 def read_pem_blocks(data: bytes) -> list[PemBlock]:
-    """Return the blocks of a PEM file, or a single unlabelled block for base64 or DER."""
+    """Return the blocks in a PEM file.
+
+    Plain Base64 or DER input is returned as a single unlabelled block.
+    """
     text = decode_pem_text(data)
     if text is None:
         return [PemBlock("", _strip_trailing_bytes(data))] if data[:1] == b"\x30" else []
@@ -60,7 +63,10 @@ def decode_pem_text(data: bytes) -> str | None:
 
 
 def describe_file_content(data: bytes) -> str | None:
-    """Name the content of a file without a certificate or key, e.g. ``CERTIFICATE REQUEST``."""
+    """Describe what a file contains instead of the expected certificate or key.
+
+    An example result is ``CERTIFICATE REQUEST``.
+    """
     if not data.strip():
         return "0 bytes"
     if kind := detect_file_type(data):
@@ -70,7 +76,10 @@ def describe_file_content(data: bytes) -> str | None:
 
 
 def _decode_base64(body: str) -> bytes:
-    """Decode base64, returning damaged input undecoded so that every parser rejects it."""
+    """Decode Base64 text.
+
+    Damaged input is returned undecoded so that every parser rejects it.
+    """
     try:
         return _strip_trailing_bytes(base64.b64decode(_NON_BASE64_CHARS.sub("", body)))
     except ValueError:

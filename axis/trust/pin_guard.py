@@ -22,7 +22,10 @@ _UNSAVED_REJECTIONS: Final[dict[Path, list[str]]] = {}
 
 
 class PinGuard:
-    """A record of the PINs from one PIN file that a hardware token has rejected."""
+    """A guard against retrying a PIN that a hardware token has rejected.
+
+    Each guard covers one PIN file.
+    """
 
     def __init__(self, pin_file: Path, serial: bytes, state_folder: Path | None) -> None:
         self._pin_file = pin_file
@@ -86,7 +89,7 @@ class PinGuard:
                 _write_lines(record, others)
 
     def can_record(self) -> bool:
-        """Return whether a rejection would be remembered after a restart."""
+        """Return whether a rejected PIN can be recorded on disk."""
         return any(
             _write_lines(record, _read_lines_or_empty(record) or [""]) for record in self._records
         )
@@ -121,7 +124,7 @@ def _read_lines_or_empty(record: Path) -> list[str]:
 
 
 def _write_lines(record: Path, lines: list[str]) -> bool:
-    """Replace a record atomically, and return whether that succeeded."""
+    """Atomically overwrite a file with the given lines, and return whether it succeeded."""
     new = record.with_name(f".{record.name}.{secrets.token_hex(4)}")
     try:
         new.touch(mode=0o600, exist_ok=False)

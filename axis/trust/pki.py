@@ -67,7 +67,7 @@ def generate_key(kind: KeyKind) -> PrivateKey:
 
 
 def init_authority(folder: Path, *, now: datetime, name: str = "Axis development") -> None:
-    """Create a root and an issuing authority with fresh CRLs in a folder.
+    """Create a root CA, an issuing CA and their initial CRLs in a folder.
 
     Raises:
         AxisError: ``certificate.authority-exists``: the folder already contains an authority.
@@ -126,7 +126,7 @@ def certify_public_key(
     days: int = 730,
     code: str | None = None,
 ) -> Certificate:
-    """Issue a certificate for a DER public key whose private key stays with its owner.
+    """Issue a certificate for an existing DER-encoded public key.
 
     Raises:
         AxisError: the folder holds no authority, or ``spki`` is not a public key.
@@ -157,7 +157,9 @@ def certify_public_key(
 def renew_certificate(
     folder: Path, certificate: Certificate, *, name: str, now: datetime
 ) -> Certificate | None:
-    """Renew a certificate with the same key, or return None if another authority issued it.
+    """Renew a certificate, keeping the same key.
+
+    The result is None if another CA issued the certificate.
 
     Raises:
         AxisError: the folder holds no authority.
@@ -181,7 +183,9 @@ def issue_certificate_files(
     days: int = 730,
     code: str | None = None,
 ) -> tuple[Path, Path]:
-    """Write a new key and certificate to ``offices/`` and return (certificate, key) paths.
+    """Issue a new key and certificate and write them to the ``offices/`` folder.
+
+    The result is the certificate path followed by the key path.
 
     Raises:
         AxisError: ``certificate.unreadable``: the folder does not contain an authority.
@@ -198,14 +202,19 @@ def issue_certificate_files(
 
 
 def revoke_certificate(folder: Path, certificate: Certificate, *, now: datetime) -> None:
-    """Add a certificate of the issuing authority to its CRL, and renew the CRLs."""
+    """Revoke a certificate and regenerate the CRLs.
+
+    The certificate is added to the CRL of the issuing CA.
+    """
     with (folder / "revoked.txt").open("a", encoding="utf-8") as file:
         file.write(f"{certificate.serial} {now.isoformat()}\n")
     write_crls(folder, now=now)
 
 
 def write_crls(folder: Path, *, now: datetime, days: int = 30) -> None:
-    """Renew the CRLs of the root and the issuing authority for ``days`` days.
+    """Write new CRLs for the root CA and the issuing CA.
+
+    The CRLs are valid for ``days`` days.
 
     Raises:
         AxisError: the folder holds no authority.

@@ -56,7 +56,7 @@ class CanonicalizationPlan:
 
 
 def get_canonicalization_plan(tags: Sequence[bytes], shape: SignatureShape) -> CanonicalizationPlan:
-    """Return the cached canonical tags and signature positions for a sequence of XML tags.
+    """Return the cached canonicalisation plan for a sequence of XML tags.
 
     Raises:
         LexicalError: the tags do not form a document.
@@ -115,7 +115,10 @@ def _build_plan(tags: Sequence[bytes], shape: SignatureShape) -> Canonicalizatio
 def _record_tracked_element(
     plan: CanonicalizationPlan, tag: StartTag, number: int, depth: int, shape: SignatureShape
 ) -> list[TagSpan] | None:
-    """Record an element that matters for the signature, and return the list for its span."""
+    """Record a signature-related XML element in the canonicalisation plan.
+
+    The result is the list to which the element's span must be added, if any.
+    """
     if tag.uri == _XMLDSIG_NAMESPACE:
         match tag.local:
             case b"Signature":

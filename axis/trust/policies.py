@@ -14,7 +14,7 @@ MAX_POLICY_NODES: Final = 500
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PathRules:
-    """Requirements for a path that differ from RFC 5280's defaults (§6.1.1)."""
+    """Options for certificate path validation (RFC 5280 §6.1.1)."""
 
     policies: frozenset[str] = frozenset({ANY_POLICY})
     explicit_policy: bool = False
@@ -43,7 +43,7 @@ class _PolicyNode:
 
 
 class PolicyState:
-    """The policy state of RFC 5280 §6.1.2 for a path of ``length`` certificates."""
+    """The certificate policy state during path validation (RFC 5280 §6.1.2)."""
 
     def __init__(
         self,
@@ -60,7 +60,10 @@ class PolicyState:
         self._mapping = 0 if mapping_inhibited else length + 1
 
     def process(self, link: PathCertificate, depth: int) -> bool:
-        """Process the certificate at ``depth`` (from 1); return False if no policy is valid."""
+        """Process the policies of one certificate in the path.
+
+        ``depth`` starts at 1. The result is False if no policy is valid.
+        """
         if not link.policies:
             self._root = None
         if self._root is not None:
@@ -68,7 +71,10 @@ class PolicyState:
         return self._explicit > 0 or self._root is not None
 
     def prepare(self, link: PathCertificate, depth: int) -> bool:
-        """Prepare for the next certificate (§6.1.4); return False if anyPolicy is mapped."""
+        """Prepare the policy state for the next certificate (RFC 5280 §6.1.4).
+
+        The result is False if the certificate maps anyPolicy.
+        """
         if any(ANY_POLICY in pair for pair in link.mappings):
             return False
         if link.mappings and self._root is not None:
@@ -86,7 +92,10 @@ class PolicyState:
         return True
 
     def finish(self, link: PathCertificate, wanted: frozenset[str]) -> bool:
-        """Process the last certificate (§6.1.5); return False if no wanted policy is valid."""
+        """Complete policy processing for the last certificate (RFC 5280 §6.1.5).
+
+        The result is False if none of the acceptable policies is valid.
+        """
         self._explicit = max(0, self._explicit - 1)
         if link.require_explicit == 0:
             self._explicit = 0
@@ -129,7 +138,7 @@ class PolicyState:
             self._prune(depth - 1)
 
     def _prune(self, depth: int) -> None:
-        """Remove inner nodes without children, from the bottom up."""
+        """Remove childless inner nodes from the policy tree, working bottom-up."""
         for level in range(depth, 0, -1):
             for node in list(self._iter_level(level)):
                 if not node.children and node.parent is not None:

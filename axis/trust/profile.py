@@ -76,7 +76,7 @@ def check_signature_profile(root: etree._Element) -> ParsedSignature:
 
 
 def find_signature(root: etree._Element) -> tuple[etree._Element, etree._Element]:
-    """Return the envelope and the signature of a package, each of which must be unique.
+    """Return a package's envelope and signature elements, checking that each is unique.
 
     Raises:
         UnsignedPackageError: there is no signature.
@@ -158,7 +158,10 @@ def _find_single_signature(root: etree._Element) -> etree._Element:
 
 
 def _find_enclosing_envelope(root: etree._Element, signature: etree._Element) -> etree._Element:
-    """Return the envelope after checking that the signature is in its single header."""
+    """Return the envelope element that contains the signature.
+
+    The envelope must have exactly one header, and the signature must be in it.
+    """
     header = signature.getparent()
     envelope = None if header is None else header.getparent()
     if root.tag != ROOT_TAG:
@@ -248,7 +251,7 @@ def _parse_references(
 
 
 def refuse_extra_id_attributes(root: etree._Element) -> None:
-    """Refuse a second attribute that some software could interpret as an Id.
+    """Raise an error if the XML has any ID-like attribute besides the expected one.
 
     Raises:
         AxisError: ``signature.ambiguous-id``: there is such an attribute.
@@ -375,7 +378,10 @@ def _require_children(
 
 
 def _get_xmldsig_children(element: etree._Element, code: str) -> list[etree._Element]:
-    """Return an element's children, requiring the XML-DSig namespace and no text between them."""
+    """Return the child elements of an XML signature element.
+
+    The children must be in the XML-DSig namespace and have no text between them.
+    """
     children = list(element)
     for text in _iter_text_nodes(element, children):
         if text and text.strip(_XML_WHITESPACE):
@@ -403,7 +409,10 @@ def _iter_text_nodes(
 
 
 def _get_algorithm_uri(element: etree._Element, code: str) -> str:
-    """Return the Algorithm of an element that must have no other attribute, child or text."""
+    """Return the ``Algorithm`` attribute of an XML element.
+
+    The element must have no other attributes, children or text.
+    """
     if element.attrib.keys() != ["Algorithm"]:
         raise AxisError(
             code,
@@ -440,7 +449,10 @@ def _require_no_children(element: etree._Element, code: str) -> None:
 
 
 def _decode_base64_element(element: etree._Element, *, limit: int) -> bytes:
-    """Decode the Base64 text of an element to at most ``limit`` bytes, ignoring white space."""
+    """Decode the Base64 text of an XML element, ignoring white space.
+
+    The decoded value must not exceed ``limit`` bytes.
+    """
     name = _get_local_name(element)
     if [key for key in element.attrib if key != "Id"] or len(element):
         raise AxisError("signature.encoding", place=_get_element_location(element), element=name)

@@ -146,7 +146,7 @@ class CertificateRegistry:
         return self._certificates.values()
 
     def binding(self, certificate_sha256: bytes) -> tuple[CertificateBinding, ...] | None:
-        """Return all bindings of a certificate to offices, including past and future ones."""
+        """Return all office bindings for a certificate, including past and future ones."""
         known = self._certificates.get(certificate_sha256)
         return None if known is None else known.bindings
 
@@ -168,7 +168,9 @@ class CertificateRegistry:
         system_id: str,
         at: datetime,
     ) -> VerifiedSignature:
-        """Return a package's strict signature, or its weak signature if the policy allows it.
+        """Return the package signature that the sender's signature policy accepts.
+
+        This is the strictly verified signature if there is one, and otherwise the weak signature.
 
         Args:
             signature: the result of the strict profile: the signature, or an error.
@@ -189,7 +191,7 @@ class CertificateRegistry:
     def admit(
         self, certificate_sha256: bytes, *, office_id: str, at: datetime
     ) -> ValidCertificatePath:
-        """Check that a certificate may sign for an office at a given time, and return its path.
+        """Check that a certificate may sign for an office, and return its certificate path.
 
         The path's ``sources`` are the digests of the CRLs and OCSP responses used (rule R3).
 

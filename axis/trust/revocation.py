@@ -50,7 +50,10 @@ _MAX_NESTED_CHECKS: Final = 4  #: maximum nesting of revocation checks of CRL is
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NotRevokedPeriod:
-    """The period in which a certificate is known not to be revoked, with the data sources."""
+    """A period during which a certificate is known not to have been revoked.
+
+    It also lists the sources of that information.
+    """
 
     since: datetime
     until: datetime
@@ -101,7 +104,7 @@ class PathFinder(Protocol):
 
 
 class RevocationChecker:
-    """A revocation checker that uses the CRLs and OCSP responses of some trust material."""
+    """A checker for certificate revocation that uses CRLs and OCSP responses."""
 
     def __init__(self, material: TrustMaterial, paths: PathFinder) -> None:
         self._paths = paths
@@ -116,7 +119,10 @@ class RevocationChecker:
         self.answers = OcspResponseIndex(material.answers, material.stored_answers)
 
     def copy_for(self, paths: PathFinder) -> RevocationChecker:
-        """Return a copy for a path validator that differs only in its stored OCSP responses."""
+        """Return a copy of this checker for use with another path validator.
+
+        The other validator must differ only in its stored OCSP responses.
+        """
         other = copy(self)
         other._paths = paths  # noqa: SLF001
         other.answers = self.answers.replace_stored(paths.material.stored_answers)
@@ -262,7 +268,10 @@ class RevocationChecker:
         at: datetime,
         busy: frozenset[bytes],
     ) -> bool:
-        """Return whether an authority under the same anchor signed the CRL (§6.3.3 f–g)."""
+        """Return whether a CRL was signed by a CA under the same trust anchor.
+
+        See RFC 5280 §6.3.3 f–g.
+        """
         if issuer.subject == crl.issuer and self._authorities.has_signed_crl(issuer, crl.crl):
             return True
         for signer in self._authorities.list_named(crl.issuer):
@@ -342,7 +351,10 @@ def _is_same_point(
     link: PathCertificate,
     point: x509.DistributionPoint | None,
 ) -> bool:
-    """Return whether the CRL's distribution point matches the certificate's (§6.3.3 b 2 i)."""
+    """Return whether a CRL and a certificate name the same distribution point.
+
+    See RFC 5280 §6.3.3 b 2 i.
+    """
     scoped = _get_distribution_point_names(scope.full_name, scope.relative_name, crl.issuer)
     if not scoped:
         return True
@@ -399,9 +411,10 @@ def _parse_crl(crl: x509.CertificateRevocationList) -> _ParsedCrl | None:
 
 @lru_cache(maxsize=512)
 def _parse_crl_der(der: bytes) -> _ParsedCrl | None:
-    """Parse a CRL with its extensions; None if a critical extension is not supported.
+    """Parse a DER-encoded CRL and its extensions.
 
-    Cached, because CRLs have many entries, and the same CRL is used by many snapshots.
+    The result is None if the CRL has an unsupported critical extension or no ``nextUpdate``. It is
+    cached, because CRLs have many entries and many snapshots use the same CRL.
     """
     crl = x509.load_der_x509_crl(der)
     try:

@@ -56,7 +56,7 @@ def compare_verifiers(
 
 
 def verify_independently(body: bytes, verified: VerifiedSignature) -> None:
-    """Verify a signature completely with the second verifier, recomputing all digests.
+    """Verify a signature from scratch using the second verifier.
 
     Only the result of the first verification is used, for comparison; :func:`compare_verifiers`
     gives the same assurance at a fraction of the cost.
@@ -134,7 +134,7 @@ class _TokenizedPackage:
         return [_decode_base64(self.texts[number]) for number in self.plan.certificates]
 
     def get_attachment_contents(self) -> dict[str, str | int]:
-        """Return each attachment's Base64 text, or its placeholder number, by ContentId."""
+        """Map each attachment's ContentId to its Base64 text or placeholder number."""
         first, last = self.whole
         contents: dict[str, str | int] = {}
         name = ""
@@ -192,7 +192,7 @@ def _find_difference(
 
 
 def _find_signature_error(package: _TokenizedPackage, verified: VerifiedSignature) -> str | None:
-    """Return the reason why the second verifier finds the signature invalid, or None."""
+    """Return the second verifier's reason for rejecting a signature, or None."""
     if package.list_certificates() != [verified.certificate_der]:
         return "another certificate"
     signed_info = package.get_signed_info()
@@ -221,7 +221,10 @@ def _find_signature_error(package: _TokenizedPackage, verified: VerifiedSignatur
 
 
 def _decode_base64(text: bytes) -> bytes:
-    """Decode Base64 text, allowing the ``&#13;`` line breaks that Java's XML Signature writes."""
+    """Decode Base64 text that may contain ``&#13;`` line breaks.
+
+    Java's XML Signature implementation writes such line breaks.
+    """
     return b64decode(decode_xml_text(text))
 
 

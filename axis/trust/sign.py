@@ -61,7 +61,7 @@ class Signer:
     def load(
         cls, certificate: Path | str, key: Path | str, *, password: bytes | None = None
     ) -> Signer:
-        """Load a signer from a certificate and its key in PEM or P12 files.
+        """Load a signer from certificate and key files in PEM or P12 format.
 
         Raises:
             AxisError: ``certificate.unreadable``, ``key.unreadable`` or ``key.permissions``.
@@ -70,7 +70,9 @@ class Signer:
         return create_signer(load_key(Path(key), password=password), found)
 
     def sign(self, unsigned: bytes, apart: Mapping[str, Path] | None = None) -> bytes:
-        """Sign a package and return its bytes, which must be kept because re-signing changes them.
+        """Sign a package and return the signed bytes.
+
+        Keep the result, because signing the package again produces different bytes.
 
         Args:
             unsigned: the package.
@@ -93,7 +95,9 @@ class Signer:
 
 
 def create_signer(key: PrivateKey, certificate: Certificate, *, pss: bool = False) -> Signer:
-    """Create a signer for a key and certificate, using SHA-256, or SHA-384 for a P-384 key.
+    """Create a signer from a private key and its certificate.
+
+    The signer uses SHA-384 for a P-384 key and SHA-256 otherwise.
 
     Raises:
         AxisError: ``key.unreadable``: the key does not belong to the certificate.
@@ -138,7 +142,7 @@ def sign_package(
     *,
     apart: Mapping[str, bytes] | None = None,
 ) -> bytes:
-    """Return the package with the signer's signature as the last child of ``edXMLHeader``.
+    """Sign a package, adding the signature as the last child of ``edXMLHeader``.
 
     Args:
         unsigned: the package.
@@ -186,7 +190,7 @@ def sign_package(
 
 
 def sign_modified_package(package: bytes, signer: Signer) -> bytes:
-    """Re-sign a modified package with the same coverage as its previous signature.
+    """Re-sign a modified package, covering the same parts as its previous signature.
 
     The digests of detached attachments are taken from the previous signature.
 

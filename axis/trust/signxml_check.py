@@ -36,7 +36,7 @@ _SIGNATURE_LOCATION: Final = f"./{ENVELOPE_TAG}/{HEADER_TAG}/"
 
 
 def check_with_signxml(body: bytes, verified: VerifiedSignature) -> None:
-    """Check that signxml accepts the signature with the same certificate and references.
+    """Cross-check a verified signature using the signxml library.
 
     Ed25519 signatures and packages with detached attachments are not checked, because signxml does
     not support them.
@@ -109,7 +109,7 @@ def check_with_signxml(body: bytes, verified: VerifiedSignature) -> None:
 
 
 def _decode_attachments(body: bytes) -> dict[str, bytes]:
-    """Return the decoded attachments of a package by ``cid:`` URI, parsed again from its bytes."""
+    """Parse a package and return its decoded attachments, keyed by ``cid:`` URI."""
     contents: dict[str, bytes] = {}
     for attachment in etree.fromstring(body, parser=_PARSER).iterfind(
         f"{{{QCVN_NAMESPACE}}}AttachmentEncoded/*"

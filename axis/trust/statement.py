@@ -17,7 +17,10 @@ from axis.structs import prepare_struct_type
 
 
 class TrustStatement(msgspec.Struct, frozen=True, kw_only=True):
-    """The trust material of an axis for one office; bytes are Base64 in JSON."""
+    """The certificates and revocation data that the server provides about one office.
+
+    Byte fields are Base64-encoded in JSON.
+    """
 
     office: str  #: the code that was asked about
     codes: list[str]  #: all codes under which this office itself receives documents

@@ -46,7 +46,7 @@ class TokenKey:
 def open_token_key(
     module: Path, *, token: str, label: str, pin_file: Path, state_folder: Path | None = None
 ) -> TokenKey:
-    """Return the private key called ``label`` in a token.
+    """Open the private key that has the given label in a PKCS#11 token.
 
     If the session is lost, for example because the token was unplugged, the next signature opens a
     new one. A PIN that the token has rejected is never tried again, and neither is the last attempt
@@ -74,7 +74,10 @@ def open_token_key(
 
 
 class _TokenConnection:
-    """A PKCS#11 session for one key that reconnects if the session is lost."""
+    """A connection to one key in a PKCS#11 token.
+
+    It reconnects if the session is lost.
+    """
 
     #: How often a library was initialized again, which invalidates the handles of all sessions.
     _resets: ClassVar[int] = 0
@@ -93,7 +96,10 @@ class _TokenConnection:
         self._opened_after = 0
 
     def open(self) -> TokenKey:
-        """Log in and return the key, which must be the same as in earlier sessions."""
+        """Log in to the token and return the signing key.
+
+        The key must be the same as in earlier sessions.
+        """
         from pkcs11 import ObjectClass
         from pkcs11.exceptions import NoSuchKey
 
@@ -267,7 +273,10 @@ def _parse_curve(parameters: bytes) -> ec.EllipticCurve:
 
 
 def _unwrap_octet_string(der: bytes) -> bytes:
-    """Return the content of an OCTET STRING; some tokens return the point without this wrapper."""
+    """Strip the DER OCTET STRING wrapper from a value, if there is one.
+
+    Some tokens return an elliptic curve point without this wrapper.
+    """
     return der[2:] if der[:1] == b"\x04" and len(der) == der[1] + 2 else der
 
 

@@ -9,7 +9,7 @@ import msgspec
 
 
 class SignatureShape(StrEnum):
-    """The coverage of a package signature: the whole document, or the manifest."""
+    """What a package signature covers: either the whole document or the manifest."""
 
     WHOLE = "whole"  #: the whole document without the signature
     MANIFEST = "manifest"  #: the envelope by its Id, each attachment by the digest of its bytes
@@ -24,7 +24,10 @@ class SignatureWeakness(StrEnum):
 
 
 class SignedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """An attachment that a manifest-shaped signature covers by the digest of its decoded bytes."""
+    """An attachment that is covered by a manifest signature.
+
+    The signature includes the digest of the attachment's decoded bytes.
+    """
 
     content_id: str  #: without ``cid:``
     digest_name: str  #: ``sha256``, ``sha384`` or ``sha512``
@@ -33,7 +36,7 @@ class SignedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class VerifiedSignature(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """A mathematically valid signature; its certificate has not been checked."""
+    """A cryptographically valid signature whose certificate has not been checked yet."""
 
     shape: SignatureShape
     algorithm: str  #: the URI of the signature method
@@ -47,14 +50,18 @@ class VerifiedSignature(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def apart(self) -> tuple[SignedAttachment, ...]:
-        """The signed detached attachments, whose bytes must still be compared with the digests."""
+        """The signed attachments that are stored outside the package.
+
+        Their bytes must still be checked against the signed digests.
+        """
         return tuple(attachment for attachment in self.attachments if not attachment.inline)
 
 
 class CanonicalSignedData(msgspec.Struct, frozen=True, gc=False):
-    """The canonical bytes of the first verification, for comparison by the second verifier.
+    """The canonical bytes that the first signature verifier computed.
 
-    Large texts of attachments are represented by the marks of the skeleton.
+    The second verifier compares its own results with them. Large attachment texts are represented
+    by the skeleton's placeholders.
     """
 
     covered: bytes  #: the canonical form of the content that the digest covers

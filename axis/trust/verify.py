@@ -71,7 +71,10 @@ def verify_package_signature(
     skeleton: PackageSkeleton | None = None,
     apart: Mapping[str, Mapping[str, bytes]] | None = None,
 ) -> VerifiedSignature:
-    """Verify the signature of a package; see :func:`verify_with_canonical_data`."""
+    """Verify the signature of a package.
+
+    See :func:`verify_with_canonical_data` for details.
+    """
     return verify_with_canonical_data(root, skeleton=skeleton, apart=apart)[0]
 
 
@@ -81,7 +84,9 @@ def verify_with_canonical_data(
     skeleton: PackageSkeleton | None = None,
     apart: Mapping[str, Mapping[str, bytes]] | None = None,
 ) -> tuple[VerifiedSignature, CanonicalSignedData]:
-    """Verify a package's signature without modifying the tree, also returning the signed bytes.
+    """Verify a package's signature and return it with the canonical signed bytes.
+
+    The XML tree is not modified.
 
     Args:
         root: the ``edXML`` element of the whole document, or of its skeleton.
@@ -105,7 +110,7 @@ def verify_signature_in_steps(
     skeleton: PackageSkeleton | None = None,
     apart: Mapping[str, Mapping[str, bytes]] | None = None,
 ) -> StepGenerator[tuple[VerifiedSignature, CanonicalSignedData]]:
-    """Verify a package's signature as a generator that yields after each step.
+    """Verify a package's signature incrementally, yielding after each step.
 
     The result is the same as that of :func:`verify_with_canonical_data`.
     """
@@ -141,7 +146,7 @@ def verify_signature_in_steps(
 def compute_attachment_digests(
     root: etree._Element, apart: Mapping[str, bytes] | None = None
 ) -> dict[str, bytes]:
-    """Return the SHA-256 of a package's attachments by ContentId, in the manifest's order.
+    """Map each attachment's ContentId to its SHA-256 digest, in manifest order.
 
     Digests of attachments that are not in the package come from ``apart``.
 
@@ -199,7 +204,10 @@ def _verify_attachments(
     skeleton: PackageSkeleton | None,
     contents: dict[str, bytes],
 ) -> tuple[SignedAttachment, ...]:
-    """Match manifest, references and attachments one to one, and compare every digest."""
+    """Verify each attachment against its signed digest.
+
+    The manifest entries, signature references and attachments must match one to one.
+    """
     names = _read_manifest_names(claim.envelope)
     signed = {reference.uri.removeprefix("cid:"): reference for reference in claim.attachments}
     for content_id in names.keys() ^ signed.keys():

@@ -32,7 +32,10 @@ def run_until_signal(work: Callable[[asyncio.Event], Awaitable[None]]) -> None:
 
 
 def get_event_loop_factory() -> type[asyncio.AbstractEventLoop] | None:
-    """Return the uvloop event loop class if available, or None for Python's default loop."""
+    """Return uvloop's event loop class, or None if uvloop is not available.
+
+    None selects Python's default loop.
+    """
     try:
         import uvloop
     except ImportError:

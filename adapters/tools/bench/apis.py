@@ -48,7 +48,10 @@ class ApiBenchOptions:
 
 @dataclass(slots=True)
 class RoundTripTimes:
-    """The duration of each round-trip step, in seconds, and the number of failures."""
+    """The timings and the failure count for a series of round trips.
+
+    Each step of a round trip is timed separately, in seconds.
+    """
 
     submit: list[float] = field(default_factory=list)
     poll: list[float] = field(default_factory=list)
@@ -146,7 +149,7 @@ def _measure_api(
 
 
 def _list_problems(results: dict[str, Any]) -> list[str]:
-    """Return the failed requests and wrong responses that invalidate the results."""
+    """Return the problems that invalidate the benchmark results, such as failed requests."""
     wrong = [
         f"{row['wrong']} round trips over {row['connections']} connections went wrong"
         for row in results["trips"]
@@ -160,7 +163,7 @@ def _list_problems(results: dict[str, Any]) -> list[str]:
 
 
 class _ApiLoadGenerator:
-    """A load generator that sends all requests of the sender and the receivers."""
+    """A load generator that sends HTTP requests on behalf of the sender and the receivers."""
 
     def __init__(self, settings: Settings, country: BenchOffices, tokens: dict[str, str]) -> None:
         self._host, self._port = settings.gateway.host, settings.gateway.port
@@ -170,7 +173,7 @@ class _ApiLoadGenerator:
     async def run_round_trips(
         self, work: list[tuple[str, bytes]], connections: int, *, spread_s: float
     ) -> RoundTripTimes:
-        """Run a round trip for each package, over ``connections`` parallel connections.
+        """Submit, fetch and confirm each package, using parallel connections.
 
         The round trips begin at regular intervals within ``spread_s`` seconds. With 0, they run as
         fast as possible.
@@ -251,7 +254,7 @@ class _ApiLoadGenerator:
         }
 
     async def measure_large_package(self, package: bytes, gateway: int) -> dict[str, Any]:
-        """Submit and fetch one large package; return times and the gateway's peak memory."""
+        """Measure the time and gateway memory needed to submit and fetch a large package."""
         client = await self._open_client(SENDER_SYSTEM)
         idle = _read_resident_bytes(gateway)
         _reset_peak_memory(gateway)

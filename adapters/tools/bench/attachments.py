@@ -43,7 +43,7 @@ _CHUNK_BYTES: Final = 256 * 1024
 
 
 def run_attachment_bench(megabytes: int, folder: Path | None = None) -> dict[str, Any]:
-    """Return the duration of each step and the peak memory for an attachment of this size."""
+    """Run the attachment benchmark and return the step timings and peak memory use."""
     context = multiprocessing.get_context("spawn")
     ours, theirs = context.Pipe()
     with tempfile.TemporaryDirectory(dir=folder) as home:
@@ -80,7 +80,7 @@ def _measure_attachment(pipe: Any, home: Path, megabytes: int) -> None:
 
 
 class _AttachmentBench:
-    """The database, body store and signer that the attachment benchmark uses."""
+    """A benchmark that times each step in the handling of a large attachment."""
 
     def __init__(
         self, engine: Any, bodies: DiskBodyStore, signer: Any, settings: DetachedAttachmentSettings
@@ -91,7 +91,7 @@ class _AttachmentBench:
         self.settings = settings
 
     def run_steps(self, megabytes: int, seed: int) -> dict[str, float]:
-        """Run all steps with one attachment and return the duration of each, in seconds."""
+        """Run the benchmark on one attachment and return each step's duration in seconds."""
         seconds: dict[str, float] = {}
         at = time.perf_counter()
 
@@ -133,7 +133,10 @@ class _AttachmentBench:
         return seconds
 
     async def _upload(self, megabytes: int, seed: int) -> None:
-        """Upload another attachment in two chunks, with a new store object for each."""
+        """Upload an attachment in two chunks.
+
+        Each chunk uses a new store object.
+        """
         common: dict[str, Any] = {"system_id": _SYSTEM_ID, "now": datetime.now(UTC)}
         more = common | {"settings": self.settings}
         first = max(1, megabytes // 2)
@@ -151,7 +154,10 @@ class _AttachmentBench:
 
 
 async def _generate_chunks(megabytes: int, seed: int) -> AsyncIterator[bytes]:
-    """Yield chunks of content that is distinct for each seed, without buffering it all."""
+    """Yield test data in chunks.
+
+    Each seed produces different data. The data is never held in memory as a whole.
+    """
     block = hashlib.shake_256(str(seed).encode()).digest(_CHUNK_BYTES - 8)
     for number in range(megabytes * MIB // _CHUNK_BYTES):
         yield number.to_bytes(8) + block

@@ -29,7 +29,7 @@ def run_with_baseline(
     script: Path | None,
     say: Callable[..., None],
 ) -> dict[str, Any]:
-    """Run the relay benchmark several times and return the medians.
+    """Run the relay benchmark repeatedly, optionally with a baseline, and return the medians.
 
     If a baseline script is given, its runs alternate with those of the relay.
 
@@ -97,7 +97,7 @@ def compare_at_sizes(
 
 
 def run_baseline_script(script: Path, bench: RelayBenchOptions, where: BenchServers) -> float:
-    """Return the documents per second that the baseline script reaches.
+    """Run the baseline script and return its throughput in documents per second.
 
     Raises:
         AxisError: ``bench.floor-failed``: the script failed or printed no result.

@@ -44,7 +44,7 @@ class BenchOffices:
 
 
 def create_bench_offices(offices: int, systems: int) -> BenchOffices:
-    """Return ``offices`` receiving offices, distributed evenly over ``systems`` systems."""
+    """Generate receiving offices and distribute them evenly across the systems."""
     shared: dict[str, list[str]] = {f"bench-{number}": [] for number in range(systems)}
     for number in range(offices):
         shared[f"bench-{number % systems}"].append(f"G{number % 90 + 10}.{number // 90 + 1:03d}")
@@ -58,7 +58,7 @@ def prepare_offices(
     *,
     receives_by: ReceiveMethod = ReceiveMethod.AMQP,
 ) -> Signer:
-    """Record the sender, the receivers and their systems, and return the sender's signer."""
+    """Register the benchmark's offices and systems, and return the sender's signer."""
     now = _record_offices(engine, country, receives_by)
     files = issue_certificates(
         engine, authority, {SENDER_CODE: [SENDER_CODE]}, name="Bench", now=now
@@ -69,7 +69,7 @@ def prepare_offices(
 def prepare_signing_systems(
     engine: sa.Engine, authority: Path, country: BenchOffices
 ) -> dict[str, tuple[Path, Path]]:
-    """Record all offices and issue each system a certificate that may sign for its offices.
+    """Register all offices and issue a signing certificate to each system.
 
     Returns:
         certificate and key (PEM files) of each system.

@@ -173,7 +173,7 @@ async def wait_for_consumers(settings: Settings, workers: int) -> None:
 
 
 def _wait_for_checkpoint(engine: sa.Engine) -> int:
-    """Wait until a checkpoint covers every ledger entry, and return the number of entries."""
+    """Wait until a checkpoint covers the whole ledger, and return the entry count."""
     until = time.monotonic() + CHECKPOINT_TIMEOUT_S
     while time.monotonic() < until:
         with transaction(engine) as connection:
@@ -205,7 +205,7 @@ def _run_relay_worker(settings: Settings) -> None:
 
 
 def get_loop_factory() -> type[asyncio.AbstractEventLoop] | None:
-    """Return uvloop's event loop where it is installed, else None for the default."""
+    """Return uvloop's event loop class, or None if uvloop is not installed."""
     try:
         import uvloop
     except ImportError:

@@ -60,7 +60,10 @@ def _flatten_value(value: object, name: str) -> Iterator[tuple[str, Any]]:
 
 
 def compare_results(before: Mapping[str, Any], now: Mapping[str, Any]) -> list[MetricDifference]:
-    """Compare the numeric metrics that both runs have, in the order of the later run."""
+    """Compare the numeric metrics that two benchmark runs have in common.
+
+    The metrics are returned in the order in which the later run lists them.
+    """
     old = flatten_results(before)
     return [
         MetricDifference(name, float(old[name]), float(value))
@@ -70,7 +73,7 @@ def compare_results(before: Mapping[str, Any], now: Mapping[str, Any]) -> list[M
 
 
 def parse_results(content: bytes, *, bench: str, source: str) -> dict[str, Any]:
-    """Parse the ``--json`` output of an earlier run of the same benchmark.
+    """Parse the JSON results from an earlier run of the same benchmark.
 
     Raises:
         AxisError: ``bench.figures-unreadable``: the content is not JSON, or comes from another

@@ -85,7 +85,7 @@ def run_directory_bench(args: dict[str, Any]) -> dict[str, Any]:
 
 
 def generate_directory_facts(offices: int) -> Iterator[SnapshotFact]:
-    """Yield the directory facts of ``offices`` generated offices and their systems."""
+    """Yield directory records for the given number of synthetic offices and their systems."""
     provinces = 34
     keys: list[str] = []
     for number in range(provinces):
@@ -121,7 +121,7 @@ def generate_directory_facts(offices: int) -> Iterator[SnapshotFact]:
 
 
 def fill_directory(engine: sa.Engine, offices: int) -> None:
-    """Record ``offices`` generated offices in the database."""
+    """Insert the given number of synthetic offices into the directory."""
     with transaction(engine) as connection:
         change = DirectoryChange(added=tuple(generate_directory_facts(offices)))
         insert_directory_change(connection, change, kind="import", by="bench", at=TIME_AFTER_REFORM)

@@ -72,7 +72,10 @@ _POLL_INTERVAL_S: Final = 0.5
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FairnessBenchOptions:
-    """The parameters of the benchmark for express documents during a backlog."""
+    """The parameters of the fairness benchmark.
+
+    The benchmark measures the latency of express documents while a backlog is being processed.
+    """
 
     circulars: int  #: number of documents that are addressed to every office
     large: int  #: number of documents of ``large_bytes``
@@ -186,7 +189,7 @@ def _measure_fairness(
 
 
 class _ExpressTraffic:
-    """The sender and the receiver of the express documents, in one process."""
+    """A simulator that sends and receives express documents in a single process."""
 
     def __init__(
         self,
@@ -210,7 +213,7 @@ class _ExpressTraffic:
         self._confirmed: set[UUID] = set()
 
     async def run_during_backlog(self, backlog: Sequence[IntakeNotice]) -> _ExpressStatistics:
-        """Publish the backlog and send express documents until it is processed.
+        """Publish a backlog, then send express documents until the backlog is cleared.
 
         Return when all express documents have arrived.
 
@@ -268,7 +271,7 @@ class _ExpressTraffic:
         return _store_packages(self._bodies, [package])[0]
 
     def _count_validated(self) -> int:
-        """Return how many packages of the backlog have been accepted or refused."""
+        """Return how many backlog packages have been accepted or refused."""
         with transaction(self._engine) as connection:
             query = sa.text("select count(*) from package where coalesce(priority, 0) <> :urgent")
             return int(connection.scalar(query, {"urgent": _EXPRESS_PRIORITY}) or 0)
@@ -311,7 +314,7 @@ class _ExpressTraffic:
 
 
 def _store_packages(bodies: BodyStore, written: Iterable[bytes]) -> list[IntakeNotice]:
-    """Store the packages of the sender and return their intake notices."""
+    """Store the sender's packages and return their intake notices."""
     notices = []
     for package in written:
         stored = bodies.put(package)

@@ -58,7 +58,7 @@ class GrowthBenchOptions:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _GrowthDatabase:
-    """One of the two compared databases, with the runs measured on it."""
+    """A database in the growth benchmark, together with its measurements."""
 
     settings: Settings
     engine: sa.Engine
@@ -69,7 +69,7 @@ class _GrowthDatabase:
 def run_growth_bench(
     bench: GrowthBenchOptions, where: BenchServers, home: Path, say: Callable[..., None]
 ) -> dict[str, Any]:
-    """Benchmark the small and the large database alternately and return the results.
+    """Benchmark a small and a large database in turn, and return the results.
 
     The key ``ratio`` is the cost in the large database divided by the cost in the small one.
 
@@ -205,7 +205,7 @@ def _measure_queries(place: _GrowthDatabase, repetitions: int) -> dict[str, floa
 
 
 def _compute_ratios(few: dict[str, Any], many: dict[str, Any]) -> dict[str, float]:
-    """Return the costs in the large database divided by those in the small database.
+    """Return each cost as a ratio of the large database to the small one.
 
     A ratio above 1 means that the large database is slower.
     """

@@ -15,14 +15,17 @@ import msgspec
 
 @dataclass(slots=True)
 class BenchHttpResponse:
-    """An HTTP response, with an empty ``body`` if the caller chose to discard it."""
+    """An HTTP response received during a benchmark.
+
+    ``body`` is empty if the caller chose to discard it.
+    """
 
     status: int
     body: bytes
     size_bytes: int
 
     def json(self) -> Any:
-        """Return the body as JSON."""
+        """Parse the response body as JSON."""
         return msgspec.json.decode(self.body)
 
 
@@ -82,7 +85,7 @@ class BenchHttpClient(asyncio.Protocol):
         self._transport = cast("asyncio.Transport", transport)
 
     def data_received(self, data: bytes) -> None:
-        """Pass the bytes to the parser."""
+        """Feed the received bytes to the HTTP parser."""
         self._parser.feed_data(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -91,7 +94,11 @@ class BenchHttpClient(asyncio.Protocol):
             self._waiting.set_exception(exc or ConnectionResetError("closed"))
 
     def on_body(self, piece: bytes) -> None:
-        """Count a chunk of the response body, and store it unless it is to be discarded."""
+        """Handle a chunk of the response body.
+
+        The chunk's size is always counted. Its bytes are kept only if the caller asked for the
+        body.
+        """
         self._size += len(piece)
         if self._keep:
             self._body.append(piece)
@@ -104,7 +111,7 @@ class BenchHttpClient(asyncio.Protocol):
 
 
 async def open_client(host: str, port: int, token: str) -> BenchHttpClient:
-    """Return a connected client.
+    """Connect to an HTTP server and return the client.
 
     Raises:
         OSError: no server listens at that address.

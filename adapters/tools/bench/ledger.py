@@ -64,7 +64,7 @@ class LedgerBenchOptions:
 
 
 def run_ledger_bench(bench: LedgerBenchOptions, pg: str, home: Path) -> dict[str, Any]:
-    """Run the ledger benchmark on the empty database at ``pg`` and return the results."""
+    """Run the ledger benchmark on an empty PostgreSQL database and return the results."""
     settings = Settings(home=str(home), database=DatabaseSettings(url=pg))
     create_notary_key(settings.path(settings.notary.key))
     with ResourceMonitor({"bench": os.getpid()}) as watch:
@@ -81,7 +81,7 @@ def run_ledger_bench(bench: LedgerBenchOptions, pg: str, home: Path) -> dict[str
 
 
 def measure_proof_sizes() -> list[dict[str, int]]:
-    """Return the sizes of checkpoint and proof in bytes, for logs of 10³ to 10⁸ entries.
+    """Return checkpoint and proof sizes in bytes for ledgers with 10³ to 10⁸ entries.
 
     Each proof is verified.
     """
@@ -114,7 +114,7 @@ def measure_proof_sizes() -> list[dict[str, int]]:
 
 
 def measure_proofs(size: int, home: Path) -> dict[str, Any]:
-    """Build the tiles of a log of ``size`` entries and time the proofs built from them."""
+    """Measure how long it takes to build proofs for a ledger with ``size`` entries."""
     folder = TileFolder(home)
     began = time.perf_counter()
     root = _build_tiles(folder, size)
@@ -191,7 +191,10 @@ def _measure_growth(
 
 
 def _append_entries(url: str, start: int, count: int, ready: EventType, go: EventType) -> None:
-    """Append ``count`` ledger entries as a relay does, in a separate process."""
+    """Append ``count`` ledger entries the way a relay worker does.
+
+    This function runs in a separate process.
+    """
     engine = open_engine(url)
     sealer = EntrySealer(b"benchmark salt key of 32 bytes..")
     with transaction(engine) as connection:
@@ -209,7 +212,7 @@ def _append_entries(url: str, start: int, count: int, ready: EventType, go: Even
 
 
 def _build_entry(number: int) -> LedgerEntry:
-    """Build the ledger entry with this number.
+    """Build a synthetic ledger entry from a sequence number.
 
     Every four consecutive entries belong to one delivered document.
     """
@@ -264,13 +267,16 @@ def _measure_verification(bench: LedgerBenchOptions, settings: Settings) -> dict
 
 
 def _read_cpu_seconds() -> float:
-    """Return the processor seconds of this process and of its finished child processes."""
+    """Return the CPU seconds used by this process and its finished child processes."""
     times = os.times()
     return times.user + times.system + times.children_user + times.children_system
 
 
 def _build_tiles(folder: TileFolder, size: int) -> bytes:
-    """Write the tiles of a log of numbers, without fsync, and return its root hash."""
+    """Write the Merkle tree tiles for a synthetic log and return its root hash.
+
+    The files are written without fsync.
+    """
     rows: list[list[bytes]] = [[] for _ in range(8)]
     counts = [0] * 8
 

@@ -10,7 +10,10 @@ from axis import __version__
 
 
 def describe_machine() -> dict[str, object]:
-    """Return processor, cores, memory (KiB), operating system and versions."""
+    """Describe this machine's processor, memory, operating system and software versions.
+
+    Memory is given in KiB.
+    """
     return {
         "axis": __version__,
         "python": platform.python_version(),

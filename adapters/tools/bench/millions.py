@@ -159,7 +159,7 @@ from package where id > {first} and id <= {last}
 def generate_documents(
     engine: sa.Engine, *, docs: int, offices: int, say: Callable[..., None]
 ) -> dict[str, float]:
-    """Fill the tables with ``docs`` generated documents and return statistics.
+    """Fill the database with synthetic documents and return statistics about the load.
 
     The statistics are the duration in seconds, the number of deliveries and the table sizes in MiB.
     """
@@ -215,7 +215,10 @@ def generate_documents(
 
 @contextmanager
 def _defer_checkpoints(engine: sa.Engine) -> Iterator[None]:
-    """Defer PostgreSQL's checkpoints during the bulk load, if the user is a superuser."""
+    """Defer PostgreSQL checkpoints during a bulk load.
+
+    This has an effect only if the database user is a superuser.
+    """
     settings = (
         "alter system set max_wal_size = '16GB'",
         "alter system set checkpoint_timeout = '1h'",
@@ -231,7 +234,7 @@ def _defer_checkpoints(engine: sa.Engine) -> Iterator[None]:
 
 
 def _format_statement(statement: str, number: str) -> sa.TextClause:
-    """Fill in the SQL expressions for the office with this number in a statement."""
+    """Replace the office placeholders in an SQL statement with SQL expressions."""
     return sa.text(
         statement.format(
             office=_OFFICE_ID_SQL.format(number=number),

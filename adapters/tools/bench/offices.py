@@ -44,7 +44,7 @@ _PREFETCH_COUNT: Final = 1000
 
 @dataclass(slots=True)
 class OfficeTrafficTotals:
-    """The counts and latencies of the deliveries that the simulated offices processed."""
+    """The delivery counts and latencies measured by the simulated offices."""
 
     taken: int = 0  #: deliveries that were fetched and confirmed
     again: int = 0  #: duplicate notices
@@ -56,7 +56,7 @@ class OfficeTrafficTotals:
     status_s: list[float] = field(default_factory=list)
 
     def compute_percentiles(self) -> dict[str, dict[str, float]]:
-        """Return the median and 99th percentile of the time to confirmation, in milliseconds."""
+        """Return the median and 99th percentile confirmation latency in milliseconds."""
         return {
             "document": compute_percentiles_ms(self.document_s),
             "status": compute_percentiles_ms(self.status_s),
@@ -64,7 +64,7 @@ class OfficeTrafficTotals:
 
 
 class BenchOfficeSimulator:
-    """A simulator of all sending and receiving offices of a benchmark."""
+    """A simulator that plays all sending and receiving offices in a benchmark."""
 
     def __init__(
         self,
@@ -104,7 +104,7 @@ class BenchOfficeSimulator:
         self.totals = OfficeTrafficTotals()
 
     async def simulate_day(self, flows: Sequence[DocumentFlow]) -> OfficeTrafficTotals:
-        """Send all documents, then fetch, confirm and reply until all deliveries are confirmed.
+        """Simulate a day of office traffic until every delivery is confirmed.
 
         Raises:
             TimeoutError: nothing arrived for two minutes.

@@ -40,7 +40,10 @@ class StoredBenchPackage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DocumentFlow:
-    """A stored document with the ordered status replies of each office that replies."""
+    """A stored document together with the status replies that its recipients will send.
+
+    The replies are grouped by office and listed in sending order.
+    """
 
     document: StoredBenchPackage
     addresses: int
@@ -53,7 +56,7 @@ def write_packages(
     signers: dict[str, tuple[Path, Path]],
     bodies: Path,
 ) -> Iterator[DocumentFlow]:
-    """Sign and durably store each document with its status replies, and yield them in order.
+    """Sign, store and yield each planned document together with its status replies.
 
     Args:
         plans: documents to write.

@@ -36,7 +36,7 @@ def render_results_page(
     words: Mapping[str, str],
     compared: Sequence[MetricDifference] = (),
 ) -> str:
-    """Render the results of a benchmark run as an HTML page.
+    """Render benchmark results as an HTML page.
 
     Args:
         figures: results of one run, with ``machine``, ``wrong`` and ``series``.

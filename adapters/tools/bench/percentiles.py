@@ -8,7 +8,7 @@ from statistics import quantiles
 
 
 def compute_percentiles_ms(seconds: Sequence[float]) -> dict[str, float]:
-    """Return the median and 99th percentile of durations, in milliseconds.
+    """Return the median and 99th percentile of the given durations, in milliseconds.
 
     The result is empty for fewer than two values.
     """

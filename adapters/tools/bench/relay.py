@@ -95,7 +95,7 @@ def run_relay_bench(bench: RelayBenchOptions, where: BenchServers, home: Path) -
 
 
 def run_scaling_bench(bench: RelayBenchOptions, where: BenchServers, home: Path) -> dict[str, Any]:
-    """Run the relay benchmark with each number of workers from 1 to ``bench.workers``.
+    """Run the relay benchmark once for each worker count from 1 to ``bench.workers``.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages of another installation.
@@ -201,7 +201,10 @@ def count_losses(counted: RecordCounts, *, packages: int, deliveries: int) -> di
 
 
 def _summarise_costs(worked: RelayRunStatistics, units: int) -> dict[str, Any]:
-    """Return the CPU time per unit by stage and process, peak memory and bytes written."""
+    """Summarise the CPU time, peak memory and disk writes of a relay run.
+
+    CPU time is given per unit of work, for each pipeline stage and each process.
+    """
     stages = sorted(worked.stage_s.items(), key=lambda item: -item[1])
     return {
         "stage_ms": {name: round(seconds * 1000 / units, 4) for name, seconds in stages},
@@ -214,7 +217,7 @@ def _can_load_all_cores(workers: int) -> bool:
 
 
 def _build_rate_series(worked: RelayRunStatistics, what: str) -> dict[str, Any]:
-    """Return the throughput in each second as a series for a line chart."""
+    """Return the per-second throughput as a data series for a line chart."""
     done = [0] * (int(worked.seconds) + 1)
     for elapsed_s, validated in worked.progress:
         done[min(int(elapsed_s), len(done) - 1)] += validated

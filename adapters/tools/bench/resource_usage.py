@@ -69,7 +69,7 @@ class ResourceMonitor:
             self._thread.join()
 
     def add(self, pids: Mapping[str, int]) -> None:
-        """Sample more processes from now on."""
+        """Start monitoring additional processes."""
         self.pids = {**self.pids, **pids}
 
     def take_sample(self) -> None:
@@ -128,7 +128,7 @@ class ResourceMonitor:
         }
 
     def compute_growth_mib(self) -> dict[str, float]:
-        """Return the memory growth of each process in MiB, which shows leaks.
+        """Return each process's memory growth in MiB, to help detect leaks.
 
         It is the median of the last quarter of the run minus that of the second quarter. The first
         quarter is left out because caches fill then.
@@ -144,7 +144,7 @@ class ResourceMonitor:
         return {name: round(middle(late, name) - middle(early, name), 1) for name in self.pids}
 
     def build_series(self) -> list[dict[str, Any]]:
-        """Return the CPU and memory use of each process over time, for line charts."""
+        """Return each process's CPU and memory use as time series for line charts."""
         samples = self._looks[:: max(1, -(-len(self._looks) // MAX_SERIES_POINTS))]
         if len(samples) < 2:
             return []
@@ -197,12 +197,15 @@ class ResourceMonitor:
 
 
 def get_cpu_seconds(pid: int) -> float:
-    """Return the CPU time of a process in seconds, or 0 if it has ended."""
+    """Return the CPU seconds used by a process, or 0 if the process has exited."""
     return _read_cpu_seconds(pid, with_ended=False)
 
 
 def find_server_pids(folders: Mapping[str, Path]) -> dict[str, int]:
-    """Return the ids of the processes whose command lines contain the given folders, by name."""
+    """Return the process id of each named server.
+
+    A server is recognised by its folder, which appears in its command line.
+    """
     pids: dict[str, int] = {}
     for place in Path("/proc").glob("[0-9]*"):
         try:
@@ -253,7 +256,7 @@ def _walk_process_tree(pid: int, children: Mapping[int, list[int]]) -> Iterator[
 
 
 def _read_machine_cpu_seconds() -> tuple[float, float]:
-    """Return the busy and idle seconds of all cores."""
+    """Return the busy and idle CPU seconds, summed over all cores."""
     user, nice, system, idle, wait, *rest = map(
         int, Path("/proc/stat").read_text().split("\n", 1)[0].split()[1:]
     )

@@ -21,7 +21,7 @@ _TB: Final = 1e12
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CapacityInput:
-    """An input of the capacity model, with its unit and source."""
+    """An input value for the capacity model, with its unit and source."""
 
     value: float
     unit: str
@@ -94,13 +94,13 @@ CAPACITY_INPUTS: Final[Mapping[str, CapacityInput]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TrafficVolume:
-    """The traffic volume derived from a number of packages per month."""
+    """A traffic volume, specified in packages per month."""
 
     per_month: float
 
     @property
     def per_day(self) -> float:
-        """Packages per calendar day, as in ``axis bench day``."""
+        """The number of packages per calendar day, as used by ``axis bench day``."""
         return self.per_month / MONTH_DAYS
 
     @property
@@ -120,7 +120,7 @@ class TrafficVolume:
 
     @property
     def size_bytes(self) -> float:
-        """Average size of a package."""
+        """The average package size in bytes."""
         statuses = _get_input("share of statuses")
         return (1 - statuses) * _get_input("size of a document") + statuses * _get_input(
             "size of a status"
@@ -128,14 +128,17 @@ class TrafficVolume:
 
     @property
     def entries(self) -> float:
-        """Average ledger entries of a package with its deliveries."""
+        """The average number of ledger entries per package, including its deliveries."""
         return _get_input("entries of a package") + self.deliveries * _get_input(
             "entries of a delivery"
         )
 
     @property
     def record_bytes(self) -> float:
-        """Average bytes in PostgreSQL of a package with its deliveries and ledger entries."""
+        """The average database space used per package, in bytes.
+
+        This includes the package's deliveries and ledger entries.
+        """
         return (
             _get_input("records of a package")
             + self.deliveries * _get_input("records of a delivery")
@@ -144,7 +147,7 @@ class TrafficVolume:
         )
 
     def compute_yearly_total(self, of_package: float) -> float:
-        """Convert an amount per package into the amount per year."""
+        """Convert a per-package amount into a yearly total."""
         return self.per_day * 365 * of_package
 
 
@@ -222,13 +225,16 @@ def estimate_utilisation(load: TrafficVolume) -> dict[str, float]:
 
 
 def find_bottleneck(load: TrafficVolume) -> tuple[str, float]:
-    """Return the component that limits growth, and the packages per month at its limit."""
+    """Return the bottleneck component and its capacity in packages per month."""
     name, used = max(estimate_utilisation(load).items(), key=lambda item: item[1])
     return name, load.per_month / used
 
 
 def compare_with_measurements() -> Iterator[tuple[str, float, float]]:
-    """Yield the name, estimate and measured value of each cross-check of the model."""
+    """Compare the capacity model's estimates with measured values.
+
+    Each yielded item contains a name, the estimate and the measured value.
+    """
     whole = (
         sum(_get_input(name) for name in ("relay", "notary", "PostgreSQL", "RabbitMQ"))
         + _get_input("offices of the bench")
@@ -242,7 +248,10 @@ def compare_with_measurements() -> Iterator[tuple[str, float, float]]:
 
 
 def render_capacity_tables() -> str:
-    """Render the tables of ``docs/operate/capacity.md`` and their inputs as Markdown."""
+    """Render the capacity tables and their inputs as Markdown.
+
+    The tables appear in ``docs/operate/capacity.md``.
+    """
     nation, hundred = (
         TrafficVolume(per_month=NATIONAL_MONTHLY_PACKAGES * times) for times in (1, 100)
     )
@@ -307,7 +316,10 @@ _ROW_TITLES: Final[Mapping[str, str]] = {
 
 
 def _format_number(value: float) -> str:
-    """Format a number with three significant digits, or without decimals from 1000 on."""
+    """Format a number with three significant digits.
+
+    Numbers of 1000 or more are rounded to an integer instead.
+    """
     if value >= 1000:
         return f"{value:,.0f}"
     return f"{value:.0f}" if value >= 100 or value == int(value) else f"{value:.3g}"

@@ -152,7 +152,10 @@ def _measure_page_queries(engine: sa.Engine, now: datetime) -> dict[str, Any]:
 
 
 def _build_page_paths(engine: sa.Engine) -> dict[str, Callable[[int], str]]:
-    """Map each console page to a function that returns the URL of its n-th request."""
+    """Return a URL-generating function for each console page.
+
+    Each function takes a request number and returns the URL to request.
+    """
     rng = random.Random(2027)  # noqa: S311  only picks test queries
     with open_read_connection(engine) as connection:
         packages = connection.execute(

@@ -49,7 +49,7 @@ class BenchServers:
 
 @contextmanager
 def open_servers(amqp: str | None, pg: str | None, home: Path) -> Iterator[BenchServers]:
-    """Yield the given servers, starting a private server for each URL that is None.
+    """Yield the RabbitMQ and PostgreSQL servers, starting any whose URL is not given.
 
     Raises:
         NoRabbitMQError, NoPostgreSQLError: the server is not installed.
@@ -76,7 +76,7 @@ def temporary_installation(
     second_opinion: bool,
     systems: Iterable[str],
 ) -> Iterator[Settings]:
-    """Yield the settings of an empty installation, then delete its database and queues.
+    """Yield the settings for an empty installation that is deleted afterwards.
 
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
@@ -123,7 +123,7 @@ def open_bench_installation(
 
 
 async def _require_unused_queues(url: str) -> None:
-    """Refuse servers whose queues are in use, because the measurement deletes them."""
+    """Raise an error if the RabbitMQ queues are in use, because the benchmark deletes them."""
     async with open_connection(url, name="axis bench, looks") as connection:
         channel = await open_channel(connection, confirms=False)
         await declare_topology(channel)
@@ -143,7 +143,7 @@ async def _delete_queues(url: str, systems: Iterable[str]) -> None:
 
 @contextmanager
 def temporary_database(url: str) -> Iterator[str]:
-    """Create a database for this run on the server of ``url``, and drop it afterwards."""
+    """Create a temporary database on the given server and drop it afterwards."""
     import psycopg
 
     name = f"axis_bench_{uuid4().hex[:8]}"

@@ -79,7 +79,7 @@ class BenchHttpRequest(NamedTuple):
 
 @dataclass(slots=True)
 class ResponseStatistics:
-    """The correct responses, failure count and timings of a batch of requests."""
+    """The successful responses, failure count and timings for a batch of requests."""
 
     seconds: float = 0.0
     took_s: list[float] = field(default_factory=list)
@@ -141,7 +141,7 @@ def run_submission_bench(
 
 
 def read_requests(source: Path, path: str, count: int) -> list[BenchHttpRequest]:
-    """Return the first ``count`` requests that were prepared for another server.
+    """Read the first ``count`` prepared requests for the comparison server from a file.
 
     Each request is a line followed by the body. The line has three tab-separated fields: an id that
     the correct response contains, the media type and the length of the body.
@@ -214,7 +214,10 @@ def _measure_requests(
 async def _send_requests(
     target: BenchTarget, requests: Iterable[BenchHttpRequest], *, connections: int
 ) -> ResponseStatistics:
-    """Send the requests over parallel connections, one at a time on each connection."""
+    """Send the requests over parallel connections.
+
+    Each connection carries one request at a time.
+    """
     responses, waiting, clock = ResponseStatistics(), iter(requests), time.perf_counter
 
     async def connection() -> None:

@@ -34,7 +34,7 @@ class DocumentPlan:
 
 
 def plan_traffic(scale: float, codes: Sequence[str], *, seed: int = 1) -> list[DocumentPlan]:
-    """Plan the documents of a day, or of a fraction of it, reproducibly for each seed.
+    """Generate a reproducible list of documents for all or part of a day's traffic.
 
     The numbers of documents by size and by receivers are fixed, so that two runs have the same
     load. Only the order, the senders and the receivers are random.
@@ -78,6 +78,9 @@ def _distribute_sizes(documents: int) -> list[int]:
 
 
 def _select_evenly(chosen: int, places: int) -> Iterator[bool]:
-    """Yield ``places`` booleans, of which ``chosen`` are true and evenly spaced."""
+    """Yield a sequence of booleans in which the true values are evenly spaced.
+
+    The sequence has ``places`` values, and ``chosen`` of them are true.
+    """
     for place in range(places):
         yield (place + 1) * chosen // places > place * chosen // places

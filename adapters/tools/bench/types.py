@@ -12,7 +12,10 @@ from axis.envelope.types.registry import TypeRegistry, TypeRegistryEntry, TypeVe
 
 
 def build_type_registry(types: int, versions: int) -> TypeRegistry:
-    """Return a registry with the dossier type and renamed copies, each in several versions."""
+    """Build a message type registry for the benchmark.
+
+    It contains the dossier type and renamed copies of it. Each copy has several versions.
+    """
     entries = {("dossier", "1"): TypeRegistryEntry(TypeVersionState.ACTIVE, _load_dossier_files())}
     for number in range(types):
         for version in range(1, versions + 1):
@@ -24,7 +27,7 @@ def build_type_registry(types: int, versions: int) -> TypeRegistry:
 
 
 def build_dossier_package() -> bytes:
-    """Return an unsigned package with a valid dossier."""
+    """Return an unsigned package that contains a valid dossier."""
     files = _load_dossier_files()
     payload = files["examples/submission.xml"]
     read_payload(MessageType(files), payload)

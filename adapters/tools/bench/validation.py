@@ -52,7 +52,7 @@ def run_validation_bench(
     types: int = 0,
     versions: int = 3,
 ) -> Iterator[dict[str, Any]]:
-    """Yield the median validation times, their ratio and the peak memory for each size.
+    """Yield the median validation times and peak memory use for each package size.
 
     Times are in milliseconds. With ``types``, the same package is also validated with that many
     additional message types, each in ``versions`` versions, and without them. A dossier is measured
@@ -113,7 +113,10 @@ def run_validation_bench(
 
 
 def _time_functions(work: dict[str, Callable[[], object]], seconds: float) -> dict[str, float]:
-    """Run the functions alternately for ``seconds`` and return each median in seconds."""
+    """Return the median run time of each function, in seconds.
+
+    The functions are run in turn for ``seconds`` seconds.
+    """
     taken: dict[str, list[float]] = {name: [] for name in work}
     end = time.perf_counter() + seconds
     while time.perf_counter() < end or len(taken["bare"]) < 5:
@@ -138,7 +141,10 @@ def _verify_minimally(body: bytes, key: object) -> None:
 
 
 def _measure_peak_memory(body: bytes) -> float | None:
-    """Return the peak memory of validation in a new process, as a multiple of the package size."""
+    """Measure the peak memory needed to validate a package in a new process.
+
+    The result is a multiple of the package size.
+    """
     context = multiprocessing.get_context("spawn")
     ours, theirs = context.Pipe()
     process = context.Process(target=_inspect_in_subprocess, args=(theirs,))
@@ -163,7 +169,7 @@ def _inspect_in_subprocess(pipe: Any) -> None:
 
 
 def read_memory_counter(name: str) -> int | None:
-    """Return a memory counter of this process from ``/proc/self/status``, in bytes.
+    """Read a memory counter from ``/proc/self/status``, in bytes.
 
     The result is None if the operating system has no such file.
     """

@@ -40,7 +40,7 @@ def find_result_problems(results: Mapping[str, Any], *, demands_load: bool) -> l
 
 
 def find_unsafe_settings(database_url: str) -> list[str]:
-    """Return the PostgreSQL settings with which a committed transaction could be lost.
+    """Return the PostgreSQL settings that could cause a committed transaction to be lost.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.

@@ -49,7 +49,10 @@ class IntakeFillResult:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RelayRunStatistics:
-    """The statistics of the relay workers, from the first notice to the last acknowledgement."""
+    """The statistics that the relay workers collected during one benchmark run.
+
+    They cover the time from the first notice to the last acknowledgement.
+    """
 
     seconds: float
     done: int
@@ -63,7 +66,7 @@ class RelayRunStatistics:
 
 
 class _BatchReport(NamedTuple):
-    """The report of a worker on one batch."""
+    """A worker's timing report for one batch."""
 
     worker: int
     began: float
@@ -75,7 +78,7 @@ class _BatchReport(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordCounts:
-    """The numbers of database rows and of notices in the receivers' queues."""
+    """The database row counts and the number of queued delivery notices."""
 
     accepted: int
     refused: int
@@ -129,7 +132,7 @@ async def fill_intake_queue(
 
 
 def run_relay_workers(settings: Settings, packages: int, where: BenchServers) -> RelayRunStatistics:
-    """Run ``relay.workers`` processes until all packages are accepted or refused.
+    """Run the relay worker processes until all packages are accepted or refused.
 
     Raises:
         queue.Empty: no worker reported for two minutes.

@@ -16,7 +16,7 @@ _CHUNK_BYTES: Final = 65536
 
 
 async def run_balancer(port: int, servers: list[tuple[str, int]]) -> None:
-    """Listen on loopback and forward connections until cancelled."""
+    """Run a TCP load balancer on the loopback interface until it is cancelled."""
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         for host, there in servers:
@@ -44,7 +44,10 @@ async def _forward_stream(reader: asyncio.StreamReader, writer: asyncio.StreamWr
 
 
 def main(words: list[str]) -> None:
-    """Run the balancer with command line arguments: the port, then the servers as HOST:PORT."""
+    """Run the load balancer from the command line.
+
+    The first argument is the port to listen on. The others are servers in the form HOST:PORT.
+    """
     servers = [(host, int(port)) for host, _, port in (word.partition(":") for word in words[1:])]
     asyncio.run(run_balancer(int(words[0]), servers))
 

@@ -75,11 +75,11 @@ class SimulatedCluster(ChaosInstallation):
 
     @property
     def standbys(self) -> list[str]:
-        """The machines whose PostgreSQL is a standby."""
+        """The names of the machines that run a PostgreSQL standby."""
         return [name for name in MACHINE_NAMES if name != self.primary]
 
     def is_healthy(self) -> bool:
-        """Return whether all servers run, are joined to the cluster and replicate."""
+        """Return whether all servers are running, connected and replicating."""
         try:
             # The most expensive check is last: each call of rabbitmqctl starts an Erlang VM.
             return (
@@ -92,7 +92,7 @@ class SimulatedCluster(ChaosInstallation):
             return False
 
     def wait_until_healthy(self) -> float:
-        """Wait until the cluster is healthy again, and return the wait in seconds.
+        """Wait until the cluster is healthy and return the elapsed seconds.
 
         Raises:
             ClusterError: the cluster is not healthy after two minutes.
@@ -102,7 +102,7 @@ class SimulatedCluster(ChaosInstallation):
         return monotonic() - began
 
     def fail_over(self) -> str:
-        """Promote the most advanced PostgreSQL standby and return the name of its machine.
+        """Promote the most up-to-date PostgreSQL standby and return its machine's name.
 
         The other standby then follows it. This is the procedure in ``docs/operate/cluster.md`` for
         a primary that is permanently lost.
@@ -127,7 +127,7 @@ class SimulatedCluster(ChaosInstallation):
         return promoted
 
     def rejoin(self, name: str) -> None:
-        """Make a former primary a standby, with a new copy of the data."""
+        """Turn a former primary into a standby by cloning the current primary."""
         node = self.postgresql[name]
         node.kill()
         node.clone_primary(self.postgresql[self.primary])
@@ -135,7 +135,7 @@ class SimulatedCluster(ChaosInstallation):
         wait_for_condition(node.is_ready, "PostgreSQL", node.machine)
 
     def require_sync_replication(self) -> None:
-        """Make each COMMIT wait until one of the two standbys has it."""
+        """Make each COMMIT wait for confirmation from one of the two standbys."""
         following = [self.postgresql[name] for name in self.standbys]
         self.postgresql[self.primary].require_sync_replication(following)
 
@@ -244,7 +244,7 @@ def _try_create_bucket(server: PrivateSwift) -> bool:
 
 
 def _build_shared_settings(network: SimulatedNetwork, password: str, home: Path) -> Settings:
-    """Return the base settings that all machines of the cluster share.
+    """Return the base settings shared by all machines in the cluster.
 
     Each machine adds its own folder and addresses.
     """
@@ -293,7 +293,7 @@ def _build_amqp_url(addresses: list[str], password: str) -> str:
 def _configure_machine(
     network: SimulatedNetwork, name: str, outside: Settings
 ) -> MachineSupervisor:
-    """Copy the shared keys and certificates to a machine and write its own settings."""
+    """Write a machine's settings and give it the shared keys and certificates."""
     machine = network.machines[name]
     home = Path(outside.home).parent / name / "axis"
     shutil.copytree(outside.home, home)
@@ -323,7 +323,7 @@ def _build_balancer_command(addresses: list[str]) -> tuple[str, ...]:
 
 
 def _start_outside_balancer(stack: ExitStack, network: SimulatedNetwork, home: Path) -> None:
-    """Start a load balancer outside the cluster, so the offices can read the body store."""
+    """Start a load balancer that lets offices outside the cluster read the body store."""
     outside = ExternalHost()
     beside = {
         "balancer": _build_balancer_command(
@@ -337,7 +337,10 @@ def _start_outside_balancer(stack: ExitStack, network: SimulatedNetwork, home: P
 
 
 class ExternalHost(SimulatedMachine):
-    """The host of the simulated offices, which is the network namespace of this process."""
+    """The host outside the cluster on which the simulated offices run.
+
+    It uses the network namespace of the current process.
+    """
 
     def __init__(self) -> None:
         super().__init__("outside", EXTERNAL_ADDRESS, "", "")

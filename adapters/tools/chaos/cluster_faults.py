@@ -31,7 +31,7 @@ _SOURCE_PACKAGES: Final = ("axis", "adapters", "migrations", "xsd")
 
 
 def create_kill_fault(process: str) -> Callable[[SimulatedCluster], RepairFunction]:
-    """Return a fault that kills an axis process, so that the other machine takes over.
+    """Return a fault that kills the named process so that another machine takes over.
 
     For the notary and the scheduler, the active instance is killed.
     """
@@ -97,7 +97,10 @@ def kill_standby(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def kill_primary(cluster: SimulatedCluster) -> RepairFunction:
-    """Kill the PostgreSQL primary and promote a standby, as the documented procedure says."""
+    """Kill the PostgreSQL primary and promote a standby.
+
+    This follows the documented failover procedure.
+    """
     before = cluster.primary
     cluster.postgresql[before].kill()
     cluster.fail_over()
@@ -110,7 +113,7 @@ def kill_primary(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def disconnect_minority(cluster: SimulatedCluster) -> RepairFunction:
-    """Disconnect a machine that runs neither the primary nor processes of the axis."""
+    """Disconnect a machine that runs neither the PostgreSQL primary nor any workers."""
     name = next(name for name in reversed(MACHINE_NAMES) if name != cluster.primary)
     machine = cluster.get_machine(name)
     machine.disconnect()
@@ -130,7 +133,7 @@ def disconnect_minority(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def disconnect_primary(cluster: SimulatedCluster) -> RepairFunction:
-    """Disconnect the machine of the PostgreSQL primary and promote a standby.
+    """Disconnect the PostgreSQL primary from the network and promote a standby.
 
     As the documented procedure says, the old primary is ended first. Without a standby it could not
     complete a COMMIT anyway, but clients should not reach it either.
@@ -150,7 +153,7 @@ def disconnect_primary(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def crash_worker_machine(cluster: SimulatedCluster) -> RepairFunction:
-    """Kill everything on a machine that runs the axis, as in a power failure."""
+    """Simulate a power failure by killing all processes on a worker machine."""
     name = next(name for name in WORKER_MACHINES if name != cluster.primary)
     cluster.units[name].kill_all()
     for server in (cluster.rabbitmq[name], cluster.postgresql[name], cluster.swift[name]):
@@ -168,7 +171,7 @@ def crash_worker_machine(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def crash_primary_machine(cluster: SimulatedCluster) -> RepairFunction:
-    """Kill everything on the machine of the PostgreSQL primary and promote a standby."""
+    """Kill all processes on the PostgreSQL primary's machine and promote a standby."""
     name = cluster.primary
     units = cluster.units.get(name)
     if units is not None:
@@ -190,7 +193,7 @@ def crash_primary_machine(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def run_rolling_restart(cluster: SimulatedCluster) -> RepairFunction:
-    """Restart every server and process in turn, each with an orderly shutdown."""
+    """Gracefully restart every server and process, one at a time."""
     stopped_cleanly = True
     for name in MACHINE_NAMES:
         cluster.rabbitmq[name].stop()
@@ -211,7 +214,7 @@ def run_rolling_restart(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def run_rolling_upgrade(cluster: SimulatedCluster) -> RepairFunction:
-    """Switch to another copy of the code, machine by machine, as in a rolling upgrade."""
+    """Simulate a rolling upgrade by moving each machine in turn to a new copy of the code."""
     code = cluster.home / "next"
     if not code.exists():
         for package in _SOURCE_PACKAGES:
@@ -245,7 +248,7 @@ def _wait_for_process(cluster: SimulatedCluster, name: str, process: str) -> Non
 
 
 def _find_source_folder(process_id: int | None) -> Path | None:
-    """Return the folder of the code that a process runs."""
+    """Return the source folder from which a process is running."""
     try:
         environment = Path(f"/proc/{process_id}/environ").read_bytes().split(b"\0")
     except OSError:

@@ -47,7 +47,7 @@ _POLL_INTERVAL_S: Final = 0.1
 
 @dataclass(slots=True, kw_only=True)
 class FaultOutcome:
-    """The effect of one fault on the delivery of documents."""
+    """The effect of one injected fault on document delivery."""
 
     fault: str
     happened: bool
@@ -66,14 +66,17 @@ class FaultOutcome:
 
 @dataclass(slots=True)
 class DrillReport(SoakReport):
-    """The results of a cluster fault drill."""
+    """The results of a fault injection test on a cluster."""
 
     outcomes: list[FaultOutcome] = field(default_factory=list)
     wanted: tuple[str, ...] = tuple(CLUSTER_FAULTS)
 
     @property
     def verdict(self) -> str:
-        """The overall result, PASS or FAIL, or INVALID if a fault did not really happen."""
+        """The overall result: PASS, FAIL or INVALID.
+
+        INVALID means that a planned fault did not take effect.
+        """
         if self.wrong:
             return "FAIL"
         happened = {outcome.fault for outcome in self.outcomes if outcome.happened}
@@ -92,7 +95,10 @@ class DrillReport(SoakReport):
 
 
 class ArrivalMonitor:
-    """A recorder of the times at which documents arrive, to a tenth of a second."""
+    """A monitor that records when documents arrive.
+
+    Its resolution is a tenth of a second.
+    """
 
     def __init__(self, offices: ChaosOfficeSimulator) -> None:
         self._truth = offices.truth
@@ -113,7 +119,7 @@ class ArrivalMonitor:
             self._times.append(time.monotonic())
 
     def find_longest_pause(self, since: float, until: float) -> float:
-        """Return the longest time without an arrival between two times, in seconds."""
+        """Return the longest gap between arrivals in a time range, in seconds."""
         within = [since, *(arrival for arrival in self._times if since < arrival < until), until]
         return max(later - before for before, later in pairwise(within))
 
@@ -131,7 +137,7 @@ def run_cluster_drill(
     without_s: float = FAULT_DURATION_S,
     say: Callable[[str], None] = lambda _line: None,
 ) -> DrillReport:
-    """Run the faults one after the other, wait for recovery, and evaluate the run.
+    """Inject each fault into a simulated cluster in turn and report how it recovered.
 
     Raises:
         AxisError, NoRabbitMQError, NoPostgreSQLError, NoSwiftError: a requirement is missing.
@@ -235,7 +241,7 @@ async def _wait_for_new_arrival(
     *,
     sent: int | None = None,
 ) -> float | None:
-    """Wait until a document sent from now on has arrived.
+    """Wait until a newly sent document arrives.
 
     Returns:
         seconds since ``since``; None if none arrived in time.
@@ -260,7 +266,7 @@ def _format_outcome(outcome: FaultOutcome) -> str:
 
 
 def _verify_ledger(cluster: SimulatedCluster, report: DrillReport) -> None:
-    """Verify the ledger entries, tiles and bodies on each machine."""
+    """Verify the ledger entries, Merkle tree tiles and package bodies on each machine."""
     report.figures["ledger_verified"] = True
     for name in WORKER_MACHINES:
         # The standby notary publishes checkpoints a little later.

@@ -44,7 +44,7 @@ CA_KEY_USAGE: Final = x509.KeyUsage(
 
 
 class SimulatedWebhookEndpoint:
-    """A webhook endpoint that collects the ids of deliveries that are not fetched yet."""
+    """A test webhook endpoint that collects the ids of deliveries waiting to be fetched."""
 
     def __init__(self, folder: Path, port: int, *, host: str = "127.0.0.1") -> None:
         self.url = f"https://{host}:{port}/notices"

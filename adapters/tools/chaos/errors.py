@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class ClusterError(AxisError):
-    """An operation on a server of the cluster failed or timed out."""
+    """An operation on a cluster server failed or timed out."""
 
     code = "chaos.cluster"

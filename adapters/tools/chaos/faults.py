@@ -28,7 +28,7 @@ FAULT_DURATION_RANGE_S: Final = (1.0, 4.0)
 
 
 def create_kill_fault(name: str) -> Callable[[SoakInstallation, random.Random], bool]:
-    """Return a fault that kills an axis process, which the supervisor then restarts."""
+    """Return a fault that kills the named process, which the supervisor then restarts."""
 
     def kill(installation: SoakInstallation, _rng: random.Random) -> bool:
         # It may still be restarting after the previous fault.
@@ -45,7 +45,7 @@ def create_kill_fault(name: str) -> Callable[[SoakInstallation, random.Random], 
 
 
 def kill_rabbitmq(installation: SoakInstallation, chance: random.Random) -> bool:
-    """Kill RabbitMQ and restart it on the same data."""
+    """Kill RabbitMQ and restart it with its existing data."""
     installation.rabbitmq.kill()
     gone = not installation.rabbitmq.is_running
     _sleep_random_duration(chance)
@@ -54,7 +54,7 @@ def kill_rabbitmq(installation: SoakInstallation, chance: random.Random) -> bool
 
 
 def kill_postgresql(installation: SoakInstallation, chance: random.Random) -> bool:
-    """Kill all processes of PostgreSQL and restart it on the same data."""
+    """Kill PostgreSQL and restart it with its existing data."""
     installation.postgresql.kill()
     gone = not installation.postgresql.is_running
     _sleep_random_duration(chance)
@@ -73,17 +73,20 @@ def reset_postgresql_connections(installation: SoakInstallation, _rng: random.Ra
 
 
 def blackhole_rabbitmq(installation: SoakInstallation, chance: random.Random) -> bool:
-    """Drop all bytes between the axis and RabbitMQ, then reset the connections."""
+    """Drop all traffic to and from RabbitMQ, then reset the connections."""
     return _drop_bytes(installation.amqp, ProxyMode.BLACKHOLE, chance)
 
 
 def drop_rabbitmq_responses(installation: SoakInstallation, chance: random.Random) -> bool:
-    """Drop all bytes from RabbitMQ, so that confirms are lost but messages arrive."""
+    """Drop all responses from RabbitMQ.
+
+    Published messages still arrive, but their publisher confirms are lost.
+    """
     return _drop_bytes(installation.amqp, ProxyMode.DEAF, chance)
 
 
 def blackhole_postgresql(installation: SoakInstallation, chance: random.Random) -> bool:
-    """Drop all bytes between the axis and PostgreSQL, then reset the connections."""
+    """Drop all traffic to and from PostgreSQL, then reset the connections."""
     return _drop_bytes(installation.database, ProxyMode.BLACKHOLE, chance)
 
 
@@ -117,7 +120,7 @@ def raise_memory_alarm(installation: SoakInstallation, chance: random.Random) ->
 
 
 def hide_body_store(installation: SoakInstallation, chance: random.Random) -> bool:
-    """Move the body store away, as if its disk were not mounted, and back."""
+    """Temporarily move the body store away to simulate an unmounted disk."""
     bodies = installation.settings.path(installation.settings.bodies.path)
     aside = bodies.with_name("bodies.aside")
     bodies.rename(aside)
@@ -130,7 +133,7 @@ def hide_body_store(installation: SoakInstallation, chance: random.Random) -> bo
 
 
 def delete_rabbitmq_data(installation: SoakInstallation, chance: random.Random) -> bool:
-    """Delete all data of RabbitMQ and restart it empty."""
+    """Kill RabbitMQ, delete its data and restart it."""
     installation.rabbitmq.kill()
     data = installation.rabbitmq.folder / "data"
     there = any(data.iterdir())
@@ -141,7 +144,7 @@ def delete_rabbitmq_data(installation: SoakInstallation, chance: random.Random) 
 
 
 def run_scheduler_in_future(installation: SoakInstallation, _rng: random.Random) -> bool:
-    """Run one round of a scheduler whose clock is a year ahead."""
+    """Run the scheduler once with its clock set a year ahead."""
     settings = installation.settings
     sealer = open_sealer(settings)
     ahead = SchedulerProcess(

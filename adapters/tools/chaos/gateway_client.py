@@ -13,15 +13,15 @@ _RETRY_STATUS_CODES: Final = (429, 503)
 
 
 class GatewayUnavailableError(Exception):
-    """An error raised when the gateway does not respond or asks to retry later."""
+    """The gateway did not respond, or asked the client to retry later."""
 
 
 class UnexpectedResponseError(Exception):
-    """An error raised for a response that the API must never send."""
+    """The gateway returned a response that the API does not allow."""
 
 
 class GatewayClient:
-    """The connection of one system to a gateway."""
+    """An HTTP client that calls the gateway on behalf of one system."""
 
     def __init__(self, url: str, token: str) -> None:
         self._client = httpx.AsyncClient(
@@ -58,7 +58,7 @@ class GatewayClient:
         return [UUID(item["delivery_id"]) for item in response.json()["items"]]
 
     async def fetch(self, delivery_id: UUID) -> bytes | None:
-        """Return the bytes of a delivery, or None if the delivery has ended.
+        """Download a delivery's package, or return None if the delivery has ended.
 
         Raises:
             GatewayUnavailableError, UnexpectedResponseError: the bytes could not be fetched.

@@ -81,7 +81,10 @@ class ChaosInstallation:
 
 @dataclass(slots=True, kw_only=True)
 class SoakInstallation(ChaosInstallation):
-    """An installation on one machine, with proxies in front of RabbitMQ and PostgreSQL."""
+    """A single-machine installation for the soak test.
+
+    It connects to RabbitMQ and PostgreSQL through fault-injecting proxies.
+    """
 
     rabbitmq: PrivateRabbitMQ
     postgresql: PrivatePostgreSQL
@@ -92,7 +95,7 @@ class SoakInstallation(ChaosInstallation):
 
 @contextmanager
 def run_soak_installation(home: Path) -> Iterator[SoakInstallation]:
-    """Create the installation and run its processes for the duration of the block.
+    """Create a soak test installation and run it for the duration of the block.
 
     Raises:
         NoRabbitMQError, NoPostgreSQLError: the server is not installed.
@@ -166,7 +169,7 @@ def _get_port(url: str) -> int:
 
 
 def _route_through_proxy(proxy: FaultInjectingProxy, url: str) -> str:
-    """Return the URL with the port of the proxy."""
+    """Rewrite a URL so that it points to the proxy."""
     parts = urlsplit(url)
     location = f"{parts.username}:{parts.password}@127.0.0.1:{proxy.port}"
     return urlunsplit(parts._replace(netloc=location))
@@ -175,7 +178,10 @@ def _route_through_proxy(proxy: FaultInjectingProxy, url: str) -> str:
 def prepare_offices(
     engine: sa.Engine, settings: Settings, endpoint: SimulatedWebhookEndpoint
 ) -> tuple[Signer, Mapping[str, str]]:
-    """Record the test offices and systems, and return the sender's signer and all tokens."""
+    """Register the test offices and systems.
+
+    Return the sender's signer and the API tokens of all systems.
+    """
     now = datetime.now(UTC).replace(microsecond=0)
     lines = ["code,name,level,parent_code", f"{SENDER_CODE},Soak sender,provincial,"]
     lines += [f"{code},Soak receiver,central," for code, _ in RECEIVING_SYSTEMS.values()]

@@ -37,7 +37,7 @@ class SimulatedMachine:
         return ["ip", "netns", "exec", self.namespace, *argv]
 
     def disconnect(self) -> None:
-        """Disconnect the machine from the network; its processes keep running."""
+        """Disconnect the machine from the network without stopping its processes."""
         _run_ip("link", "set", self.link, "down")
 
     def reconnect(self) -> None:
@@ -109,7 +109,7 @@ def _unshare_network() -> None:
 
 
 def _remove_stale_namespaces() -> None:
-    """Remove the namespaces of runs that were killed."""
+    """Remove the network namespaces left behind by killed test runs."""
     for path in Path("/run/netns").glob("axis[0-9]*m[0-9]"):
         owner = path.name.removeprefix("axis").rpartition("m")[0]
         if owner.isdigit() and not Path(f"/proc/{owner}").exists():

@@ -96,7 +96,10 @@ class ServerNode:
         return self._lease is not None and self._lease.is_keeper_running()
 
     def start(self) -> None:
-        """Start the server on its existing data, without waiting until it is ready."""
+        """Start the server with its existing data.
+
+        This method does not wait until the server is ready.
+        """
         self._lease = ServerLease.start(
             self.folder,
             self._list_programs(),
@@ -112,7 +115,7 @@ class ServerNode:
             lease.kill()
 
     def stop(self) -> None:
-        """Shut the server down in an orderly way."""
+        """Shut the server down gracefully."""
         lease, self._lease = self._lease, None
         if lease is not None:
             lease.stop()
@@ -191,7 +194,7 @@ class RabbitMQNode(ServerNode):
             return False
 
     def count_running_nodes(self) -> int:
-        """Return the number of running cluster nodes as this node sees it."""
+        """Return the number of cluster nodes that this node reports as running."""
         return len(
             json.loads(self.run_rabbitmqctl("--formatter", "json", "cluster_status"))[
                 "running_nodes"
@@ -270,7 +273,7 @@ class PostgreSQLNode(ServerNode):
         self._configure()
 
     def clone_primary(self, primary: PostgreSQLNode) -> None:
-        """Copy the data of a primary to become its standby.
+        """Set this server up as a standby by copying the primary's data.
 
         This server must be stopped.
         """
@@ -283,7 +286,7 @@ class PostgreSQLNode(ServerNode):
         self._configure()
 
     def switch_primary(self, primary: PostgreSQLNode) -> None:
-        """Follow another primary from now on, keeping the existing data."""
+        """Make this standby replicate from another primary, keeping its existing data."""
         self.execute(f"alter system set primary_conninfo = '{self._build_conninfo(primary)}'")
         self.execute("select pg_reload_conf()")
 
@@ -292,7 +295,10 @@ class PostgreSQLNode(ServerNode):
         self.execute("select pg_promote(true, 60)")
 
     def require_sync_replication(self, standbys: Sequence[PostgreSQLNode]) -> None:
-        """Make each COMMIT wait for one of ``standbys``, or for none if the list is empty."""
+        """Make each COMMIT wait for confirmation from one of the given standbys.
+
+        An empty list turns synchronous replication off.
+        """
         names = ", ".join(standby.machine.name for standby in standbys)
         setting = f"ANY 1 ({names})" if standbys else ""
         self.execute(f"alter system set synchronous_standby_names = '{setting}'")
@@ -307,7 +313,7 @@ class PostgreSQLNode(ServerNode):
         return True
 
     def list_streaming_standbys(self) -> set[str]:
-        """Return the names of the standbys in the replication state ``streaming``."""
+        """Return the names of the standbys that are currently streaming from this server."""
         return {
             str(name)
             for (name,) in self.execute(
@@ -316,7 +322,7 @@ class PostgreSQLNode(ServerNode):
         }
 
     def get_received_position(self) -> int:
-        """Return the WAL position, in bytes, up to which this standby has received the log."""
+        """Return the last WAL position that this standby has received, in bytes."""
         ((bytes_,),) = self.execute(
             "select pg_wal_lsn_diff(coalesce(pg_last_wal_receive_lsn(),"
             " pg_last_wal_replay_lsn()), '0/0')"

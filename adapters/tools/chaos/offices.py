@@ -42,7 +42,7 @@ from axis.store.packages import find_package
 
 
 class ChaosOfficeSimulator:
-    """A simulator of the sending office and all receiving systems in a fault test."""
+    """A simulator that plays the sending office and all receiving systems in a fault test."""
 
     def __init__(
         self, installation: ChaosInstallation, *, rate: float, chance: random.Random
@@ -57,7 +57,10 @@ class ChaosOfficeSimulator:
         self._sealer = open_sealer(installation.settings)
 
     async def send(self, stop: asyncio.Event) -> None:
-        """Send packages at the configured rate until ``stop`` is set, with some duplicates."""
+        """Send packages at the configured rate until ``stop`` is set.
+
+        Some packages are deliberately sent more than once.
+        """
         number = 0
         while not stop.is_set():
             package = self._writer.write(number, self.truth)
@@ -69,7 +72,10 @@ class ChaosOfficeSimulator:
             await asyncio.sleep(1 / self._rate)
 
     async def submit(self, packages: list[SentPackage]) -> None:
-        """Try once to submit each package, half over HTTP and half over AMQP."""
+        """Submit the given packages without retrying.
+
+        About half of the packages are sent over HTTP, and the rest over AMQP.
+        """
         await asyncio.gather(
             self._submit_by_http([package for package in packages if package.digest[0] % 2]),
             self._submit_by_amqp([package for package in packages if not package.digest[0] % 2]),
@@ -129,13 +135,19 @@ class ChaosOfficeSimulator:
             self._record_outage(error)
 
     async def collect_verdicts(self, stop: asyncio.Event) -> None:
-        """Poll for verdicts and resend the packages without one, until ``stop`` is set."""
+        """Poll for verdicts until ``stop`` is set.
+
+        Packages that have no verdict yet are resent.
+        """
         while not stop.is_set():
             await asyncio.sleep(4)
             await self.poll_verdicts()
 
     async def poll_verdicts(self) -> int:
-        """Poll once for verdicts, resend packages without one, and return their number."""
+        """Poll for verdicts once and return how many packages still have none.
+
+        Up to 200 of those packages are resent.
+        """
         missing = [package for package in self.truth.sent.values() if package.accepted is None]
         try:
             await asyncio.to_thread(self._read_verdicts, missing)
@@ -156,7 +168,7 @@ class ChaosOfficeSimulator:
                     self._record_verdict(package, accepted=recorded.accepted)
 
     async def receive(self, system_id: str, stop: asyncio.Event) -> None:
-        """Receive the deliveries of a system until ``stop`` is set."""
+        """Receive a system's deliveries until ``stop`` is set."""
         if RECEIVING_SYSTEMS[system_id][1] is not ReceiveMethod.AMQP:
             await self._fetch_all(system_id, stop)
             return
@@ -168,7 +180,10 @@ class ChaosOfficeSimulator:
                 await asyncio.sleep(0.5)
 
     async def _fetch_all(self, system_id: str, stop: asyncio.Event) -> None:
-        """Fetch a system's deliveries over HTTP, as listed by its mailbox or its webhook."""
+        """Fetch a system's deliveries over HTTP.
+
+        The delivery ids come from the system's mailbox or from its webhook notifications.
+        """
         is_pushed = RECEIVING_SYSTEMS[system_id][1] is ReceiveMethod.WEBHOOK
         pushed, client = self._installation.endpoint.pushed, self._create_gateway_client(system_id)
         while not stop.is_set():
@@ -193,7 +208,10 @@ class ChaosOfficeSimulator:
         await client.close()
 
     async def _consume(self, system_id: str, stop: asyncio.Event) -> None:
-        """Consume notices, acknowledging each after its delivery is fetched and confirmed."""
+        """Consume a system's delivery notices over AMQP.
+
+        Each notice is acknowledged after its delivery has been fetched and confirmed.
+        """
         async with open_connection(
             self._installation.settings.amqp.url, name=system_id
         ) as connection:
@@ -237,7 +255,10 @@ class ChaosOfficeSimulator:
         self.truth.kept[system_id, hashlib.sha256(body).digest()] += 1
 
     def _record_outage(self, error: BaseException) -> None:
-        """Count an error as an outage, and report it if it is an unexpected axis error."""
+        """Count an error as an outage.
+
+        An ``AxisError`` that does not indicate an outage is also reported as a test failure.
+        """
         self.truth.outages += 1
         if isinstance(error, AxisError) and error.fault is not FaultCategory.OUTAGE:
             self.truth.wrong.append(str(error))

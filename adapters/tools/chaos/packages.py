@@ -22,7 +22,7 @@ SYSTEM_BY_CODE: Final = {code: system for system, (code, _) in RECEIVING_SYSTEMS
 
 @dataclass(slots=True)
 class SentPackage:
-    """A package sent in a fault test, with its number of attempts and its verdict."""
+    """A package sent in a fault test, with its attempt count and verdict."""
 
     body: bytes
     to: tuple[str, ...]  #: office codes; empty if the axis must refuse the package
@@ -32,13 +32,16 @@ class SentPackage:
 
     @property
     def digest(self) -> bytes:
-        """SHA-256 of the exact bytes."""
+        """The SHA-256 digest of the package."""
         return hashlib.sha256(self.body).digest()
 
 
 @dataclass(slots=True)
 class GroundTruth:
-    """A record of all sent and received packages, kept independently of the axis."""
+    """The test's own record of all sent and received packages.
+
+    It is kept independently of the installation under test.
+    """
 
     sent: dict[bytes, SentPackage] = field(default_factory=dict)  #: by digest
     kept: Counter[tuple[str, bytes]] = field(default_factory=Counter)  #: (system, digest) → number

@@ -32,7 +32,7 @@ class ProxyMode(StrEnum):
 
 @dataclass(slots=True)
 class ProxyCounters:
-    """The counters of a proxy, which prove that a fault really happened."""
+    """The proxy statistics that show whether an injected fault took effect."""
 
     connections: int = 0
     cut: int = 0  #: reset connections
@@ -89,7 +89,7 @@ class FaultInjectingProxy:
         self._loop.close()
 
     def reset_connections(self) -> int:
-        """Reset all connections and return their number."""
+        """Reset all connections and return how many were reset."""
         count: int = self._run_in_loop(self._reset_connections())
         return count
 

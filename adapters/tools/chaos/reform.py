@@ -25,7 +25,10 @@ COMMUNES: Final = tuple(f"000.{n // 100:02d}.{n % 100:02d}.H57" for n in range(1
 
 @dataclass(slots=True)
 class ReorganisationSimulator:
-    """A simulator of commune reorganisations that tracks open communes and successors."""
+    """A simulator that merges and splits communes.
+
+    It tracks the remaining communes and the successors of the closed ones.
+    """
 
     systems: Mapping[str, str]  #: commune → the system that served it at the start
     open: list[str] = field(init=False)  #: communes that still exist
@@ -35,7 +38,7 @@ class ReorganisationSimulator:
         self.open = list(self.systems)
 
     def reorganise_commune(self, engine: sa.Engine, chance: random.Random) -> None:
-        """Merge a commune into another, or split it between two, effective now.
+        """Merge a random commune into another one, or split it between two others.
 
         Raises:
             DatabaseUnavailableError: it is unknown whether the change was recorded. If it was, a

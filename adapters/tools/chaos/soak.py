@@ -66,7 +66,10 @@ class SoakReport:
 
     @property
     def verdict(self) -> str:
-        """The overall result, PASS or FAIL, or INVALID if a kind of fault never happened."""
+        """The overall result: PASS, FAIL or INVALID.
+
+        INVALID means that at least one kind of fault never occurred.
+        """
         if self.wrong:
             return "FAIL"
         return "INVALID" if set(SOAK_FAULTS) - set(self.faults) else "PASS"
@@ -93,7 +96,7 @@ def run_soak_test(
     pause_s: tuple[float, float] = (2.0, 8.0),
     say: Callable[[str], None] = lambda _line: None,
 ) -> SoakReport:
-    """Run the soak test for ``minutes``, wait for recovery, and evaluate the results.
+    """Run the soak test for the given number of minutes and return its report.
 
     Raises:
         NoRabbitMQError, NoPostgreSQLError: the server is not installed.
@@ -161,7 +164,7 @@ async def _wait_for_recovery(
     report: SoakReport,
     say: Callable[[str], None],
 ) -> None:
-    """Wait until the axis has finished all pending work by itself.
+    """Wait until the installation has finished all pending work without intervention.
 
     The only intervention is to restart RabbitMQ if a kill left a queue without a leader, as an
     operator would. This is checked first, and the time limit starts afterwards.
@@ -218,7 +221,10 @@ def count_unfinished(installation: ChaosInstallation) -> int | None:
 
 
 async def are_all_queues_available(installation: SoakInstallation) -> bool:
-    """Return whether all queues respond, which a quorum queue without a leader does not."""
+    """Return whether all RabbitMQ queues respond.
+
+    A quorum queue does not respond while it has no leader.
+    """
     queues = [get_intake_queue(lane) for lane in PriorityLane]
     queues += [
         get_system_queue(system, lane) for system in RECEIVING_SYSTEMS for lane in PriorityLane
@@ -240,7 +246,7 @@ async def are_all_queues_available(installation: SoakInstallation) -> bool:
 
 
 async def count_parked_and_unrouted(installation: ChaosInstallation) -> tuple[int, int]:
-    """Return the numbers of parked and of unrouted notices."""
+    """Count the parked notices and the unrouted notices."""
     async with open_connection(installation.settings.amqp.url, name="soak, counts") as connection:
         channel = await open_channel(connection, confirms=False)
         parked = await channel.queue_declare(PARKED_QUEUE, passive=True)
@@ -251,7 +257,10 @@ async def count_parked_and_unrouted(installation: ChaosInstallation) -> tuple[in
 def evaluate_run(
     installation: ChaosInstallation, offices: ChaosOfficeSimulator, report: SoakReport
 ) -> None:
-    """Compare accepted with received packages, check the ledger and complete the report."""
+    """Evaluate a fault test and add the results to its report.
+
+    The accepted packages are compared with the received ones, and the ledger is checked.
+    """
     truth = offices.truth
     with transaction(installation.engine) as connection:
         rows = connection.execute(
@@ -334,7 +343,10 @@ def _list_possible_systems(installation: ChaosInstallation, code: str) -> set[st
 
 
 def _check_ledger(connection: sa.Connection) -> tuple[int, bool]:
-    """Return the number of ledger entries, and whether all indexes and leaf hashes are right."""
+    """Check the ledger's indexes and leaf hashes.
+
+    Return the number of entries and whether the check passed.
+    """
     log = find_latest_log(connection)
     size = find_log_size(connection, log) or 0 if log is not None else 0
     if log is None:

@@ -100,7 +100,7 @@ class MachineSupervisor:
             self.kill(name, stay=True)
 
     def restart(self, name: str) -> bool:
-        """Restart a process and return whether it exited on SIGTERM without being killed."""
+        """Restart a process and return whether it shut down cleanly on SIGTERM."""
         unit = self._units[name]
         unit.wanted = False
         process = unit.process

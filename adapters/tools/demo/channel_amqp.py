@@ -75,7 +75,10 @@ class AmqpDemoChannel(DemoChannel):
 
 
 class DemoAmqpClient:
-    """The AMQP client of one system, which matches responses by correlation id."""
+    """An AMQP client for one demo system.
+
+    It matches responses to requests by correlation id.
+    """
 
     def __init__(self, user: str, channel: Any) -> None:
         self.deliveries: asyncio.Queue[AbstractIncomingMessage] = asyncio.Queue()

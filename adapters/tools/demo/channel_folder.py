@@ -34,7 +34,10 @@ class FolderDemoChannel(DemoChannel):
     """A demo channel that exchanges packages through the office agents' folders."""
 
     async def connect(self) -> None:
-        """Wait for the gateway, then create an agent for the first office of each system."""
+        """Wait for the gateway, then create an office agent for each system.
+
+        Each agent acts for the first office of its system.
+        """
         await self.axis.wait_until_ready()
         self._agents = {
             system.system_id: _create_agent(self.axis, system) for system in self.axis.systems
@@ -43,7 +46,7 @@ class FolderDemoChannel(DemoChannel):
         self._dropped = 0
 
     async def send(self, system_id: str, package: bytes) -> bool | Refusal:
-        """Put a package in the outbox, run the agent and return whether it was accepted.
+        """Send a package through the agent's outbox and return whether it was accepted.
 
         The folder to which the agent moves the file gives the result. The agent itself refuses a
         file that is not a valid package.
@@ -90,7 +93,7 @@ class FolderDemoChannel(DemoChannel):
 
 
 def _get_agent_refusal(agent: OfficeAgent, name: str) -> bool | Refusal:
-    """Return the agent's own refusal, or False if the axis refused the package."""
+    """Return the agent's reason for refusing a package, or False if the server refused it."""
     with agent.open_spool() as spool:
         job = next(job for job in spool.list_all(SendJob) if job.name == name)
     if job.told is None or job.sha256 is not None:
@@ -99,7 +102,7 @@ def _get_agent_refusal(agent: OfficeAgent, name: str) -> bool | Refusal:
 
 
 def _create_agent(axis: DemoAxis, system: ConnectedSystem) -> OfficeAgent:
-    """Create an office agent with the same files that an enrollment writes."""
+    """Create an office agent with the files that enrollment would produce."""
     settings = axis.settings
     home, authority = settings.path(f"agents/{system.system_id}"), settings.path("certs")
     (home / "keys").mkdir(parents=True)
@@ -131,7 +134,7 @@ def _create_agent(axis: DemoAxis, system: ConnectedSystem) -> OfficeAgent:
 
 
 def _read_saved_package(agent: OfficeAgent, sha256: str) -> bytes:
-    """Return the exact package from the folder in which the agent saved it."""
+    """Read a package from the agent's inbox or sent folder."""
     for folder in (agent.places.inbox, agent.places.sent):
         for path in folder.rglob("*.edxml"):
             body = path.read_bytes()

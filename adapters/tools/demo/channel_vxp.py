@@ -22,7 +22,10 @@ TIMEOUT_S: Final = 120
 
 
 class VxpDemoChannel(DemoChannel):
-    """A demo channel that imitates the VXP Java client, with a secret for each system."""
+    """A demo channel that imitates the VXP Java client.
+
+    Each system has its own shared secret.
+    """
 
     def __init__(self, axis: DemoAxis) -> None:
         super().__init__(axis)
@@ -48,7 +51,10 @@ class VxpDemoChannel(DemoChannel):
         )
 
     async def send(self, system_id: str, package: bytes) -> bool:
-        """Send a package with a short hash and a trailing newline, like the Java client."""
+        """Send a package the way the VXP Java client does.
+
+        The request has a shortened hash and a trailing newline.
+        """
         response = await self._send_request(
             system_id,
             "sendEdoc",

@@ -20,7 +20,7 @@ class DemoChannel(ABC):
     by_amqp: ClassVar[bool] = False  #: whether all systems receive by AMQP, from their own accounts
 
     def __init__(self, axis: DemoAxis) -> None:
-        """Create the records that the channel needs before the axis starts."""
+        """Create the records that the channel needs before the server starts."""
         self.axis = axis
         self.stack = AsyncExitStack()  #: closed when the demo ends
 
@@ -37,7 +37,7 @@ class DemoChannel(ABC):
 
     @abstractmethod
     async def send(self, system_id: str, package: bytes) -> bool | Refusal:
-        """Send a package as a system and return whether the axis accepted it.
+        """Send a package on behalf of a system and return whether it was accepted.
 
         A :class:`Refusal` means that the client side refused it and the axis never received it.
         """

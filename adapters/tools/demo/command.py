@@ -106,7 +106,10 @@ def demo(
 
 
 def _format_next_steps(*, vietnamese: bool) -> str:
-    """Return suggested commands to try after the demo, suited to how it was started."""
+    """Return suggested commands to try after the demo.
+
+    The commands depend on whether the demo runs from a source checkout.
+    """
     is_checkout = EXAMPLES_FOLDER.is_dir()
     serve = "./run serve" if is_checkout else "axis serve --private-broker"
     demo = "./run demo" if is_checkout else "axis demo"

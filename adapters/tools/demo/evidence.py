@@ -18,7 +18,7 @@ LEDGER_TIMEOUT_S = 120.0
 
 
 def verify_ledger(axis: DemoAxis, teller: DemoReporter) -> None:
-    """Verify every entry and hash of an installation's ledger up to the signed root."""
+    """Verify all ledger entries and hashes against the signed root hash."""
     status = _wait_until_signed(axis)
     if status is None or status.log is None:
         teller.check(False, "entries were signed for", "các mục đã được ký")
@@ -39,7 +39,10 @@ def verify_ledger(axis: DemoAxis, teller: DemoReporter) -> None:
 
 
 def _wait_until_signed(axis: DemoAxis) -> LedgerStatus | None:
-    """Wait until every ledger entry is sequenced and signed, or return None on timeout."""
+    """Wait until all ledger entries are signed, and return the ledger status.
+
+    Return None on timeout.
+    """
     until = time.monotonic() + LEDGER_TIMEOUT_S
     while time.monotonic() < until:
         status = get_ledger_status(axis.engine, axis.settings)
@@ -50,7 +53,10 @@ def _wait_until_signed(axis: DemoAxis) -> LedgerStatus | None:
 
 
 def show_history(axis: DemoAxis, name: str, teller: DemoReporter, *, stories: bool = False) -> None:
-    """Print an installation's history of one document, or of all related documents."""
+    """Print the history of a document.
+
+    If ``stories`` is true, related documents are included.
+    """
     now = datetime.now(UTC)
     directory = load_current_directory(axis.engine)
 

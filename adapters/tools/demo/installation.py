@@ -32,7 +32,7 @@ START_TIMEOUT_S: Final = 120.0
 
 
 class DemoAxis:
-    """A demo installation whose offices have signing keys and whose systems have tokens."""
+    """A demo installation with ready-made signing keys and API tokens."""
 
     def __init__(
         self,
@@ -42,7 +42,7 @@ class DemoAxis:
         offices: str = OFFICES_CSV,
         name: str = "Demo",
     ) -> None:
-        """Create all files, and a database with these systems and the offices of a CSV file.
+        """Create the installation's files and database with the given offices and systems.
 
         ``name`` is the name of the certificate authority that certifies the offices.
         """
@@ -111,5 +111,5 @@ class DemoAxis:
 
 
 def disable_logging(_settings: Settings, _process: str) -> None:
-    """Log nothing from this process."""
+    """Disable logging in this process."""
     logging.disable(logging.ERROR)

@@ -24,7 +24,7 @@ PREFETCH_COUNT: Final = 50
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OfferedDelivery:
-    """A consumed delivery notice with its lane and its unacknowledged message."""
+    """A delivery notice that has been consumed but not yet acknowledged."""
 
     notice: DeliveryNotice
     lane: PriorityLane
@@ -32,14 +32,17 @@ class OfferedDelivery:
 
 
 class SystemQueues:
-    """The express and the normal queue of one system, on one connection."""
+    """A system's express and normal delivery queues.
+
+    Both queues share one connection.
+    """
 
     def __init__(self, system_id: str, lanes: dict[PriorityLane, BatchConsumer]) -> None:
         self._system_id = system_id
         self._lanes = lanes
 
     async def get_next_delivery(self, *, timeout_s: float) -> OfferedDelivery | None:
-        """Return the next delivery, express first, or None if none came in ``timeout_s`` seconds.
+        """Wait for the next delivery (express first), or return None on timeout.
 
         Raises:
             BusUnavailableError: the connection is lost; connect again, no notice is lost.

@@ -48,7 +48,7 @@ def run_demo(
     door: str | None = None,
     broker_url: str | None = None,
 ) -> list[str]:
-    """Run the demo in a new folder ``home`` and return the failed checks.
+    """Run the demo in a new folder and return the failed checks.
 
     With a ``door`` of :data:`CHANNELS`, every document is sent by that protocol.
     Without a ``broker_url``, which names an empty virtual host, the demo starts its own RabbitMQ.

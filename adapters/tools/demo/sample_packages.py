@@ -59,7 +59,7 @@ class SamplePackage:
 
 
 class SamplePackageBuilder:
-    """A builder of demo packages that are modelled on the real samples."""
+    """A builder for demo packages based on real edXML samples."""
 
     def __init__(self, samples: Path | None, *, now: datetime) -> None:
         self.samples = samples if samples and samples.is_dir() else None
@@ -68,7 +68,7 @@ class SamplePackageBuilder:
     def build_directive(
         self, sender: str, recipients: tuple[str, ...], *, code: DocumentNumber = DIRECTIVE_CODE
     ) -> SamplePackage:
-        """Return a new document, urgent (Priority 1), with one attachment."""
+        """Build an urgent directive (Priority 1) with one attachment."""
         template, files = self._build_document(
             "edoc_new.edxml", sender, recipients, PROMULGATION_DATE, code
         )
@@ -83,7 +83,7 @@ class SamplePackageBuilder:
         return SamplePackage(envelope=envelope, package=encode_package(envelope, files))
 
     def build_recall(self, sender: str, recipients: tuple[str, ...]) -> SamplePackage:
-        """Return a recall of the directive (BussinessDocType 1)."""
+        """Build a package that recalls the demo's directive (BussinessDocType 1)."""
         template, files = self._build_document(
             "edoc_revocation.edxml", sender, recipients, PROMULGATION_DATE, DIRECTIVE_CODE
         )
@@ -129,14 +129,17 @@ class SamplePackageBuilder:
     def build_status(
         self, code: StatusCode, *, reporter: str, about: DocumentEnvelope, text: str
     ) -> SamplePackage:
-        """Return a status package about a document, addressed to its sender."""
+        """Build a status package for the sender of a document."""
         envelope = build_status_envelope(code, about, reporter=reporter, text=text, at=self._now)
         return SamplePackage(envelope=envelope, package=encode_package(envelope, {}))
 
     def _build_document(
         self, sample: str, sender: str, recipients: tuple[str, ...], day: date, code: DocumentNumber
     ) -> tuple[DocumentEnvelope, dict[str, bytes]]:
-        """Return a sample with other offices, number and date, and its attachments."""
+        """Adapt a sample document and return its envelope and attachments.
+
+        The sample's offices, number and date are replaced with the given ones.
+        """
         if self.samples is None:
             envelope = build_document_envelope(7816, sender, recipients, subject=SUBJECT)
             files = {"1": (_ATTACHMENT_TEXT * 40).encode()}

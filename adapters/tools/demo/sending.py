@@ -48,7 +48,7 @@ class DemoInstallationProtocol(Protocol):
 
 
 class DemoOffices:
-    """A simulator that sends and receives packages for every office of the demo."""
+    """A simulator that sends and receives packages on behalf of all demo offices."""
 
     def __init__(self, axis: DemoInstallationProtocol, door: DemoChannel | None = None) -> None:
         """Open the body store.
@@ -77,7 +77,7 @@ class DemoOffices:
         await self._stack.aclose()
 
     def sign(self, office: str, package: bytes) -> bytes:
-        """Return the package signed with the office's key."""
+        """Sign a package with an office's key."""
         return sign_package(package, self._signers[office])
 
     async def send(self, office: str, package: bytes) -> Package:

@@ -20,7 +20,7 @@ from axis.trust.pki import KeyKind, issue_certificate
 
 
 async def show_signed_documents(axis: DemoAxis, offices: DemoOffices, teller: DemoReporter) -> None:
-    """Send an intact and an altered signed PDF file, and print their signature reports."""
+    """Send a signed PDF and an altered copy, and print the signature report for each."""
     teller.print_heading(
         "6. A signed decision goes to a commune, and then a copy that was saved again",
         "6. Một quyết định đã ký số được gửi tới xã, sau đó là bản bị lưu lại sau khi ký",
@@ -45,7 +45,10 @@ async def show_signed_documents(axis: DemoAxis, offices: DemoOffices, teller: De
 
 
 def _sign_decision(axis: DemoAxis) -> tuple[bytes, bytes]:
-    """Return a PDF file signed by a person and an office, and a resaved copy of it."""
+    """Return a signed PDF file and a resaved copy of it.
+
+    The file is signed by both a person and an office.
+    """
     from adapters.tools.signed_pdfs import create_pdf, resave_pdf, sign_pdf  # slow to import
 
     authority, now = axis.settings.path("certs"), datetime.now(UTC)

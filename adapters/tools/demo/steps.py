@@ -39,7 +39,7 @@ class DemoReporter:
         self.echo(f"  {text}")
 
     def check(self, right: bool, en: str, vi: str) -> None:
-        """Print the result of a check, and record the check if it failed."""
+        """Print the result of a check and record any failure."""
         text = vi if self.lang == "vi" else en
         self.echo(f"  {'✓' if right else '✗'} {text}")
         if not right:

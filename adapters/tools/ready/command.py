@@ -164,7 +164,10 @@ def _select_scenarios(only: tuple[str, ...], api: str) -> Sequence[VendorScenari
 def _open_practice_axis(
     session: CommandSession, amqp: str | None, *, api: str, host: str, port: int
 ) -> Iterator[PracticeAxis]:
-    """Run the practice axis for a block, with a private RabbitMQ unless one is given."""
+    """Run the trial installation for the duration of the block.
+
+    A private RabbitMQ server is started unless a broker URL is given.
+    """
     from adapters.processes import check_gateway_address
     from adapters.tools.ready.practice import PracticeAxis, build_webhook_settings
     from axis.operations.embedded.rabbitmq import PrivateRabbitMQ

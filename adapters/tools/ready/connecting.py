@@ -36,7 +36,7 @@ _RECEIVE_METHOD_BY_API: Final = {
 
 
 def configure_vendor_system(axis: PracticeAxis, api: VendorApi, *, endpoint: str = "") -> None:
-    """Configure the API that the vendor's system uses, before the practice axis starts.
+    """Select the API for the vendor's system before the trial installation starts.
 
     Args:
         axis: the practice axis.
@@ -62,7 +62,7 @@ def configure_vendor_system(axis: PracticeAxis, api: VendorApi, *, endpoint: str
 
 
 async def wait_for_system(axis: PracticeAxis, since: float, within_s: float) -> None:
-    """Wait until the vendor's system sends a request, consumes or accepts a test webhook.
+    """Wait until the vendor's system connects to the trial installation.
 
     Raises:
         AxisError: ``ready.no-call``: no system has sent a request with valid credentials.
@@ -97,14 +97,17 @@ async def _check_connection(axis: PracticeAxis, since: float) -> None:
 
 
 def build_account_url(axis: PracticeAxis) -> str:
-    """Return the AMQP URL of the system's account, without its password."""
+    """Return the AMQP URL for the vendor's system, without the password."""
     name = get_amqp_account_name(VENDOR_SYSTEM, axis.settings.hub.prefix)
     parts = urlsplit(axis.settings.amqp.url)
     return f"{parts.scheme}://{name}@{parts.hostname}:{parts.port or 5672}/{name}"
 
 
 def _create_account(axis: PracticeAxis) -> None:
-    """Create the system's RabbitMQ account, with the same password in every run."""
+    """Create a RabbitMQ account for the vendor's system.
+
+    The password stays the same between runs.
+    """
     file = axis.connect / "password"
     if not file.exists():
         write_key_file(file, generate_password().encode())
@@ -122,7 +125,7 @@ def _create_account(axis: PracticeAxis) -> None:
 
 
 async def _has_consumer(axis: PracticeAxis) -> bool:
-    """Return whether the system consumes its deliveries."""
+    """Return whether the vendor's system is consuming from its delivery queue."""
     settings = axis.settings
     url = build_vhost_url(
         settings.amqp.url, get_amqp_account_name(VENDOR_SYSTEM, settings.hub.prefix)

@@ -15,7 +15,10 @@ _MAX_RECORDED_BYTES: Final = 1000  #: bytes of a request or a response that are 
 
 
 def run_recording_hub(settings: Settings) -> None:
-    """Run the AMQP API in this process until SIGTERM or SIGINT, recording every response."""
+    """Run the AMQP API and record every response.
+
+    The API runs in this process until it receives SIGTERM or SIGINT.
+    """
 
     def watch(request: ReceivedMessage | None, kind: str, body: bytes) -> None:
         record_request(settings, _build_request_record(request, kind, body))

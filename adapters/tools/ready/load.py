@@ -63,7 +63,7 @@ class LoadTestResult:
 
 
 async def run_load_test(axis: PracticeAxis, documents: int, *, patience_s: float) -> LoadTestResult:
-    """Send documents to the system, and wait until it has confirmed them.
+    """Send documents to the vendor's system and wait until it confirms them.
 
     Ends after :data:`MAX_DURATION_S`, or when the system has confirmed nothing for ``patience_s``.
     """

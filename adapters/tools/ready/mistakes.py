@@ -39,14 +39,14 @@ class ScenarioEvidence:
     has_confirmed: bool  #: whether the system has confirmed anything in this run
 
     def list_unconfirmed(self) -> list[Delivery]:
-        """Return the deliveries that the system should still confirm."""
+        """Return the deliveries that the vendor's system has yet to confirm."""
         done = (DeliveryState.CONFIRMED, DeliveryState.RECALLED)
         return [delivery for delivery, _ in self.deliveries if delivery.state not in done]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IntegrationMistake:
-    """A common integration mistake of eOffice systems, with its detection rule and fix."""
+    """A common eOffice integration mistake, with its detection rule and fix."""
 
     code: str
     does: BilingualText  #: description of the mistake; ``{title}`` is the scenario's title
@@ -55,7 +55,7 @@ class IntegrationMistake:
     is_made: Callable[[ScenarioEvidence], bool]
 
     def explain(self, fault: ScenarioFailure | None) -> ScenarioFailure:
-        """Return the scenario failure with the fix for this mistake."""
+        """Return a scenario failure that explains how to fix this mistake."""
         if fault is None:
             return ScenarioFailure(code=self.code, wants=self.does, fix=self.fix, call=None)
         return replace(fault, fix=self.fix)
@@ -74,7 +74,7 @@ def find_mistake(evidence: ScenarioEvidence) -> IntegrationMistake | None:
 
 
 def collect_evidence(stage: ScenarioContext, title: BilingualText, fault: str) -> ScenarioEvidence:
-    """Collect the evidence of a scenario from the records of the practice axis."""
+    """Collect the deliveries, packages and requests recorded during a scenario."""
     engine = stage.axis.engine
     given = load_verdicts(engine, [package.id for package in stage.packages]).values()
     sent = (verdict.package for verdict in list_sent_verdicts(engine, VENDOR_SYSTEM))
@@ -116,7 +116,10 @@ def _find_confirmations(calls: Sequence[RecordedRequest]) -> Iterator[tuple[Reco
 
 
 def _strip_non_ascii(text: str) -> str:
-    """Return the ASCII letters of an id, which are the same in every encoding."""
+    """Remove all non-ASCII characters from an id.
+
+    The remaining characters are the same in every encoding.
+    """
     return text.encode("ascii", "ignore").decode()
 
 
@@ -130,7 +133,7 @@ def _has_confirmed_document_id(evidence: ScenarioEvidence) -> bool:
 
 
 def _has_skipped_same_id(evidence: ScenarioEvidence) -> bool:
-    """Return whether only some of the deliveries with the same DocumentId were handled."""
+    """Return whether the system handled only some of the deliveries that share a DocumentId."""
     done: dict[str, set[bool]] = defaultdict(set)
     for delivery, document_id in evidence.deliveries:
         if delivery.state is not DeliveryState.RECALLED:
@@ -158,7 +161,7 @@ def _has_ignored_statuses(evidence: ScenarioEvidence) -> bool:
 
 
 def _has_abandoned_fetch(evidence: ScenarioEvidence) -> bool:
-    """Return whether the system moved on without retrying a delivery's failed fetch."""
+    """Return whether the system failed to fetch a delivery and moved on without retrying."""
     ours = {get_delivery_id_prefix(delivery.id) for delivery in evidence.list_unconfirmed()}
     tries = [number for number, call in enumerate(evidence.calls) if call.fetches in ours]
     return bool(tries) and evidence.calls[tries[-1]].is_cut and tries[-1] < len(evidence.calls) - 1

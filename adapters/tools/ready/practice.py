@@ -72,7 +72,10 @@ VENDOR_OFFICES: Final = (PROVINCE, COMMUNE, MERGED_OFFICE)
 
 
 def generate_commune_codes(count: int) -> tuple[str, ...]:
-    """Return the codes of communes without a system, for documents with many recipients."""
+    """Generate office codes for communes that have no system.
+
+    They are used to address documents to many recipients.
+    """
     return tuple(f"000.{10 + n % 90}.{2 + n // 90:02}.H41" for n in range(count))
 
 
@@ -97,7 +100,7 @@ class VendorApi(StrEnum):
 
 
 class PracticeAxis:
-    """A test installation that connects the vendor's system to a simulated office.
+    """A trial installation that connects a vendor's system to a simulated office.
 
     The simulated office is the Government Office.
     """
@@ -112,7 +115,7 @@ class PracticeAxis:
         hub: HubSettings = HubSettings(),  # noqa: B008  it is immutable
         courier: WebhookSenderSettings = WebhookSenderSettings(),  # noqa: B008  it is immutable
     ) -> None:
-        """Open the axis in a folder, or create it there.
+        """Open the trial installation in a folder, creating it if necessary.
 
         Raises:
             AxisError: the files there cannot be used.
@@ -162,12 +165,15 @@ class PracticeAxis:
 
     @property
     def url(self) -> str:
-        """The address of the practice axis."""
+        """The base URL of the trial installation."""
         gateway = self.settings.gateway
         return f"http://{gateway.host}:{gateway.port}"
 
     def allow_unsigned(self, *, allowed: bool) -> None:
-        """Set whether the vendor's system may submit unsigned packages, as legacy systems do."""
+        """Set whether the vendor's system may submit unsigned packages.
+
+        Legacy systems do not sign their packages.
+        """
         now = datetime.now(UTC)
         set_signature_policy(
             self.engine,
@@ -179,7 +185,7 @@ class PracticeAxis:
         )
 
     def start(self) -> None:
-        """Start the worker and API processes of the practice axis."""
+        """Start the trial installation's worker and API processes."""
         clear_request_log(self.settings)
         targets = get_process_targets(self.settings, adapter_processes)
         workers = {name: targets[name] for name in _WORKER_PROCESSES}
@@ -199,7 +205,10 @@ class PracticeAxis:
             self._apis.start()
 
     def stop_apis(self) -> None:
-        """Stop the API processes, while the Government Office can still send documents."""
+        """Stop the API processes.
+
+        The simulated Government Office can still send documents.
+        """
         if self._apis is not None:
             self._apis.stop()
             self._apis = None
@@ -212,7 +221,10 @@ class PracticeAxis:
         self.engine.dispose()
 
     def create_expiring_signer(self, *, valid: timedelta) -> Signer:
-        """Create a signer of the Government Office whose certificate expires soon."""
+        """Create a signer whose certificate is about to expire.
+
+        It signs for the simulated Government Office.
+        """
         now = datetime.now(UTC).replace(microsecond=0)
         begins = now + valid - timedelta(days=_CERTIFICATE_DAYS)
         key, certificate = issue_certificate(
@@ -226,14 +238,17 @@ class PracticeAxis:
         return create_signer(key, certificate)
 
     def add_offices(self, codes: Sequence[str]) -> None:
-        """Add communes without a system, unless they already exist."""
+        """Add any of the given communes that are missing from the directory.
+
+        The new communes have no system.
+        """
         if len(codes) > len(UNCONNECTED_COMMUNES):
             rows = f"code,name,level,parent_code,kind\n{_format_commune_rows(codes)}".encode()
             now = datetime.now(UTC)
             import_offices(self.engine, rows, source="axis ready", by=PRACTICE_ACTOR, now=now)
 
     def enable_task_messages(self) -> None:
-        """Activate the message type ``task`` and subscribe the vendor's system to it."""
+        """Activate the ``task`` message type and subscribe the vendor's system to it."""
         now, files = datetime.now(UTC), read_type_files(get_bundled_type_folder("task", "1"))
         if add_message_type(self.engine, self.settings, files, name="task", version="1", now=now):
             change_type_state(self.engine, "task/1", TypeVersionState.ACTIVE, now=now)
@@ -287,7 +302,10 @@ class PracticeAxis:
 
 
 def build_webhook_settings(settings: Settings) -> WebhookSenderSettings:
-    """Return the webhook settings for the practice axis, which also allow loopback URLs."""
+    """Return the webhook settings for the trial installation.
+
+    They allow loopback URLs in addition to the configured addresses.
+    """
     courier = settings.courier
     return WebhookSenderSettings(
         allow=(*courier.allow, "127.0.0.0/8", "::1/128"),

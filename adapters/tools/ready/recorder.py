@@ -46,7 +46,7 @@ ALL_REQUESTS: Final = "all"
 
 
 class RequestInterruption(StrEnum):
-    """A kind of deliberate failure that the practice axis applies to requests."""
+    """A kind of failure that the trial installation deliberately injects into requests."""
 
     LATER = "later"  #: the next request is told to retry later
     CUT = "cut"  #: the connection of the next request breaks in the middle of the response
@@ -62,7 +62,10 @@ _ERRORS: Final[Mapping[RequestInterruption | None, Callable[[], AxisError]]] = {
 
 
 class RecordedRequest(msgspec.Struct, frozen=True, kw_only=True):
-    """A recorded request to the practice axis and its response, without credentials."""
+    """A recorded API request and its response.
+
+    Credentials are not recorded.
+    """
 
     at: float  #: seconds since 1970
     request: str  #: method, path and identifying parameters
@@ -74,13 +77,19 @@ class RecordedRequest(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def get_delivery_id_prefix(delivery_id: UUID | str) -> str:
-    """Return the delivery id prefix that all APIs share, or ``""`` for an invalid id."""
+    """Return the leading part of a delivery id, which is the same in every API.
+
+    Return an empty string if the id is invalid.
+    """
     found = _ID_PREFIX_PATTERN.match(str(delivery_id).replace("-", "").lower())
     return found[0] if found else ""
 
 
 def interrupt_requests(settings: Settings, what: UUID | str, how: RequestInterruption) -> None:
-    """Interrupt the fetches of a delivery, all submissions, or all requests."""
+    """Make the selected API requests fail on purpose.
+
+    ``what`` selects the downloads of one delivery, all submissions or all requests.
+    """
     folder = settings.path(_INTERRUPTIONS_FOLDER)
     folder.mkdir(exist_ok=True)
     name = get_delivery_id_prefix(what) if isinstance(what, UUID) else what
@@ -93,7 +102,10 @@ def end_interruptions(settings: Settings) -> None:
 
 
 def read_requests_since(settings: Settings, at: float) -> list[RecordedRequest]:
-    """Return the requests recorded since a Unix timestamp, in the order of their responses."""
+    """Return the requests recorded since a Unix timestamp.
+
+    They are listed in the order in which they were answered.
+    """
     try:
         lines = settings.path(REQUEST_LOG_FILE).read_bytes().splitlines()
     except FileNotFoundError:
@@ -103,12 +115,15 @@ def read_requests_since(settings: Settings, at: float) -> list[RecordedRequest]:
 
 
 def clear_request_log(settings: Settings) -> None:
-    """Delete the recorded requests of earlier runs."""
+    """Delete the requests that earlier runs recorded."""
     settings.path(REQUEST_LOG_FILE).write_bytes(b"")
 
 
 def record_request(settings: Settings, call: RecordedRequest) -> None:
-    """Append a request to the log, which several processes may share."""
+    """Append a request to the request log.
+
+    Several processes may write to the log at the same time.
+    """
     file = os.open(settings.path(REQUEST_LOG_FILE), os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
     try:
         os.write(file, msgspec.json.encode(call) + b"\n")  # in a single write
@@ -117,7 +132,10 @@ def record_request(settings: Settings, call: RecordedRequest) -> None:
 
 
 def run_recording_gateway(settings: Settings) -> None:
-    """Run the HTTP APIs in this process until SIGTERM or SIGINT, recording every request."""
+    """Run the HTTP APIs and record every request.
+
+    The APIs run in this process until it receives SIGTERM or SIGINT.
+    """
     run_gateway(settings, around=lambda app: RecordingMiddleware(app, settings))
 
 
@@ -223,7 +241,10 @@ class _ResponseRecorder:
 
 
 def _get_fetched_delivery(path: str, headers: Mapping[bytes, bytes]) -> str:
-    """Return the id prefix of the delivery that a request fetches, or ``""``."""
+    """Return the id prefix of the delivery that a request downloads.
+
+    Return an empty string for any other request.
+    """
     found = _BODY_PATH_PATTERN.fullmatch(path)
     if found:
         return get_delivery_id_prefix(found[1])

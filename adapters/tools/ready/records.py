@@ -30,13 +30,16 @@ class ScenarioRecords:
     calls: Sequence[RecordedRequest]
 
     def list_unrecalled(self) -> list[Delivery]:
-        """Return the deliveries that were not recalled before the system could fetch them."""
+        """Return all deliveries except those that were recalled before being fetched."""
         return [
             delivery for delivery in self.deliveries if delivery.state is not DeliveryState.RECALLED
         ]
 
     def get_progress_key(self) -> object:
-        """Return a value that changes when the system makes progress, but not on repeats."""
+        """Return a value that changes whenever the vendor's system makes progress.
+
+        Repeating an earlier action does not change the value.
+        """
         return (
             [(delivery.id, delivery.state, delivery.status_code) for delivery in self.deliveries],
             {(sent.package.about_delivery_id, sent.package.status_code) for sent in self.sent},
@@ -50,7 +53,7 @@ def has_fetched_all(records: ScenarioRecords) -> bool:
 
 
 def has_refused_none(records: ScenarioRecords) -> bool:
-    """Return whether the system has refused no delivery."""
+    """Return True if the system has not refused any delivery."""
     return all(delivery.state is not DeliveryState.REFUSED for delivery in records.deliveries)
 
 
@@ -80,7 +83,7 @@ def has_answered_all_changes(records: ScenarioRecords) -> bool:
 
 
 def has_business_type(package: Package, kind: BusinessType) -> bool:
-    """Return whether a package has a business type such as new, recall or update."""
+    """Return whether a package has the given business type, such as recall or update."""
     return package.business_type == kind  # other messages have none
 
 
@@ -90,7 +93,7 @@ def has_sent_document(records: ScenarioRecords) -> bool:
 
 
 def is_unanswered(sent: VerdictWithDeliveries) -> bool:
-    """Return whether a sent document is neither recalled nor reported on by any office."""
+    """Return whether a sent document has received no status and has not been recalled."""
     return has_business_type(sent.package, BusinessType.NEW) and all(
         delivery.status_code is None and delivery.state is not DeliveryState.RECALLED
         for delivery in sent.deliveries

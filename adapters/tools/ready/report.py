@@ -90,7 +90,7 @@ def write_signed_report(
     *,
     load: LoadTestResult | None = None,
 ) -> str:
-    """Write the signed report and return the key that verifies it."""
+    """Write a signed test report and return its verification key."""
     signer = load_named_signer(axis.settings, _SIGNER_NAME)
     rows = [line for result in results for line in format_result_lines(result, lang)]
     if load is not None:

@@ -53,7 +53,7 @@ async def run_scenarios(
     connect_s: float = CONNECT_TIMEOUT_S,
     sizes: ScenarioSizes = DEFAULT_SIZES,
 ) -> list[VendorScenarioResult]:
-    """Run scenarios against the system that is connected to a running practice axis.
+    """Run test scenarios against the vendor's system on a running trial installation.
 
     If the system does not even fetch the first document, the other scenarios are skipped.
 

@@ -8,7 +8,10 @@ from typing import Final
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScenarioSizes:
-    """The sizes of the long-running scenarios, with defaults for an ordinary run."""
+    """The size parameters for the long-running test scenarios.
+
+    The defaults are suitable for an ordinary run.
+    """
 
     part_bytes: int = 16 * 1024 * 1024  #: size of a detached attachment
     recipients: int = 91  #: number of recipients of one document

@@ -53,7 +53,7 @@ TimeoutPredicate = Callable[[float, Sequence[RecordedRequest]], bool]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScenarioFailure:
-    """A failure of the vendor's system in a scenario, with advice for fixing it."""
+    """A test scenario failure, with advice on how to fix the vendor's system."""
 
     code: str
     wants: BilingualText  #: the expected behaviour, or why the system's package was refused
@@ -88,7 +88,7 @@ class ScenarioContext:
     _numbers: Iterator[int] = field(default_factory=count)
 
     def next_number(self) -> str:
-        """Return a number for a new document."""
+        """Return the next unused document number."""
         return f"{self.number}{next(self._numbers)}"
 
     async def send(
@@ -100,7 +100,7 @@ class ScenarioContext:
         signer: Signer | None = None,
         apart: Mapping[str, bytes] | None = None,
     ) -> Package:
-        """Send a package from the Government Office.
+        """Send a package from the simulated Government Office.
 
         Args:
             unsigned: the package without a signature.
@@ -127,14 +127,17 @@ class ScenarioContext:
         return package
 
     async def interrupt(self, what: Iterable[UUID | str], how: RequestInterruption) -> None:
-        """Interrupt requests, or stop the whole API if the system uses AMQP."""
+        """Make the selected API requests fail on purpose.
+
+        If the vendor's system uses AMQP, the API processes are stopped as well.
+        """
         if self.axis.api is VendorApi.AMQP:
             await asyncio.to_thread(self.axis.stop_apis)
         for each in what:
             interrupt_requests(self.axis.settings, each, how)
 
     async def end_interruptions(self) -> None:
-        """End all interruptions, so that the system can reach the axis again."""
+        """End all interruptions so that the vendor's system can reach the server again."""
         end_interruptions(self.axis.settings)
         await asyncio.to_thread(self.axis.start_apis)
 
@@ -169,7 +172,7 @@ class ScenarioContext:
 
     @property
     def max_attachment_bytes(self) -> int:
-        """The maximum size of an attachment that the system's API can deliver, in bytes."""
+        """The largest attachment size, in bytes, that the selected API can deliver."""
         # VXP clients get all attachments inside the package.
         packages = self.axis.settings.limits.package_bytes
         return (
@@ -179,7 +182,7 @@ class ScenarioContext:
         )
 
     def list_vendor_deliveries(self) -> list[Delivery]:
-        """Return the deliveries of the system's document that await the Government Office."""
+        """Return the vendor document's pending deliveries to the Government Office."""
         return [
             delivery
             for delivery in self._get_vendor_package(BusinessType.NEW).deliveries
@@ -187,7 +190,10 @@ class ScenarioContext:
         ]
 
     def get_vendor_document(self, kind: BusinessType = BusinessType.NEW) -> DocumentEnvelope:
-        """Return the system's newest document or recall, preferring an unanswered one."""
+        """Return the latest document or recall that the vendor's system sent.
+
+        An unanswered one is preferred.
+        """
         return self._read_envelope(self._get_vendor_package(kind).package)
 
     def _get_vendor_package(self, kind: BusinessType) -> VerdictWithDeliveries:
@@ -230,7 +236,10 @@ class ScenarioContext:
         return records, next((package.refusal for package in now if package.refusal), None)
 
     def _iter_sent_packages(self, since: datetime) -> Iterator[VerdictWithDeliveries]:
-        """Yield the verdicts on the packages the system sent since a time, newest first."""
+        """Yield the verdicts on the vendor's packages, newest first.
+
+        Only packages sent since the given time are included.
+        """
         before = None
         while True:
             page = list_sent_verdicts(
@@ -251,12 +260,12 @@ _REFUSAL_PREFIXES: Final = ('{"status": "FAIL"', '{"type":"refused"', '{"type":"
 
 
 def is_failed_request(call: RecordedRequest) -> bool:
-    """Return whether a request received an error response, in the format of its API."""
+    """Return whether a recorded request received an error response."""
     return call.status >= 400 or call.answer.startswith(_REFUSAL_PREFIXES)
 
 
 def _refusal_to_failure(refusal: Refusal, calls: Sequence[RecordedRequest]) -> ScenarioFailure:
-    """Convert the refusal of a package into a scenario failure."""
+    """Convert a package refusal into a scenario failure."""
     relevant = [call for call in calls if refusal.code in call.answer]
     return ScenarioFailure(
         code=refusal.code,
@@ -269,7 +278,7 @@ def _refusal_to_failure(refusal: Refusal, calls: Sequence[RecordedRequest]) -> S
 def _build_unmet_failure(
     requirement: VendorRequirement, calls: Sequence[RecordedRequest]
 ) -> ScenarioFailure:
-    """Build the failure for an unmet requirement, with the most relevant request.
+    """Build a scenario failure for an unmet requirement, citing the most relevant request.
 
     That is the last failed request, else the last fetch, else the last request.
     """

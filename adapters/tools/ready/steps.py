@@ -63,7 +63,7 @@ def send_document(
     variant: EnvelopeVariant = keep_unchanged,
     interrupted: RequestInterruption | None = None,
 ) -> ScenarioStep:
-    """Return a step that sends a new document to the given offices, or to the province."""
+    """Return a scenario step that sends a new document (by default, to the province)."""
 
     async def step(stage: ScenarioContext) -> None:
         envelope = variant(stage, _build_envelope(stage, to or (PROVINCE,), subject, [file]))
@@ -73,7 +73,7 @@ def send_document(
 
 
 def send_many_attachments(count: int) -> ScenarioStep:
-    """Return a step that sends a document with many attachments."""
+    """Return a scenario step that sends a document with many attachments."""
 
     async def step(stage: ScenarioContext) -> None:
         names = [f"phụ lục {number}.txt" for number in range(1, count + 1)]
@@ -85,7 +85,10 @@ def send_many_attachments(count: int) -> ScenarioStep:
 
 
 def send_circular() -> ScenarioStep:
-    """Return a step that sends a document to many offices, including one of the vendor's."""
+    """Return a scenario step that sends one document to many offices.
+
+    One of the offices is served by the vendor's system.
+    """
 
     async def step(stage: ScenarioContext) -> None:
         others = generate_commune_codes(stage.sizes.recipients - 1)
@@ -97,7 +100,7 @@ def send_circular() -> ScenarioStep:
 
 
 def send_many_documents(count: Callable[[ScenarioSizes], int]) -> ScenarioStep:
-    """Return a step that sends many documents at once."""
+    """Return a scenario step that sends many documents at once."""
 
     async def step(stage: ScenarioContext) -> None:
         envelopes = [
@@ -112,7 +115,7 @@ def send_many_documents(count: Callable[[ScenarioSizes], int]) -> ScenarioStep:
 
 
 def send_detached_attachment() -> ScenarioStep:
-    """Return a step that sends a document with a large detached attachment."""
+    """Return a scenario step that sends a document with a large detached attachment."""
 
     async def step(stage: ScenarioContext) -> None:
         envelope = _build_envelope(stage, (PROVINCE,), _SUBJECT, ["ban-do.bin"])
@@ -133,7 +136,7 @@ def send_detached_attachment() -> ScenarioStep:
 
 
 def send_with_expiring_certificate(valid: timedelta, *, is_over: bool = False) -> ScenarioStep:
-    """Return a step that sends a document signed with a certificate that expires soon.
+    """Return a scenario step that sends a document signed with an expiring certificate.
 
     With ``is_over``, the certificate has expired by the time the document can be fetched.
     """
@@ -157,7 +160,10 @@ def send_with_expiring_certificate(valid: timedelta, *, is_over: bool = False) -
 
 
 def send_redirected_document() -> ScenarioStep:
-    """Return a step that redirects a document from an unconnected office to the vendor's."""
+    """Return a scenario step that redirects a document to the vendor's system.
+
+    The document is first sent to an office that has no system.
+    """
 
     async def step(stage: ScenarioContext) -> None:
         await _send_new_document(
@@ -187,7 +193,10 @@ def send_redirected_document() -> ScenarioStep:
 
 
 def send_task() -> ScenarioStep:
-    """Return a step that subscribes the system to ``task`` messages and sends it one."""
+    """Return a scenario step that sends a ``task`` message to the vendor's system.
+
+    The step first subscribes the system to that message type.
+    """
 
     async def step(stage: ScenarioContext) -> None:
         await asyncio.to_thread(stage.axis.enable_task_messages)
@@ -204,7 +213,7 @@ def send_task() -> ScenarioStep:
 
 
 def send_change(kind: BusinessType, *to: str) -> ScenarioStep:
-    """Return a step that recalls, updates or replaces the last document.
+    """Return a scenario step that recalls, updates or replaces the last document.
 
     The change applies to the given offices, or by default to all recipients of the document.
     """
@@ -235,7 +244,10 @@ def send_change(kind: BusinessType, *to: str) -> ScenarioStep:
 
 
 def resend_document() -> ScenarioStep:
-    """Return a step that resends the last document with different bytes, newly signed."""
+    """Return a scenario step that resends the last document in a modified package.
+
+    The package has different bytes and a new signature.
+    """
 
     async def step(stage: ScenarioContext) -> None:
         envelope = stage.documents[-1]
@@ -245,7 +257,7 @@ def resend_document() -> ScenarioStep:
 
 
 def fetch_vendor_document() -> ScenarioStep:
-    """Return a step in which the Government Office fetches the system's document."""
+    """Return a scenario step in which the Government Office fetches the vendor's document."""
 
     async def step(stage: ScenarioContext) -> None:
         for delivery in stage.list_vendor_deliveries():
@@ -255,7 +267,10 @@ def fetch_vendor_document() -> ScenarioStep:
 
 
 def send_statuses(*codes: StatusCode, about: BusinessType = BusinessType.NEW) -> ScenarioStep:
-    """Return a step that sends statuses for the system's last document or recall, in order."""
+    """Return a scenario step that sends the given statuses to the vendor's system.
+
+    The statuses are sent in order and refer to the system's last document or recall.
+    """
 
     async def step(stage: ScenarioContext) -> None:
         envelope = stage.get_vendor_document(about)
@@ -273,7 +288,7 @@ def send_statuses(*codes: StatusCode, about: BusinessType = BusinessType.NEW) ->
 
 
 def start_interruption(what: str, how: RequestInterruption) -> ScenarioStep:
-    """Return a step that interrupts package submissions or all requests."""
+    """Return a scenario step that interrupts package submissions or all requests."""
 
     async def step(stage: ScenarioContext) -> None:
         await stage.interrupt([what], how)
@@ -282,7 +297,7 @@ def start_interruption(what: str, how: RequestInterruption) -> ScenarioStep:
 
 
 def stop_interruptions() -> ScenarioStep:
-    """Return a step that ends all interruptions."""
+    """Return a scenario step that ends all request interruptions."""
 
     async def step(stage: ScenarioContext) -> None:
         await stage.end_interruptions()
@@ -291,7 +306,7 @@ def stop_interruptions() -> ScenarioStep:
 
 
 def stop_apis() -> ScenarioStep:
-    """Return a step that stops the APIs, making the axis unreachable."""
+    """Return a scenario step that stops the APIs, making the server unreachable."""
 
     async def step(stage: ScenarioContext) -> None:
         await asyncio.to_thread(stage.axis.stop_apis)
@@ -300,7 +315,7 @@ def stop_apis() -> ScenarioStep:
 
 
 def restart_apis() -> ScenarioStep:
-    """Return a step that restarts the APIs after a delay."""
+    """Return a scenario step that restarts the APIs after a delay."""
 
     async def step(stage: ScenarioContext) -> None:
         await asyncio.sleep(stage.sizes.away_s)
@@ -310,7 +325,7 @@ def restart_apis() -> ScenarioStep:
 
 
 def require(*requirements: VendorRequirement) -> ScenarioStep:
-    """Return a step that waits until the system meets the given requirements."""
+    """Return a scenario step that waits until the vendor's system meets the requirements."""
 
     async def step(stage: ScenarioContext) -> None:
         for requirement in requirements:
@@ -367,7 +382,10 @@ def _build_organization(code: str) -> EnvelopeOrganization:
 
 
 async def _generate_chunks(size: int, seed: str) -> AsyncIterator[bytes]:
-    """Yield ``size`` bytes of content, unique to the seed, in chunks."""
+    """Yield ``size`` bytes of test data in chunks.
+
+    Each seed produces different data.
+    """
     block = hashlib.shake_256(seed.encode()).digest(_MIB)
     while size > 0:
         yield block[:size]

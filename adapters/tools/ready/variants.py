@@ -21,25 +21,28 @@ def keep_unchanged(_stage: ScenarioContext, envelope: DocumentEnvelope) -> Docum
 
 
 def set_express_priority(_stage: ScenarioContext, envelope: DocumentEnvelope) -> DocumentEnvelope:
-    """Return the envelope with the express priority ("hỏa tốc")."""
+    """Return a copy of the envelope with express priority ("hỏa tốc")."""
     return replace(envelope, other_info=OtherInfo(priority=3))
 
 
 def set_due_date(_stage: ScenarioContext, envelope: DocumentEnvelope) -> DocumentEnvelope:
-    """Return the envelope with a reply due within five days."""
+    """Return a copy of the envelope that requires a reply within five days."""
     day = datetime.now(VIETNAM_TIMEZONE).date() + timedelta(days=5)
     return replace(envelope, due_date=format_edxml_date(day), steering_type=1)
 
 
 def remove_document_number(_stage: ScenarioContext, envelope: DocumentEnvelope) -> DocumentEnvelope:
-    """Return the envelope without a document number, as in invitations."""
+    """Return a copy of the envelope without a document number.
+
+    Invitations, for example, have no number.
+    """
     return replace(envelope, code=DocumentNumber(number="N/A", notation="N/A"))
 
 
 def refer_to_previous_document(
     stage: ScenarioContext, envelope: DocumentEnvelope
 ) -> DocumentEnvelope:
-    """Return the envelope with a reference to the previous document."""
+    """Return a copy of the envelope that refers to the previous document."""
     last = stage.documents[-1]
     reference = ResponseFor(
         organ_id=last.sender.organ_id,
@@ -53,5 +56,8 @@ def refer_to_previous_document(
 def reuse_previous_document_id(
     stage: ScenarioContext, envelope: DocumentEnvelope
 ) -> DocumentEnvelope:
-    """Return the envelope with the previous document's DocumentId, as if by mistake."""
+    """Return a copy of the envelope that reuses the previous document's DocumentId.
+
+    This simulates a mistake by the sender.
+    """
     return replace(envelope, document_id=stage.documents[-1].document_id)

@@ -49,7 +49,7 @@ log_timezone = 'UTC'
 
 
 def find_postgresql() -> Path:
-    """Return the folder with the programs of the newest installed PostgreSQL version.
+    """Return the folder that contains the newest installed PostgreSQL binaries.
 
     Raises:
         NoPostgreSQLError: PostgreSQL is neither in the usual folders nor on the PATH.
@@ -75,12 +75,12 @@ class PrivatePostgreSQL(PrivateServer):
 
     @property
     def url(self) -> str:
-        """The URL of the database ``postgres``, for the superuser."""
+        """The superuser's connection URL for the ``postgres`` database."""
         return self.database_url("postgres")
 
     @property
     def log(self) -> Path:
-        """The server's log."""
+        """The path of the server's log file."""
         return self.folder / "output.log"
 
     @property
@@ -114,7 +114,10 @@ class PrivatePostgreSQL(PrivateServer):
         self._execute(f'drop database if exists "{name}" with (force)')
 
     def remove(self) -> None:
-        """Kill the server and delete its folder and data, even if the data are stored elsewhere."""
+        """Kill the server and delete its folder and data.
+
+        The data directory is deleted even if it is outside the server's folder.
+        """
         self._state = self._state or self._read_state()
         super().remove()
         if self._state and self._is_elsewhere():
@@ -181,7 +184,10 @@ class PrivatePostgreSQL(PrivateServer):
         self._write_state()
 
     def _choose_data_folder(self, account: dict[str, Any]) -> Path:
-        """Return the data folder, outside ``self.folder`` if the account cannot enter that."""
+        """Choose a data directory that the server's user account can access.
+
+        It is outside ``self.folder`` if the account cannot enter that folder.
+        """
         probe = ["/bin/sh", "-c", 'cd "$1" && test -x "$2"', "sh", str(self.folder)]
         probe.append(str(find_postgresql() / "postgres"))
         if not account or _run_as_account(probe, self.folder, account, folder="/").returncode == 0:
@@ -216,7 +222,10 @@ class PrivatePostgreSQL(PrivateServer):
 
 
 def _find_service_account() -> dict[str, Any]:
-    """Return the user and group under which root runs the server, or nothing if not root."""
+    """Return the unprivileged user and group that should run the server.
+
+    The result is empty unless this process is running as root.
+    """
     if os.geteuid() != 0:
         return {}
     for name in ("postgres", "nobody"):
@@ -255,7 +264,10 @@ def _build_environment(data: Path) -> dict[str, str]:
 
 
 def _parse_version(program: Path) -> tuple[int, ...]:
-    """Return the version from the folder name as numbers, so that 17 is newer than 9.6."""
+    """Parse the PostgreSQL version from a program's path.
+
+    The version is a tuple of integers, so 17 sorts after 9.6.
+    """
     name = program.parent.parent.name
     return tuple(
         int(part) for part in name.replace("@", "-").split("-")[-1].split(".") if part.isdigit()

@@ -104,7 +104,7 @@ use = egg:swift#slo
 
 
 def find_swift() -> Path:
-    """Return the folder of Swift's programs.
+    """Return the folder that contains the OpenStack Swift executables.
 
     Raises:
         NoSwiftError: they are neither in the folder of this Python nor on the PATH.
@@ -151,7 +151,7 @@ class PrivateSwift(PrivateServer):
 
     @property
     def log(self) -> Path:
-        """The log file of all processes."""
+        """The log file that all Swift processes share."""
         return self.folder / "output.log"
 
     @property
@@ -165,7 +165,7 @@ class PrivateSwift(PrivateServer):
         return "not-a-secret-of-anybody"
 
     def write_credentials(self, path: Path) -> None:
-        """Write a credentials file in the format of AWS."""
+        """Write an AWS-style credentials file."""
         path.touch(mode=0o600)
         path.write_text(
             f"[default]\naws_access_key_id = {self.access_key}\n"

@@ -92,7 +92,10 @@ def list_(
 
 
 def _print_alarms(rows: Sequence[Mapping[str, object]]) -> None:
-    """Print each alarm as a block, because its text is too long for a table column."""
+    """Print each alarm as a block of lines.
+
+    An alarm's text is too long for a table column.
+    """
     with use_pager() as out:
         for row in rows:
             print_line(str(row["text"]), out=out)

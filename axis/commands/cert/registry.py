@@ -107,7 +107,7 @@ def _open_path_checker(session: CommandSession) -> CertificatePathChecker:
 
 
 def _print_trust_file_problems(checker: CertificatePathChecker, lang: str) -> bool:
-    """Print all unusable trust files, and return whether any of them is unreadable."""
+    """Print the problems in the trust files, and return whether any file is unreadable."""
     problems = checker.list_file_problems()
     for problem in problems:
         print_refusal(problem.refusal, lang)

@@ -76,7 +76,10 @@ _SIGNATURE_LABELS: Final = {
 
 
 def list_envelope_fields(envelope: Envelope, lang: str) -> list[LabelledValue]:
-    """Return an envelope's fields as labelled rows, in a document's reading order."""
+    """Return an envelope's fields as labelled rows for display.
+
+    The rows follow the order in which a document is read.
+    """
     language = 1 if lang == "vi" else 0
     if isinstance(envelope, DocumentEnvelope):
         rows = _iter_document_fields(envelope, language)

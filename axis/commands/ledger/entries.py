@@ -81,7 +81,9 @@ def show(session: CommandSession, entry: str, log: int | None, as_json: bool) ->
 
 
 def build_entry_row(entry: StoredLedgerEntry) -> dict[str, object]:
-    """Convert a ledger entry to a table row, including the values of its commitments.
+    """Convert a ledger entry to a table row.
+
+    The row includes the values behind the entry's hash commitments.
 
     Raises:
         AxisError: ``ledger.opening-mismatch``: the record was changed.

@@ -199,5 +199,8 @@ def consistency(
 
 
 def _read_signed_note(path: Path) -> str:
-    """Read a signed note from a file, restoring the LF line endings that were signed."""
+    """Read a signed note, such as a ledger checkpoint, from a file.
+
+    Line endings are converted back to LF, because the signature covers them.
+    """
     return read_file(path).decode("utf-8-sig", "replace").replace("\r\n", "\n")

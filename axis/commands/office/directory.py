@@ -130,7 +130,7 @@ def import_(
 
 
 def _print_unconnected_offices(offices: Sequence[tuple[str, str]]) -> None:
-    """Print the first few newly imported offices, which have no eOffice system yet."""
+    """Print the first few imported offices that have no eOffice system yet."""
     if offices:
         names = ", ".join(f"{name} ({code})" for code, name in offices[:_MAX_NAMED_OFFICES])
         print_message(
@@ -286,7 +286,7 @@ def show(session: CommandSession, code: str, at_text: str | None, as_json: bool)
 
 
 def load_office_directory(session: CommandSession) -> Directory:
-    """Load the current directory of offices from the database."""
+    """Load the current office directory from the database."""
     from axis.services.offices.queries import load_current_directory
 
     return load_current_directory(session.engine)
@@ -306,7 +306,7 @@ def parse_time_option(text: str | None) -> datetime:
 
 
 def parse_until_option(text: str | None) -> datetime:
-    """Parse an ``--until`` option as the exclusive end of a range, defaulting to now.
+    """Parse an ``--until`` option as an exclusive end time, defaulting to now.
 
     A date without a time includes the whole day.
     """
@@ -330,7 +330,10 @@ def _build_office_row(placed: OfficeListing) -> dict[str, Any]:
 
 
 def format_validity_period(fact: Any) -> dict[str, str | None]:
-    """Return the validity period of a directory fact, with None for an open end."""
+    """Format the start and end of a directory entry's validity period.
+
+    An open start or end is returned as None.
+    """
     from axis.directory.values import from_micros
 
     start, end = from_micros(fact.start), from_micros(fact.end)

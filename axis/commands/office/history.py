@@ -211,7 +211,10 @@ def diff(session: CommandSession, from_text: str, to_text: str | None, as_json: 
 
 
 def _describe_fact(fact: Any, office_id: str) -> tuple[str, str]:
-    """Return the kind and content of a directory fact as text, without ids and times."""
+    """Describe an entry in an office's history as text.
+
+    Return the kind of entry and its content, without ids and timestamps.
+    """
     what = type(fact).__name__.removesuffix("Fact").lower()
     hidden = {"office_id", "start", "end", "effective", "legal_basis", "variant"}
     fields = type(fact).__struct_fields__
@@ -231,5 +234,8 @@ def _format_fact_period(fact: Any) -> dict[str, str | None]:
 
 
 def _parse_inclusive_end(text: str | None) -> datetime:
-    """Parse an option as an inclusive end time, so that a date means the end of that day."""
+    """Parse an option as an inclusive end time.
+
+    A date without a time means the end of that day.
+    """
     return max(parse_time_option(text), parse_until_option(text) - timedelta(microseconds=1))

@@ -289,7 +289,7 @@ def _output_report(sheet: ReportSheet, short: list[str], options: dict[str, Any]
 
 
 def _diff_reports(before: PeriodReport, after: PeriodReport) -> dict[str, tuple[object, object]]:
-    """Return the office locations and totals that differ between two report versions.
+    """Return the differences in office locations and totals between two report versions.
 
     Each value is a (before, after) pair.
     """

@@ -24,7 +24,10 @@ if TYPE_CHECKING:
 
 
 class _SecretUrlParamType(click.types.StringParamType):
-    """A click type for a URL whose path may be secret, so only its host is recorded."""
+    """A click parameter type for a URL that may contain a secret.
+
+    Only the host is recorded, because the path may be secret.
+    """
 
 
 SECRET_URL_TYPE = _SecretUrlParamType()
@@ -69,7 +72,7 @@ def with_access_logging(command: click.Command, words: str, role: AdminRole) -> 
 def _wrap_with_why_option(
     command: click.Command, hook: Callable[[click.Context, str | None], None]
 ) -> click.Command:
-    """Return a copy of a command with a ``--why`` option and a hook that runs before it."""
+    """Return a copy of a command that accepts ``--why`` and calls a hook before it runs."""
     wrapped = copy(command)
     wrapped.params = list(command.params)
     adds_why = all(parameter.name != "why" for parameter in wrapped.params)
@@ -177,7 +180,10 @@ def _build_admin_action(
 
 
 def _serialize_secret_arguments(context: click.Context) -> bytes:
-    """Serialise a command's secret options and files, so that an approval can cover them."""
+    """Serialise the values of a command's secret options, including file contents.
+
+    An approval uses the result to cover these values too.
+    """
     from pathlib import Path
 
     hidden = []
@@ -194,14 +200,17 @@ def _serialize_secret_arguments(context: click.Context) -> bytes:
 
 
 def _is_secret(parameter: click.Parameter) -> bool:
-    """Return whether an option takes a secret or a secret file, based on ``hide_input``."""
+    """Return whether an option's value is a secret or the path of a secret file.
+
+    Such options are marked with ``hide_input``.
+    """
     return isinstance(parameter, click.Option) and parameter.hide_input
 
 
 def _serialize_argument(parameter: click.Parameter, value: Any) -> Any:
-    """Convert a command argument to a JSON value, replacing a file by its path and digest.
+    """Convert a command argument to a JSON value.
 
-    A folder is treated like a file.
+    A file or folder is represented by its path and digest.
     """
     from pathlib import Path
 
@@ -219,7 +228,7 @@ def _serialize_argument(parameter: click.Parameter, value: Any) -> Any:
 
 
 def _compute_path_digest(path: Any) -> str | None:
-    """Return the SHA-256 of a file or a folder's contents, or None if it does not exist.
+    """Return the SHA-256 digest of a file or folder, or None if it does not exist.
 
     A folder's digest covers the names and digests of all files in it.
     """

@@ -25,7 +25,7 @@ _ERROR_CODES_BY_ERRNO: Final = {
 
 
 def convert_file_error(error: OSError, words: Sequence[str]) -> AxisError | None:
-    """Convert an OSError to a user-facing error if it concerns a file in the arguments.
+    """Convert an OSError about a user-supplied file to a user-facing error.
 
     Return None if no command-line argument names the file and the disk is not full.
 
@@ -45,7 +45,7 @@ def convert_file_error(error: OSError, words: Sequence[str]) -> AxisError | None
 
 
 def normalize_path_argument(word: str) -> str:
-    """Return an argument in the Unicode normalisation form of the existing path it names.
+    """Adjust the Unicode normalisation of a path argument to match the file on disk.
 
     macOS, and archives made on it, store ``á`` as two code points that look the same. An argument
     that names no existing path is returned unchanged.

@@ -29,7 +29,7 @@ _PREVIEW_LINES: Final = 5
 
 @contextmanager
 def report_import_problems(session: CommandSession, *, as_json: bool) -> Iterator[None]:
-    """Print all problems if the enclosed block rejects an import or a directory change.
+    """Print the problems if an import or directory change fails in the ``with`` block.
 
     Each problem has a line and a column. The output is JSON Lines on stdout, or text on stderr.
     """
@@ -48,9 +48,9 @@ def report_import_problems(session: CommandSession, *, as_json: bool) -> Iterato
 
 
 def print_import_warnings(remarks: Sequence[Refusal], lang: str) -> None:
-    """Print warnings about converted or skipped values, up to a limit for each kind.
+    """Print warnings about values that were converted or skipped during an import.
 
-    The remaining warnings of each kind are only counted.
+    The number of warnings of each kind is limited. The remaining warnings are only counted.
     """
     shown: Counter[str] = Counter()
     for remark in remarks:

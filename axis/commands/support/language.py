@@ -30,7 +30,10 @@ _C = TypeVar("_C", bound=click.Command)
 
 
 def detect_locale_language() -> Literal["vi", "en"]:
-    """Return ``vi`` if ``AXIS_LANG`` or the locale selects Vietnamese, and else ``en``."""
+    """Detect the user's language from ``AXIS_LANG`` or the locale.
+
+    The result is ``vi`` for Vietnamese and ``en`` otherwise.
+    """
     for name in ("AXIS_LANG", "LC_ALL", "LC_MESSAGES", "LANG"):
         if value := os.environ.get(name):
             return "vi" if value.lower().startswith("vi") else "en"
@@ -58,7 +61,7 @@ def move_global_options_first(words: Sequence[str]) -> list[str]:
 
 
 def detect_requested_language(words: Sequence[str]) -> Literal["vi", "en"]:
-    """Return the language that the arguments select, before click has parsed them."""
+    """Detect the requested language from the unparsed command-line arguments."""
     for at, argument in enumerate(words):
         given = words[at + 1] if argument == "--lang" and at + 1 < len(words) else ""
         given = given or (
@@ -73,7 +76,9 @@ def detect_requested_language(words: Sequence[str]) -> Literal["vi", "en"]:
 
 @contextmanager
 def activate_language(lang: str) -> Iterator[None]:
-    """Activate a language for all texts inside the block, including click's messages.
+    """Use the given language for all messages inside the ``with`` block.
+
+    This includes click's own messages.
 
     gettext reads the language from ``LANGUAGE``, as do processes that a command starts.
     """
@@ -92,12 +97,12 @@ def activate_language(lang: str) -> Iterator[None]:
 
 
 def get_current_language() -> Literal["vi", "en"]:
-    """Return the currently active language of the command line."""
+    """Return the active language for command-line messages."""
     return "vi" if os.environ.get("LANGUAGE") == "vi" else "en"
 
 
 def translate(text: str) -> str:
-    """Translate a text into the active language."""
+    """Translate a message into the active language."""
     return gettext.gettext(text) if text.strip() else text
 
 
@@ -119,7 +124,7 @@ def translate_help(text: str) -> str:
 
 
 def iter_help_texts(command: click.Command) -> Iterator[str]:
-    """Yield every help text of a command as a key of the translation catalogue."""
+    """Yield the translation keys for all of a command's help texts."""
     for paragraph in split_paragraphs(command.help or ""):
         yield from _iter_message_keys(paragraph)
     for parameter in command.params:

@@ -51,7 +51,10 @@ class LazyCommandGroup(click.Group):
         self._path = path
 
     def main(self, args: Sequence[str] | None = None, *rest: Any, **named: Any) -> Any:
-        """Run the command in the requested language, which also applies to usage errors."""
+        """Run the command in the requested language.
+
+        Usage errors are translated too.
+        """
         import sys
 
         given = sys.argv[1:] if args is None else args
@@ -73,7 +76,11 @@ class LazyCommandGroup(click.Group):
         return list(self._table)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """Import a command and wrap it with a role check, confirmation and translated help."""
+        """Import a command and return it ready to run.
+
+        The command is wrapped with a role check and a confirmation prompt, and its help is
+        translated.
+        """
         target = self._table.get(cmd_name)
         if target is None:
             return None
@@ -110,7 +117,7 @@ class LazyCommandGroup(click.Group):
             raise click.UsageError(f"{message} {hint}".strip(), ctx) from None
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the help in the current language."""
+        """Write the help text in the active language."""
         click.Group.format_help(translate_command(self), ctx, formatter)
 
     def get_short_help_str(self, limit: int = 45) -> str:

@@ -83,14 +83,17 @@ def get_local_verifier_key(session: CommandSession, log: int) -> VerifierKey:
 
 
 def load_verifier_key(key: str) -> VerifierKey:
-    """Return a verifier key from its text or from the file that holds it."""
+    """Load a verifier key that is given as a string or as a file path."""
     from axis.ledger.note import parse_verifier_key
 
     return parse_verifier_key(_read_key_text(key))
 
 
 def load_verifier_keys(keys: str) -> list[VerifierKey]:
-    """Parse a single verifier key, or read one key from each line of a file."""
+    """Load verifier keys from a string or a file.
+
+    A file contains one key per line.
+    """
     from axis.ledger.note import parse_verifier_key
 
     text = _read_key_text(keys)
@@ -99,7 +102,7 @@ def load_verifier_keys(keys: str) -> list[VerifierKey]:
 
 
 def _read_key_text(key: str) -> str:
-    """Return the text of the file that ``key`` names, or else ``key`` itself."""
+    """Return the contents of a key file, or the argument itself if it is not a file."""
     from axis.formats.decoding import read_text
 
     try:

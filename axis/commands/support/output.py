@@ -103,11 +103,12 @@ def print_rows(
     headings: Sequence[str] = (),
     spare: Sequence[str] = (),
 ) -> None:
-    """Print rows as a table (the default), JSON Lines or CSV, as the options request.
+    """Print rows in the selected output format (table, JSON Lines or CSV).
 
-    A table has only the given columns, whereas JSON Lines and CSV contain all fields of the rows.
-    ``headings`` are for columns whose names mean something else in other tables. On a narrow
-    terminal, the columns in ``spare`` are dropped in order, to avoid wrapping ids that users copy.
+    The default is a table. A table has only the given columns, whereas JSON Lines and CSV contain
+    all fields of the rows. ``headings`` are for columns whose names mean something else in other
+    tables. On a narrow terminal, the columns in ``spare`` are dropped in order, to avoid wrapping
+    ids that users copy.
     """
     context = click.get_current_context(silent=True)
     form = context.meta.get(_FORMAT_META_KEY) if context else None
@@ -123,7 +124,7 @@ def print_rows(
 
 
 def is_table_output() -> bool:
-    """Return whether the current command's output format is a table, not JSON or CSV."""
+    """Return whether the current command prints a table rather than JSON or CSV."""
     context = click.get_current_context(silent=True)
     return context is None or context.meta.get(_FORMAT_META_KEY, "table") == "table"
 
@@ -136,7 +137,9 @@ def is_table_on_terminal() -> bool:
 def print_table(
     columns: Sequence[str], rows: Iterable[Sequence[str]], *, spare: Sequence[int] = ()
 ) -> None:
-    """Print a plain table, using colour only on a terminal and without ``NO_COLOR``.
+    """Print rows as a plain-text table.
+
+    Colour is used only on a terminal, and only if ``NO_COLOR`` is not set.
 
     On a narrow terminal, the columns at the indexes in ``spare`` are dropped, as in
     :func:`print_rows`.
@@ -175,7 +178,7 @@ def print_table(
 def _compute_min_widths(
     columns: Sequence[str], rows: Iterable[Sequence[str]], *, text: int = 0
 ) -> list[int]:
-    """Return the minimum width of each table column that avoids breaking words or ids.
+    """Return the minimum width that each table column needs to keep words and ids intact.
 
     Columns of text get at least the width ``text`` if they can use it.
     """
@@ -193,7 +196,10 @@ def _get_remaining_width(widths: Sequence[int]) -> int:
 
 
 def _select_visible_columns(widths: Sequence[int], spare: Sequence[int]) -> list[int]:
-    """Return the indexes of the columns to show, dropping optional ones until they fit."""
+    """Return the indexes of the table columns to show.
+
+    Optional columns are dropped until the table fits the terminal.
+    """
     visible_columns = list(range(len(widths)))
     for index in spare:
         if _get_remaining_width([widths[i] for i in visible_columns]) >= 0:
@@ -224,7 +230,7 @@ def _compute_column_widths(
 
 
 def _report_no_rows(context: click.Context | None) -> None:
-    """Report that there are no rows, and name the filter options that may be the reason."""
+    """Report that no rows were found, and list the filter options that were given."""
     given = [
         _get_parameter_name(parameter)
         for parameter in (iter_filter_parameters(context) if context else ())
@@ -255,7 +261,7 @@ def _get_parameter_name(parameter: click.Parameter) -> str:
 
 @contextmanager
 def use_pager() -> Iterator[TextIO]:
-    """Collect output, and show it through ``$PAGER`` if it is longer than the terminal.
+    """Buffer output, and show it in ``$PAGER`` if it does not fit on the screen.
 
     Without a terminal, or with ``--no-pager``, output is written directly to stdout.
     """
@@ -288,7 +294,7 @@ def _print_csv(rows: Iterable[Mapping[str, object]], columns: Sequence[str]) -> 
 
 
 def _is_new_file(out: TextIO) -> bool:
-    """Return whether output goes to an empty regular file, not to a pipe or terminal."""
+    """Return whether output is redirected to an empty regular file."""
     try:
         state = os.fstat(out.fileno())
     except (OSError, ValueError):
@@ -297,7 +303,10 @@ def _is_new_file(out: TextIO) -> bool:
 
 
 def _format_csv_cell(value: object) -> str | float | None:
-    """Format a value as a CSV cell, like JSON but with unquoted strings and None as empty."""
+    """Format a value as a CSV cell.
+
+    Values are written as in JSON, except that strings are not quoted and None is an empty cell.
+    """
     plain = msgspec.to_builtins(_to_json_value(value))
     if plain is None or (isinstance(plain, str | int | float) and not isinstance(plain, bool)):
         return plain
@@ -316,7 +325,7 @@ def print_refusal(refusal: Refusal, lang: str) -> None:
 
 
 def print_line(text: str, *, out: TextIO | None = None, err: bool = False) -> None:
-    """Print one line of text, neutralising line breaks and terminal control characters."""
+    """Print text as a single line, without line breaks or terminal control characters."""
     click.echo(to_single_line(text), file=out, err=err)
 
 
@@ -331,7 +340,7 @@ def print_message(text: str, /, **facts: object) -> None:
 
 
 def print_result(text: str, /, **facts: object) -> None:
-    """Print a translated line of a command's result on stdout.
+    """Translate a line of command output and print it on stdout.
 
     The arguments are the same as for :func:`print_message`.
     """
@@ -353,7 +362,10 @@ def format_vietnam_time(at: datetime) -> str:
 
 
 def format_timedelta(value: timedelta) -> str:
-    """Format a duration for display, in days and hours if it is a day or longer."""
+    """Format a duration for display.
+
+    A duration of one day or more is shown in days and hours.
+    """
     minutes, seconds = divmod(int(value.total_seconds()), 60)
     hours, minutes = divmod(minutes, 60)
     days, hours = divmod(hours, 24)
@@ -418,7 +430,7 @@ def _translate_phrase(value: str) -> str:
 
 
 def format_table_cell(column: str, value: object) -> str:
-    """Format a value for display in the table column with the given name."""
+    """Format a value for display in a table, according to its column."""
     if column in TRANSLATED_COLUMNS and isinstance(value, str):
         return translate(humanize_identifier(value))
     if column in _PHRASE_COLUMNS and isinstance(value, str):

@@ -54,7 +54,7 @@ class DurationParamType(click.ParamType[timedelta]):
 
 
 class OfficeLevelParamType(click.ParamType[str]):
-    """A click parameter type for an administrative level, in English or Vietnamese.
+    """A click parameter type for an administrative level named in English or Vietnamese.
 
     Examples are ``commune``, ``xã`` and ``Cấp xã``.
     """
@@ -73,12 +73,18 @@ class OfficeLevelParamType(click.ParamType[str]):
 
 
 class UuidParamType(click.ParamType[UUID]):
-    """A click parameter type for a UUID that reports malformed values as not found."""
+    """A click parameter type for a UUID.
+
+    A malformed value is reported as not found.
+    """
 
     name = "id"
 
     def __init__(self, code: str, fact: str) -> None:
-        """Store the error code for malformed ids, and the error field that holds the input."""
+        """Configure the error that is raised for a malformed id.
+
+        ``code`` is the error code, and ``fact`` is the error field that receives the input.
+        """
         self._code = code
         self._fact = fact
 
@@ -106,7 +112,7 @@ class CredentialIdParamType(click.ParamType[str]):
     name = "id"
 
     def __init__(self, code: str, kind: str) -> None:
-        """Store the error code for malformed ids, and the kind of credential."""
+        """Configure the error code and credential kind that are reported for a malformed id."""
         self._code = code
         self._kind = kind
 
@@ -134,7 +140,9 @@ SILENCE_ID_TYPE = UuidParamType("alert.silence-unknown", "id")
 
 
 def validate_system_option(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
-    """Check that a system exists, and return its id (a click callback).
+    """Check that an option names a registered system, and return the system id.
+
+    This function is a click callback.
 
     Spaces are ignored. Without this check, a listing for a misspelt system would be empty, as if
     there were nothing to do.
@@ -151,7 +159,9 @@ def validate_system_option(context: click.Context, parameter: click.Parameter, v
 
 
 def validate_office_option(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
-    """Check that an office has or once had the given code (a click callback).
+    """Check that an option's value is a current or former office code.
+
+    This function is a click callback.
 
     Raises:
         RecipientUnknownError: no office has or ever had the code.
@@ -167,7 +177,9 @@ def validate_office_option(context: click.Context, parameter: click.Parameter, v
 def validate_message_type_option(
     context: click.Context, parameter: click.Parameter, value: Any
 ) -> Any:
-    """Check that a message type exists, unless it is the default (a click callback).
+    """Check that an option names a known message type.
+
+    This function is a click callback. It does not check the option's default value.
 
     Raises:
         TypeUnknownError: there is no such message type.
@@ -193,7 +205,7 @@ def _warn_of_unknown_cause(_context: click.Context, _parameter: click.Parameter,
 
 
 def add_delivery_filter_options(function: _F) -> _F:
-    """Add the options that select deliveries to a command."""
+    """Add the delivery filter options to a command."""
     for option in reversed(
         (
             click.option(

@@ -35,7 +35,7 @@ class CommandSession:
         return load_settings(self._config)
 
     def load_configured_settings(self) -> Settings:
-        """Load the settings as configured, without the values that a running server added.
+        """Load the configured settings, ignoring values that a running server has added.
 
         Raises:
             AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
@@ -53,7 +53,9 @@ class CommandSession:
 
     @cached_property
     def sealer(self) -> EntrySealer:
-        """The sealer for ledger entries, whose key is created if it does not exist yet.
+        """The sealer that creates the salted hashes in ledger entries.
+
+        Its key is created if it does not exist yet.
 
         Raises:
             AxisError: the key cannot be used.
@@ -77,7 +79,7 @@ class CommandSession:
         return open_database(self.settings.audit_database_url)
 
     def close(self) -> None:
-        """Close the databases that were opened."""
+        """Close any open database connections."""
         for name in ("engine", "auditing"):
             if name in vars(self):
                 getattr(self, name).dispose()

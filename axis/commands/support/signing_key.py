@@ -22,7 +22,10 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 class _SigningKeyParamType(click.Path):
-    """A click parameter type for a key file, or a PKCS#11 URI that is kept as a string."""
+    """A click parameter type for a key file or a PKCS#11 URI.
+
+    A URI is returned as a string.
+    """
 
     def convert(self, value: Any, param: Any, ctx: Any) -> Any:
         if str(value).startswith("pkcs11:"):
@@ -53,7 +56,7 @@ def add_password_options(command: CommandT) -> CommandT:
 
 
 def resolve_password(password: str | None, password_file: Path | None) -> bytes | None:
-    """Return the password of a P12 file from the options, or None if none is given."""
+    """Return the PKCS#12 password given in the command options, or None."""
     if password_file is not None:
         from axis.formats.decoding import read_secret
 

@@ -23,7 +23,10 @@ _MAX_SUGGESTIONS: Final = 5
 
 
 def print_suggestions(session: CommandSession, error: AxisError) -> None:
-    """Suggest the offices or systems whose names contain the unknown input."""
+    """Suggest matching names when the user enters an unknown office or system.
+
+    A name matches if it contains the user's input.
+    """
     is_system = error.code in _SYSTEM_ERROR_FIELDS
     fact = (_SYSTEM_ERROR_FIELDS if is_system else _OFFICE_ERROR_FIELDS).get(error.code)
     text = str(error.facts.get(fact) or "") if fact else ""

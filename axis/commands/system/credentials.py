@@ -27,7 +27,7 @@ note_option = click.option("--note", default="", help="What it is for, for peopl
 
 
 def parse_scopes(words: Sequence[str]) -> frozenset[AccessScope]:
-    """Parse scope names, or return the default scopes if none is given."""
+    """Parse access scope names, or return the default scopes if none are given."""
     from axis.trust.access.values import DEFAULT_SCOPES, AccessScope
 
     return frozenset(AccessScope(word) for word in words) or DEFAULT_SCOPES

@@ -101,7 +101,7 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
 
 @contextmanager
 def report_type_problems(lang: str, *, as_json: bool) -> Iterator[None]:
-    """Print all problems if the enclosed block rejects a message type.
+    """Print the problems if a message type is rejected inside the ``with`` block.
 
     Raises:
         TypeRefusedError: re-raised from the block, to set the exit code.

@@ -51,7 +51,7 @@ NO_SYSTEM = "no-system"  #: the office is known, but no system receives its docu
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeliveryRoute:
-    """The route of a package to one addressee: the receiving office and its system."""
+    """The office and system that receive a package for one of its addressees."""
 
     address: OrganId  #: as the sender wrote it
     office_id: str  #: the receiving office
@@ -65,7 +65,7 @@ class DeliveryRoute:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UploadedAttachmentInfo:
-    """The digest and size of an attachment that the calling system uploaded separately."""
+    """The digest and size of a separately uploaded attachment."""
 
     sha256: bytes  #: SHA-256 of the exact bytes (32 bytes)
     size_bytes: int
@@ -78,7 +78,7 @@ NO_UPLOADS: Final[UploadIndex] = MappingProxyType({})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AdmittedAttachment:
-    """An attachment of the package that was uploaded separately."""
+    """A separately uploaded attachment that belongs to an accepted package."""
 
     content_id: str  #: without ``cid:``
     position: int  #: position in the manifest, from 0
@@ -90,7 +90,7 @@ class AdmittedAttachment:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AdmissionResult:
-    """An admitted package's sender, signature details, routes and attachments."""
+    """The sender, signature details, routes and attachments of an accepted package."""
 
     envelope: Envelope
     sender_office: str
@@ -118,7 +118,7 @@ def admit_package(
     groups: OfficeGroups = NO_GROUPS,
     parts: UploadIndex = NO_UPLOADS,
 ) -> AdmissionResult:
-    """Decide whether an inspected package is admitted, and return its routes.
+    """Decide whether to accept an inspected package, and return its delivery routes.
 
     ``parts`` are the attachments that this system uploaded separately. They are indexed by the
     digest computed on upload, so a successful look-up also proves that the content matches.
@@ -203,7 +203,9 @@ def _authorize_sender(
     now: datetime,
     successor: str | None,
 ) -> tuple[str, ValidCertificatePath | None]:
-    """Return the sending office and, for a signed package, its certificate path (R3).
+    """Check that a system may send for a package's sender (rule R3).
+
+    Return the sending office and, for a signed package, its certificate path.
 
     ``successor`` may also sign, and is the sending office if the system acts for it.
     """
@@ -244,7 +246,7 @@ def _authorize_sender(
 def _find_reporting_successor(
     envelope: Envelope, directory: Directory, now: datetime
 ) -> str | None:
-    """Return the office that receives a closed office's documents and reports their status."""
+    """Return the successor office that may report a status on behalf of a closed office."""
     if not isinstance(envelope, StatusEnvelope) or envelope.status_code.value in SENDER_STATUSES:
         return None
     return find_receiving_successor(directory, envelope.sender.organ_id, now)
@@ -253,7 +255,9 @@ def _find_reporting_successor(
 def _match_detached_attachments(
     envelope: Envelope, signature: VerifiedSignature, uploaded: UploadIndex
 ) -> tuple[AdmittedAttachment, ...]:
-    """Return the signed attachments that were uploaded separately, in the manifest's order.
+    """Match a package's signed attachment references to the separately uploaded files.
+
+    The result is in manifest order.
 
     Raises:
         EnvelopeError: ``attachment.missing``: this system has not uploaded one of them.
@@ -286,7 +290,10 @@ def _match_detached_attachments(
 
 
 def _choose_lane(envelope: Envelope) -> PriorityLane:
-    """Return a package's priority lane; types with ordered revisions use the normal lane."""
+    """Choose the priority lane for a package.
+
+    Message types with ordered revisions always use the normal lane.
+    """
     if isinstance(envelope, StatusEnvelope):
         return PriorityLane.EXPRESS
     return (
@@ -297,13 +304,19 @@ def _choose_lane(envelope: Envelope) -> PriorityLane:
 
 
 def get_document_type(envelope: Envelope) -> str | None:
-    """Return the document type, such as ``Công văn``, for the rules of split offices."""
+    """Return the name of an envelope's document type, such as ``Công văn``.
+
+    The routing rules of a split office can depend on this name.
+    """
     return envelope.document_type.type_name if isinstance(envelope, DocumentEnvelope) else None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _AddressRouter:
-    """A resolver of addresses to routes, for one point in time and one document type."""
+    """A helper that resolves recipient addresses to delivery routes.
+
+    Each instance applies to one point in time and one document type.
+    """
 
     directory: Directory
     now: datetime
@@ -311,7 +324,7 @@ class _AddressRouter:
     sender_office: str
 
     def find_route(self, address: OrganId) -> DeliveryRoute:
-        """Return the route to an address.
+        """Return the delivery route for a recipient address.
 
         Raises:
             RecipientUnknownError, RecipientNotYetError: no office has this code now.
@@ -376,7 +389,7 @@ def _build_routes(
 def _build_peer_routes(
     envelope: Envelope, *, way: _AddressRouter, groups: OfficeGroups, system_id: str
 ) -> tuple[tuple[DeliveryRoute, ...], tuple[DeliveryRoute, ...]]:
-    """Return the routes to local offices for a package that a peer axis forwarded.
+    """Return the routes to local offices for a package that was forwarded by a peer.
 
     Packages from another axis are never forwarded to a third one, nor back: the sender's axis sends
     them to each axis itself, so there are no loops and no duplicates. Offices and groups that only
@@ -406,7 +419,7 @@ def build_no_local_recipient_error(envelope: Envelope, system_id: str) -> AxisEr
 def _build_local_routes(
     addresses: Iterable[OrganId], *, way: _AddressRouter, groups: OfficeGroups
 ) -> tuple[DeliveryRoute, ...]:
-    """Return the routes to the addresses that this axis serves, ignoring all others."""
+    """Return the routes for local recipients, ignoring all other addresses."""
     local: dict[str, DeliveryRoute] = {}
     for address in addresses:
         try:

@@ -32,7 +32,7 @@ _MAX_DEPTH: Final = 32  #: maximum depth of the office hierarchy
 
 
 class PolicyAction(StrEnum):
-    """The action of an edXML package as named in policy rules, such as ``new``.
+    """A package action that a policy rule can match, such as ``new`` or ``recall``.
 
     Other messages use ``type=NAME``.
     """
@@ -70,14 +70,14 @@ class PolicyRule:
 
 @dataclass(frozen=True, slots=True)
 class SendingPolicy:
-    """An ordered list of rules that determine which offices may send to which."""
+    """An ordered list of rules that control which offices may send to each other."""
 
     rules: tuple[PolicyRule, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class PolicyDecision:
-    """Whether the sending policy allows a message, and the rule that matched.
+    """The result of a sending policy check, including the rule that matched.
 
     If no rule matched, ``rule`` is None and the message is allowed.
     """
@@ -171,7 +171,7 @@ def _matches_condition(
 
 
 def _list_with_ancestors(office_id: str, directory: Directory, at: datetime) -> list[str]:
-    """Return an office and all its ancestors."""
+    """Return an office and all offices above it in the hierarchy."""
     lineage: list[str] = []
     current: str | None = office_id
     while current is not None and current not in lineage and len(lineage) < _MAX_DEPTH:

@@ -96,7 +96,9 @@ def check_message_type(
 
 
 def read_payload(message_type: MessageType, payload: bytes) -> CustomMessage:
-    """Wrap a payload in an unsigned package and read it as a message of the given type.
+    """Parse an XML payload as a message of the given type.
+
+    The payload is first wrapped in an unsigned package.
 
     Raises:
         AxisError: the reason why the relay would refuse this payload.
@@ -303,7 +305,7 @@ def _check_stored_messages(
 
 
 def diagnose_payload(message_type: MessageType, payload: bytes) -> list[str]:
-    """Return a payload's errors under its type's XSD 1.1 schema, if the type has one."""
+    """Validate a payload against its type's optional XSD 1.1 schema, and return the errors."""
     rules = message_type.rules
     if rules.diagnosis is None:
         return []

@@ -13,7 +13,10 @@ from axis.errors import AxisError, Refusal
 
 
 class TypeRefusedError(AxisError):
-    """A message type's folder was rejected; ``problems`` lists all the reasons."""
+    """The files that define a message type are invalid.
+
+    ``problems`` lists all the reasons.
+    """
 
     code = "type.refused"
 

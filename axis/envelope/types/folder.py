@@ -10,7 +10,9 @@ from axis.formats.bounded import read_file
 
 
 def read_type_files(folder: Path) -> dict[str, bytes]:
-    """Read a message type's files by relative path, skipping hidden and system files.
+    """Read the files that define a message type, keyed by relative path.
+
+    Hidden files and system files are skipped.
 
     A rule file that Notepad saved as ``type.toml.txt`` is returned as ``type.toml``.
     """
@@ -27,5 +29,5 @@ def read_type_files(folder: Path) -> dict[str, bytes]:
 
 
 def get_bundled_type_folder(*parts: str) -> Path:
-    """Return the path of a folder among the message types that are bundled with axis."""
+    """Return the path to the folder of a bundled message type."""
     return Path(str(files("xsd").joinpath(*parts)))

@@ -10,7 +10,7 @@ from lxml import etree
 
 @dataclass(frozen=True, slots=True)
 class PathMatch:
-    """A text found in a payload, and the element that it belongs to."""
+    """A text value found in a payload, and the XML element that contains it."""
 
     text: str
     element: etree._Element
@@ -18,18 +18,21 @@ class PathMatch:
 
 @dataclass(frozen=True, slots=True)
 class PayloadPath:
-    """A parsed path from a rule file that selects texts in an XML payload."""
+    """A parsed path expression that selects text values in an XML payload."""
 
     path: str
     tags: tuple[str, ...]
     attribute: str | None
 
     def find(self, payload: etree._Element) -> Iterator[PathMatch]:
-        """Yield the stripped, non-empty texts that the path selects, in document order."""
+        """Yield the non-empty text values that the path selects, in document order.
+
+        Surrounding white space is removed.
+        """
         yield from self._iter_matches(payload, 0)
 
     def first(self, payload: etree._Element) -> PathMatch | None:
-        """Return the first non-empty text that the path selects, or None."""
+        """Return the first non-empty text value that the path selects, or None."""
         return next(self._iter_matches(payload, 0), None)
 
     def _iter_matches(self, element: etree._Element, at: int) -> Iterator[PathMatch]:

@@ -44,7 +44,7 @@ _ERROR_CODES: Final[Mapping[str, str]] = {
 
 
 class PayloadValidator:
-    """A validator for the XML schema of one version of a message type."""
+    """An XML schema validator for the payloads of one message type version."""
 
     def __init__(self, files: Mapping[str, bytes], schema: str, *, rule: str) -> None:
         self._files = files
@@ -53,7 +53,7 @@ class PayloadValidator:
         self._compiled = threading.local()
 
     def compile(self) -> etree.XMLSchema:
-        """Return the compiled schema of the current thread.
+        """Return the compiled XML schema, which is cached per thread.
 
         Raises:
             lxml.etree.LxmlError: the schema does not compile.
@@ -129,7 +129,7 @@ class PayloadValidator:
 
 
 class _FolderResolver(etree.Resolver):
-    """A resolver that restricts schema includes to the files of a type's folder."""
+    """A resolver that allows schema includes only from the message type's folder."""
 
     def __init__(self, files: Mapping[str, bytes]) -> None:
         super().__init__()
@@ -138,7 +138,7 @@ class _FolderResolver(etree.Resolver):
     def resolve(  # type: ignore[override]  # the stubs lack the context
         self, system_url: str | None, public_id: str | None, context: Any
     ) -> Any:
-        """Resolve a URL to a file of the type's folder, or raise ``OSError``."""
+        """Resolve a URL to a file in the message type's folder, or raise ``OSError``."""
         url = system_url or ""
         name = url.removeprefix(_BASE_URL)
         data = self._files.get(name) if url.startswith(_BASE_URL) else None
@@ -148,7 +148,10 @@ class _FolderResolver(etree.Resolver):
 
 
 def _find_error_node(payload: etree._Element, entry: Any) -> etree._Element:
-    """Find the element of a libxml2 error; its path is relative to the payload's root."""
+    """Find the XML element that a libxml2 error refers to.
+
+    The error's path is relative to the root of the payload.
+    """
     node = payload
     for step in str(entry.path or "").split("/")[2:]:
         name, _, position = step.partition("[")

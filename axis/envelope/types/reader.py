@@ -54,7 +54,7 @@ class MessageType:
 
     @cached_property
     def ways(self) -> Mapping[str, PayloadPath]:
-        """The parsed field paths of the rules, indexed by their key in the rule file."""
+        """The parsed field paths from ``type.toml``, keyed by setting name."""
         return {
             key: parse_payload_path(path, self.rules.namespace)
             for key, path in self.rules.paths().items()
@@ -67,7 +67,7 @@ class MessageType:
         scan: PrescanResult,
         limits: PackageLimits,
     ) -> CustomMessage:
-        """Validate a payload against the schema and limits of the type, and return the message.
+        """Validate a payload against the type's schema and limits, and return the message.
 
         Raises:
             AxisError: the payload breaks a rule; the error has a code and a position.

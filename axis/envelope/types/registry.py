@@ -73,12 +73,16 @@ class TypeRegistry:
         self._types: dict[tuple[str, str], MessageType] = {}
 
     def __reduce__(self) -> tuple[object, ...]:
-        """Pickle only the type entries, because inspection does not need declarations."""
+        """Support pickling of the registered message types.
+
+        The lists of types that offices accept are omitted, because package inspection does not need
+        them.
+        """
         return TypeRegistry, (self._entries,)
 
     @cached_property
     def digest(self) -> bytes:
-        """A digest of all type states and files that message inspection depends on."""
+        """A digest of the states and files of all registered message types."""
         hasher = hashlib.sha256()
         for key, entry in sorted(self._entries.items()):
             hasher.update(repr((key, entry.state.value)).encode())
@@ -95,7 +99,7 @@ class TypeRegistry:
         scan: PrescanResult,
         limits: PackageLimits,
     ) -> CustomMessage:
-        """Validate and read a message whose type version is active.
+        """Validate and parse a message of an active message type version.
 
         Raises:
             TypeUnknownError, AxisError: the type is unknown or not active.
@@ -117,7 +121,7 @@ class TypeRegistry:
         return self.type_of(*key).read(tree, skeleton, scan, limits)
 
     def type_of(self, name: str, version: str) -> MessageType:
-        """Return a version of a message type, regardless of its state.
+        """Return the given version of a message type, whether or not it is active.
 
         Raises:
             TypeUnknownError: the version was never added.
@@ -159,7 +163,9 @@ class TypeRegistry:
         return [self.type_of(*key).rules for key in keys]
 
     def find(self, type_id: str) -> MessageTypeRules:
-        """Return the rules for a type id such as ``dossier/1``, by default the newest version.
+        """Return the rules for a message type id such as ``dossier/1``.
+
+        If the id has no version, the newest version is used.
 
         Raises:
             TypeUnknownError: there is no such type.
@@ -173,7 +179,9 @@ class TypeRegistry:
         return versions[0]
 
     def ruling(self, name: str) -> MessageTypeRules:
-        """Return the rules of a type's newest active version, or else of its newest version.
+        """Return the rules for the newest active version of a message type.
+
+        If no version is active, the newest version is used.
 
         Reports use these rules.
 
@@ -191,7 +199,10 @@ class TypeRegistry:
         return entry is None or entry.state is TypeVersionState.ACTIVE
 
     def active(self) -> list[str]:
-        """Return the ids of all active type versions, such as ``dossier/1``; edXML first."""
+        """Return the ids of all active message type versions, such as ``dossier/1``.
+
+        The built-in edXML types come first.
+        """
         added = (
             key for key, entry in self._entries.items() if entry.state is TypeVersionState.ACTIVE
         )
@@ -199,7 +210,7 @@ class TypeRegistry:
         return ids + ["/".join(key) for key in sorted(added, key=_get_version_sort_key)]
 
     def entries(self) -> Mapping[tuple[str, str], TypeRegistryEntry]:
-        """Return every type version that was added, by name and version."""
+        """Return all registered message type versions, keyed by name and version."""
         return self._entries
 
     @cached_property
@@ -214,7 +225,7 @@ class TypeRegistry:
         return {name: self.named(name)[0].keep for name in names}
 
     def reminding(self) -> list[MessageTypeRules]:
-        """Return the newest rules of each active type that sends reminders before a deadline."""
+        """Return the current rules for each active message type that has deadline reminders."""
         names = {
             name
             for (name, _), entry in self._entries.items()
@@ -245,7 +256,7 @@ class TypeRegistry:
         ]
 
     def is_accepted(self, rules: MessageTypeRules, office_id: str, system_id: str | None) -> bool:
-        """Return whether an office accepts this version of a type."""
+        """Return whether an office accepts the given message type version."""
         if not rules.receive.declared:
             return True
         return rules.id in self._takes.get((OFFICE_SCOPE, office_id), ()) or (
@@ -274,7 +285,7 @@ def _get_version_sort_key(key: tuple[str, str]) -> tuple[str, tuple[int, ...]]:
 
 
 def load_bundled_types(names: Iterable[str] = ("dossier", "report", "task")) -> TypeRegistry:
-    """Return a registry in which the message types bundled with axis are active."""
+    """Return a registry with the bundled message types activated."""
     return TypeRegistry(
         {
             (name, folder.name): TypeRegistryEntry(TypeVersionState.ACTIVE, read_type_files(folder))

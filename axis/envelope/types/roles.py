@@ -28,7 +28,7 @@ class MessageTypeRoles:
 
 
 def collect_type_roles(rules: Iterable[MessageTypeRules]) -> MessageTypeRoles:
-    """Collect the reporting roles that the rule files of the message types declare."""
+    """Determine which message types count as documents and which as correspondence."""
     all_rules = list(rules)
     return MessageTypeRoles(
         papers=tuple(

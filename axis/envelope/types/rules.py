@@ -24,18 +24,21 @@ StatusCodeText = Annotated[str, msgspec.Meta(pattern=r"^(0[1-6]|13|15|16)$")]
 
 
 class _RuleFileTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The base class of ``type.toml`` tables, which rejects unknown keys."""
+    """The base class for the tables in ``type.toml``.
+
+    Unknown keys are rejected.
+    """
 
 
 class BilingualLabel(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """A text in English and Vietnamese."""
+    """A label in English and Vietnamese."""
 
     en: NonEmptyText
     vi: NonEmptyText
 
 
 class FieldPathRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The paths of the fields that the axis reads from a message."""
+    """The XML paths from which a message's sender, recipients and other fields are read."""
 
     sender: FieldPath  #: the code of the office that sends; exactly one is required
     recipients: FieldPath  #: the codes of the offices that receive; at least one is required
@@ -54,7 +57,7 @@ class FieldPathRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, f
 
 
 class RevisionRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The rules for a message type whose messages are ordered revisions.
+    """The rules for a message type in which each message is a numbered revision.
 
     Each revision is accepted once, and only after the previous one.
     """
@@ -67,14 +70,20 @@ class RevisionRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, fr
 
 
 class CaseRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The rules that assign a message to a business case, which a trace shows as a whole."""
+    """The rules that group related messages into a case.
+
+    A trace shows all the messages of a case together.
+    """
 
     key: list[FieldPath]  #: joined by ``/``
     type: TypeName | None = None  #: the type of the case, if it belongs to another message type
 
 
 class SenderRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The office levels that may send a message type; an empty list allows all offices."""
+    """The office levels that may send a message type.
+
+    An empty list allows all offices.
+    """
 
     levels: list[OfficeLevel] = msgspec.field(default_factory=list)
     #: exceptions for single steps
@@ -92,7 +101,10 @@ class ReceiverRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, fr
 
 
 class MessageTypeLimits(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The size limits of a message type, in addition to the limits of all packages."""
+    """The size limits for a message type.
+
+    They apply in addition to the general package limits.
+    """
 
     package_bytes: Annotated[int, msgspec.Meta(ge=1)] | None = None
     attachments: Annotated[int, msgspec.Meta(ge=0)] | None = None
@@ -110,7 +122,7 @@ class DeadlineRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, fr
 
 
 class RankingRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The request and response steps that track which offices have responded.
+    """The rules for tracking which offices have responded to a request.
 
     The receivers of the ``ask`` step are expected to send the ``answer`` step.
     """
@@ -161,7 +173,7 @@ class MessageTypeRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True,
         return f"{self.type}/{self.version}"
 
     def paths(self) -> dict[str, str]:
-        """Return every field path, indexed by its key in the rule file."""
+        """Return all field paths from ``type.toml``, keyed by setting name."""
         read = self.read
         paths = {
             f"read.{name}": value

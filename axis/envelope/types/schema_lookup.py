@@ -27,7 +27,9 @@ class SchemaPathInfo:
 
 
 class SchemaInspector:
-    """An XML schema loaded with the xmlschema library for lookups and diagnosis.
+    """A helper that queries an XML schema and explains validation errors.
+
+    It uses the xmlschema library.
 
     Raises:
         xmlschema.XMLSchemaException: the schema is invalid.
@@ -119,7 +121,7 @@ class SchemaInspector:
 def _iter_members(
     group: Any, *, must: bool = True, many: bool = False
 ) -> Iterator[tuple[Any, bool, bool]]:
-    """Yield each element of an XSD content model, with its required and repeatable flags."""
+    """Yield each element in an XSD content model, and whether it is required or may repeat."""
     if not hasattr(group, "model"):
         return  # a simple type
     must = must and group.min_occurs > 0 and (group.model != "choice" or len(group) == 1)

@@ -102,7 +102,10 @@ def build_alert_messages(
 
 
 def build_alert_mail(message: AlertMessage, *, sender: str, name: str, lang: Lang) -> EmailMessage:
-    """Render an alert message as mail; a retry has the same Message-ID."""
+    """Render an alert message as an email.
+
+    The Message-ID stays the same when the email is retried.
+    """
     words = _TRANSLATIONS[lang]
     kind = AlertKind(message.kind)
     codes = sorted({str(alarm["code"]) for alarm in message.alarms})

@@ -36,14 +36,14 @@ class AlertKind(StrEnum):
 
 @dataclass(slots=True)
 class AlertDecision:
-    """The alerts to send, and the state to store for the next decision."""
+    """The alerts that are due and the updated notification state."""
 
     told: dict[AlertKind, list[AlarmRecord]] = field(default_factory=dict)
     cares: list[AlertState] = field(default_factory=list)
     forgotten: list[AlarmKey] = field(default_factory=list)
 
     def add_alert(self, kind: AlertKind, alarm: AlarmRecord) -> None:
-        """Add an alert about an alarm to the alerts that are to be sent."""
+        """Add an alarm to the outgoing alerts of the given kind."""
         self.told.setdefault(kind, []).append(alarm)
 
 
@@ -55,7 +55,7 @@ def decide_alerts(
     *,
     now: datetime,
 ) -> AlertDecision:
-    """Return the alerts that are due, and the notification state to store with them.
+    """Determine which alerts are due and compute the new notification state.
 
     Args:
         alarms: the active alarms and the ended alarms.

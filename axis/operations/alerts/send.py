@@ -28,7 +28,7 @@ _SMTP_SECURITY_MODES: Final = ("starttls", "tls", "none")
 
 
 def list_alert_targets(settings: AlertSettings) -> list[tuple[str, str]]:
-    """Return the (channel, address) pairs of the recipients that receive all alerts."""
+    """Return a (channel, address) pair for each recipient that receives every alert."""
     mail = [(MAIL_CHANNEL, address) for address in settings.mail_to]
     return [*mail, *(("webhook", url) for url in settings.webhooks)]
 
@@ -61,7 +61,10 @@ def check_alert_settings(settings: AlertSettings) -> None:
 
 
 class AlertSender:
-    """A sender of alert messages by mail and webhook; call :meth:`close` after use."""
+    """A client that sends alert messages by email and webhook.
+
+    Call :meth:`close` after use.
+    """
 
     def __init__(self, settings: Settings) -> None:
         alerts, courier = settings.alerts, settings.courier
@@ -90,7 +93,7 @@ class AlertSender:
         return f"HTTP {await self._reach.push(signed)}"
 
     def send_mail(self, message: AlertMessage) -> str:
-        """Send an alert message by mail and return a description of the result.
+        """Send an alert message by email and return a description of the result.
 
         Raises:
             AxisError: ``alert.mail-unsent``: the mail server did not accept the message.
@@ -140,5 +143,5 @@ class AlertSender:
         return "taken by the mail server"
 
     async def close(self) -> None:
-        """Close the connections to webhooks."""
+        """Close the webhook connections."""
         await self._reach.close()

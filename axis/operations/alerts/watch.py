@@ -74,7 +74,7 @@ class HealthMonitor:
         clock: Callable[[], datetime],
         look: Callable[[Settings], Sequence[CheckOutcome]] = run_checks,
     ) -> None:
-        """Store the dependencies.
+        """Initialise the health monitor.
 
         Args:
             engine: the database.
@@ -88,7 +88,7 @@ class HealthMonitor:
         self._run_checks = look
 
     async def run_once(self) -> None:
-        """Run the health checks once, update the alarms and send the due alerts.
+        """Run the health checks once, update the alarms and send any alerts that are due.
 
         Raises:
             DatabaseUnavailableError: the database is unreachable; the next run finishes the work.
@@ -101,9 +101,9 @@ class HealthMonitor:
         await self.send_due_alerts()
 
     def record_alarms(self, answers: Iterable[CheckOutcome]) -> None:
-        """Raise and end alarms according to the check results (step 2).
+        """Raise or clear alarms based on the health check results.
 
-        A check that could not run leaves its alarms unchanged.
+        This is step 2 of :meth:`run_once`. A check that could not run leaves its alarms unchanged.
         """
         now = self._clock()
         with transaction(self._engine) as connection:
@@ -138,7 +138,11 @@ class HealthMonitor:
             save_check_results(connection, results)
 
     def queue_alerts(self) -> AlertDecision:
-        """Store the due alerts and the new notification state in one transaction (step 3)."""
+        """Queue the alerts that are due.
+
+        The alerts and the new notification state are stored in one transaction. This is step 3 of
+        :meth:`run_once`.
+        """
         now, settings = self._clock(), self._settings.alerts
         if not list_alert_targets(settings):
             # Recipients that are configured later are alerted to all alarms active at that time.
@@ -175,7 +179,10 @@ class HealthMonitor:
         return decision
 
     async def send_due_alerts(self) -> None:
-        """Send the due alert messages, retrying failures with exponential back-off (step 4)."""
+        """Send the queued alert messages that are due.
+
+        Failures are retried with exponential back-off. This is step 4 of :meth:`run_once`.
+        """
         now = self._clock()
         with transaction(self._engine) as connection:
             due = claim_alert_messages(
@@ -185,7 +192,10 @@ class HealthMonitor:
             await self.send_messages(due)
 
     async def send_messages(self, due: Sequence[AlertMessage]) -> list[AxisError | None]:
-        """Send claimed alert messages and return the error of each, or None on success."""
+        """Send the given alert messages and return one result per message.
+
+        The messages must already be claimed. Each result is the error, or None on success.
+        """
         sender = AlertSender(self._settings)
         try:
             return [await self._send_one(sender, message) for message in due]

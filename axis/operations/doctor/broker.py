@@ -49,7 +49,7 @@ class QueueCounts(NamedTuple):
 
 @dataclass(slots=True)
 class BrokerState:
-    """A snapshot of the state of RabbitMQ, used by the health checks."""
+    """A snapshot of RabbitMQ's state for the health checks."""
 
     version: str = ""
     cluster: str = ""

@@ -32,7 +32,7 @@ _MAX_CONNECTION_USAGE: Final = 0.85
 
 
 def check_database_health(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that the database responds and has the current schema and free connections."""
+    """Check that the database is reachable, has the current schema and has free connections."""
     _require_sqlite_file(context)
     with transaction(context.engine) as connection:
         server = select_server_info(connection)
@@ -48,7 +48,7 @@ def check_database_health(context: CheckContext, findings: CheckFindings) -> Non
 
 
 def check_postgres_server(server: PostgresServerInfo, findings: CheckFindings) -> None:
-    """Report a PostgreSQL server that is too old or has too few free connections."""
+    """Check that the PostgreSQL server is recent enough and has enough free connections."""
     findings.note(connections=server.connections, most=server.most)
     if server.version < _MIN_POSTGRES_VERSION:
         findings.add(

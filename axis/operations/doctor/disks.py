@@ -14,7 +14,7 @@ _NETWORK_FILE_SYSTEMS: Final = frozenset(
 
 
 class FreeSpace(NamedTuple):
-    """The free space of a disk."""
+    """The free space on a disk."""
 
     device: int
     free_bytes: int
@@ -22,7 +22,10 @@ class FreeSpace(NamedTuple):
 
 
 def get_free_space(path: Path) -> FreeSpace:
-    """Return the free space of the disk that holds a path, which need not exist yet."""
+    """Return the free space on the disk that contains a path.
+
+    The path does not need to exist yet.
+    """
     existing = _find_existing_path(path)
     facts = os.statvfs(existing)
     files = facts.f_favail if facts.f_files else 1 << 62
@@ -52,7 +55,7 @@ def is_network_file_system(kind: str) -> bool:
 
 
 def _find_existing_path(path: Path) -> Path:
-    """Return the path, or its nearest parent that exists."""
+    """Return the path if it exists, or else its nearest existing ancestor."""
     while not path.exists() and path != path.parent:
         path = path.parent
     return path

@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class CheckIncompleteError(AxisError):
-    """A health check did not finish in time."""
+    """Raised when a health check does not finish in time."""
 
     code = "doctor.no-answer"

@@ -91,7 +91,7 @@ def _list_secret_files(settings: Settings) -> Iterator[tuple[str, Path]]:
 
 
 def check_body_store(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that the body store can write and read data, and that its disk is persistent."""
+    """Check that package storage is readable, writable and on a persistent disk."""
     settings = context.settings.bodies
     root = context.settings.path(settings.path)
     if not root.is_dir():

@@ -40,7 +40,7 @@ def check_broker(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def check_broker_alarms(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that RabbitMQ accepts messages and would stop before its disk is full."""
+    """Check that RabbitMQ is accepting messages and has a safe free disk space limit."""
     broker_state = context.broker
     findings.note(takes="yes" if broker_state.takes else "no")
     if broker_state.alarms or not broker_state.takes:
@@ -60,7 +60,10 @@ def check_broker_alarms(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def check_queue_safety(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that every queue is a fully replicated quorum queue that rejects on overflow."""
+    """Check that every queue is configured so that it cannot lose messages.
+
+    Each must be a fully replicated quorum queue that rejects new messages when it is full.
+    """
     broker_state = context.broker
     findings.note(queues=len(broker_state.queues), wanted=len(broker_state.wanted))
     for error in broker_state.unsafe:
@@ -133,7 +136,7 @@ def check_consumers(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def check_parking_queues(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that the queues for parked and unroutable notices are empty."""
+    """Check that the queues for failed and unroutable notifications are empty."""
     for queue, meaning in _PARKING_REASONS.items():
         state = context.broker.queues.get(queue)
         count = state.messages if state else 0

@@ -39,7 +39,7 @@ def run_checks(
     *,
     now: Callable[[], datetime] = lambda: datetime.now(UTC),
 ) -> list[CheckOutcome]:
-    """Run read-only health checks and return their results in the order of definition.
+    """Run the read-only health checks and return their results in definition order.
 
     Args:
         settings: the settings of the installation.
@@ -85,7 +85,10 @@ def run_checks(
 
 @lru_cache(maxsize=1)
 def _get_read_only_engine(url: str, answer_s: float) -> sa.Engine:
-    """Return a cached read-only engine, which keeps compiled statements but no connections."""
+    """Return a cached read-only database engine.
+
+    The engine keeps its compiled statements but does not keep connections open.
+    """
     return open_read_only_engine(url, answer_s=answer_s)
 
 
@@ -97,7 +100,10 @@ def get_worst_status(answers: Sequence[CheckOutcome]) -> CheckStatus:
 
 
 class _CheckThread:
-    """One check in its own daemon thread, which is abandoned if a library hangs."""
+    """A daemon thread that runs one health check.
+
+    The thread is abandoned if the check hangs.
+    """
 
     def __init__(self, check: HealthCheck, context: CheckContext) -> None:
         self._check = check
@@ -124,7 +130,10 @@ class _CheckThread:
         self._done.set()
 
     def wait_for_outcome(self, until: float) -> CheckOutcome:
-        """Wait for the check's result until a monotonic deadline, or report a time-out."""
+        """Wait for the health check to finish and return its outcome.
+
+        ``until`` is a deadline on the monotonic clock. If it passes, the outcome reports a timeout.
+        """
         if not self._done.wait(max(0.0, until - time.monotonic())):
             waited = time.monotonic() - self._began
             late = _build_incomplete_error(self._check, f"none within {waited:.1f} s")

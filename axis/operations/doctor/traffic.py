@@ -58,7 +58,7 @@ def check_scheduler(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def check_deliveries(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that no delivery is parked and that every receiver is notified in time."""
+    """Check that no delivery is parked after a failure and no notification is overdue."""
     now, limits = context.now(), context.settings.doctor
     with transaction(context.engine) as connection:
         parked_groups = count_parked_by_reason(connection)
@@ -84,7 +84,7 @@ def check_deliveries(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def check_attachments(context: CheckContext, findings: CheckFindings) -> None:
-    """Check the quarantine of executables, the virus scanner and the PDF check backlog."""
+    """Check the virus scanner, the quarantine setting and the PDF verification backlog."""
     settings = context.settings.attachments
     with transaction(context.engine) as connection:
         is_upgraded = find_upgrade_time(connection) is not None
@@ -201,7 +201,7 @@ def find_unusual_silence(
     least: timedelta,
     days: WorkdayCalendar,
 ) -> tuple[timedelta, timedelta] | None:
-    """Return a system's current and usual idle time, or None if the idle time is normal.
+    """Return a system's current and usual idle times if it has been idle unusually long.
 
     Args:
         sent: the times of the system's packages, newest first.
@@ -219,7 +219,10 @@ def find_unusual_silence(
 
 
 def compute_working_time(start: datetime, end: datetime, days: WorkdayCalendar) -> timedelta:
-    """Return the working time between two timestamps, counting at most the first 60 days."""
+    """Return the working time between two timestamps.
+
+    Only the first 60 days are counted.
+    """
     start, end = start.astimezone(VIETNAM_TIMEZONE), end.astimezone(VIETNAM_TIMEZONE)
     total, day = timedelta(0), start.date()
     for _ in range(_MAX_COUNTED_DAYS):

@@ -49,7 +49,7 @@ _PATH_CHECK_TIME_SHARE: Final = 0.3  #: the share of the doctor's time in which 
 
 
 def check_certificates(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that no certificate expires soon without a successor.
+    """Check that every certificate that expires soon has a replacement.
 
     This covers the certificates of offices, authorities, the gateway and the seal.
     """
@@ -86,7 +86,10 @@ def check_certificates(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def check_tokens(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that no system's last token expires soon; revoked tokens are ignored."""
+    """Check that no system is about to be left without a valid access token.
+
+    Revoked tokens are ignored.
+    """
     now, days = context.now(), sorted(context.settings.doctor.certificate_days)
     horizon = max(days, default=0) * _DAY
     last: dict[str, tuple[datetime, str]] = {}
@@ -115,7 +118,7 @@ def check_tokens(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def _find_warning_threshold(days: list[int], left: int) -> int:
-    """Return the latest expiry warning threshold, in days, that has been reached.
+    """Return the smallest expiry warning threshold (in days) that has been reached.
 
     Each threshold is reported once.
     """
@@ -158,7 +161,10 @@ def _format_fingerprint(certificate: x509.Certificate) -> str:
 
 @lru_cache(maxsize=1)
 def _open_source(engine: sa.Engine, folders: tuple[Path, Path, Path]) -> TrustSource:
-    """Return a cached trust source, so that valid paths stay cached between check runs."""
+    """Return a cached trust source.
+
+    Reusing it preserves the validated certificate chains between health check runs.
+    """
     return TrustSource(engine, TrustFolder(*folders))
 
 
@@ -179,7 +185,7 @@ def check_trust_files(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def check_paths(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that every office signing certificate has a valid, unrevoked path.
+    """Check that every office's signing certificate has a valid, unrevoked chain.
 
     Certificates with the same issuer and cause are reported as one finding. The issuers are checked
     in round-robin order, so each is covered even if time runs out.
@@ -221,7 +227,7 @@ def check_paths(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def check_revocation_data(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that every authority in use has a current CRL or current OCSP responses."""
+    """Check that every certificate authority in use has current CRL or OCSP data."""
     now = context.now()
     soon = now + timedelta(hours=context.settings.doctor.list_hours)
     material = _get_trust_source(context).get_material(skip_unreadable=True)
@@ -309,6 +315,9 @@ def check_witnesses(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def _find_evidence_files(home: Path) -> list[Path]:
-    """Return the evidence files that a ledger monitor wrote in ``home`` or a subfolder."""
+    """Return the split-view and rollback evidence files written by a ledger monitor.
+
+    Both ``home`` and its direct subfolders are searched.
+    """
     names = ("*.split.json", "*.rolled-back")
     return [path for name in names for below in ("", "*/") for path in home.glob(below + name)]

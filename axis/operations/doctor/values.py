@@ -40,12 +40,15 @@ STATUS_ORDER = (
 
 
 def get_problem_status(error: AxisError) -> CheckStatus:
-    """Return the severity of a problem; errors without a severity count as ``WRONG``."""
+    """Return the severity of a health check problem.
+
+    Errors that have no severity in the catalogue are treated as ``WRONG``.
+    """
     return CheckStatus(load_error_catalogue()[error.code].verdict or CheckStatus.WRONG)
 
 
 def get_problem_subject(error: AxisError) -> str:
-    """Return the object that a problem affects.
+    """Return the name of the object that a health check problem affects.
 
     Problems with the same code and subject form one alarm.
     """
@@ -54,13 +57,13 @@ def get_problem_subject(error: AxisError) -> str:
 
 @dataclass(slots=True)
 class CheckFindings:
-    """The facts and problems that one check collects."""
+    """The measurements and problems that a health check collects."""
 
     facts: dict[str, Fact] = field(default_factory=dict)
     troubles: list[AxisError] = field(default_factory=list)
 
     def note(self, **facts: Fact) -> None:
-        """Record facts that the health check observed."""
+        """Record values that the health check measured."""
         self.facts.update(facts)
 
     def add(self, problem: AxisError) -> None:
@@ -69,7 +72,7 @@ class CheckFindings:
 
 
 class CheckContext:
-    """Read-only access to an installation for the health checks."""
+    """The settings, read-only database engine and clock that health checks use."""
 
     def __init__(self, settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> None:
         self.settings = settings
@@ -79,7 +82,7 @@ class CheckContext:
 
     @property
     def broker(self) -> BrokerState:
-        """The state of RabbitMQ and of the axis's queues, read once.
+        """The state of RabbitMQ and its queues, cached after the first read.
 
         Raises:
             BusUnavailableError: RabbitMQ cannot be reached.
@@ -113,7 +116,7 @@ class HealthCheck:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CheckOutcome:
-    """The outcome of one health check, with its status, facts and problems."""
+    """The outcome of a health check, with its status, measurements and problems."""
 
     check: HealthCheck
     verdict: CheckStatus

@@ -9,7 +9,7 @@ from axis.operations.embedded.lease import ServerLease
 
 
 def stop_private_servers(folder: Path) -> int:
-    """Stop all private servers below ``folder`` and return their number."""
+    """Stop all embedded servers under ``folder`` and return how many were stopped."""
     candidates = [ServerLease.join(lock.parent) for lock in folder.rglob("keeper.lock")]
     leases = [lease for lease in candidates if lease is not None]
     for lease in leases:

@@ -6,24 +6,24 @@ from axis.errors import AxisError
 
 
 class NoRabbitMQError(AxisError):
-    """No RabbitMQ server is installed on this machine."""
+    """Raised when RabbitMQ is not installed on this machine."""
 
     code = "sandbox.no-rabbitmq"
 
 
 class NoPostgreSQLError(AxisError):
-    """No PostgreSQL server is installed on this machine."""
+    """Raised when PostgreSQL is not installed on this machine."""
 
     code = "sandbox.no-postgresql"
 
 
 class NoSwiftError(AxisError):
-    """No object store is installed on this machine."""
+    """Raised when the Swift object store is not installed on this machine."""
 
     code = "sandbox.no-swift"
 
 
 class ServerCommandError(AxisError):
-    """A private server refused one of its own administration commands."""
+    """Raised when an administration command fails on an embedded server."""
 
     code = "sandbox.command-failed"

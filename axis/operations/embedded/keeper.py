@@ -32,7 +32,10 @@ _PR_SET_CHILD_SUBREAPER = 36
 
 
 def main() -> int:
-    """Run the programs in the JSON file that ``argv[1]`` names; return the server's exit code."""
+    """Run and supervise a server's processes, and return the server's exit code.
+
+    ``argv[1]`` is the path of a JSON file that lists the programs to run.
+    """
     spec = json.loads(Path(sys.argv[1]).read_text(encoding="utf-8"))
     if os.fork():  # detach: the process that started us need not reap us
         os._exit(0)
@@ -74,7 +77,7 @@ def _start_program(program: dict[str, Any]) -> subprocess.Popen[bytes]:
 
 
 def _wait_for_command(programs: list[subprocess.Popen[bytes]], wake: int) -> bytes | None:
-    """Wait for a command byte on the lease and return it.
+    """Wait for a one-byte command on the supervisor's control pipe and return it.
 
     The result is empty if the last lease holder has exited, and None if the server has exited.
     """
@@ -89,7 +92,7 @@ def _wait_for_command(programs: list[subprocess.Popen[bytes]], wake: int) -> byt
 
 
 def _stop_gracefully(server: subprocess.Popen[bytes], stop_signal: int, grace_s: float) -> None:
-    """Send the stop signal until the server ends or the grace period is over.
+    """Send the stop signal repeatedly until the server exits or the grace period ends.
 
     The signal is repeated because a server that is just starting may miss it.
     """
@@ -104,7 +107,7 @@ def _stop_gracefully(server: subprocess.Popen[bytes], stop_signal: int, grace_s:
 
 
 def _kill_all_descendants(programs: list[subprocess.Popen[bytes]]) -> None:
-    """Kill and reap all descendants, including those that became daemons."""
+    """Kill and reap all descendant processes, including daemonised ones."""
     program_ids = [program.pid for program in programs]
     deadline = time.monotonic() + 30
     while time.monotonic() < deadline:
@@ -122,7 +125,10 @@ def _kill_all_descendants(programs: list[subprocess.Popen[bytes]]) -> None:
 
 
 def _list_processes() -> dict[int, tuple[int, bool]]:
-    """Map the PID of every process to (parent PID, is zombie); empty without /proc."""
+    """Return each process's parent PID and zombie status, keyed by PID.
+
+    The result is empty on systems without ``/proc``.
+    """
     processes: dict[int, tuple[int, bool]] = {}
     for stat in Path("/proc").glob("[0-9]*/stat"):
         try:
@@ -134,7 +140,7 @@ def _list_processes() -> dict[int, tuple[int, bool]]:
 
 
 def _list_descendants() -> dict[int, bool]:
-    """Map the PID of every descendant of this process to whether it is a zombie."""
+    """Return whether each descendant process is a zombie, keyed by PID."""
     processes = _list_processes()
     descendants: dict[int, bool] = {}
     for pid, (parent, is_zombie) in processes.items():
@@ -147,7 +153,10 @@ def _list_descendants() -> dict[int, bool]:
 
 
 def _reap_orphans(program_ids: list[int]) -> None:
-    """Reap adopted orphans, but not the started programs: Popen needs their exit codes."""
+    """Reap orphaned processes that this process has adopted.
+
+    Programs that it started directly are skipped, because Popen needs their exit codes.
+    """
     for pid, (parent, is_zombie) in _list_processes().items():
         if is_zombie and parent == os.getpid() and pid not in program_ids:
             try:
@@ -164,13 +173,13 @@ def _kill_process(pid: int) -> None:
 
 
 def _adopt_orphans() -> None:
-    """Become the subreaper on Linux, so that no orphaned descendant escapes."""
+    """Make this process adopt its orphaned descendants (Linux child subreaper)."""
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
 
 def _listen_for_signals() -> int:
-    """Return a descriptor from which the numbers of received signals can be read."""
+    """Return a file descriptor that delivers the number of each received signal."""
     reading, writing = os.pipe()
     os.set_blocking(writing, False)
     signal.set_wakeup_fd(writing, warn_on_full_buffer=False)

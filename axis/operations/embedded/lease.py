@@ -34,7 +34,10 @@ class ProgramSpec:
 
 
 class ServerLease:
-    """A lease on a private server, which runs until the last holder calls :meth:`leave`."""
+    """A handle that keeps an embedded server running.
+
+    The server runs until the last lease holder calls :meth:`leave`.
+    """
 
     def __init__(self, folder: Path, descriptor: int) -> None:
         self._folder = folder
@@ -52,7 +55,9 @@ class ServerLease:
         disposable: bool = False,
         remove: Sequence[str] = (),
     ) -> ServerLease:
-        """Start a supervisor process for ``programs``, the last of which is the server.
+        """Start ``programs`` under a supervisor process and return a lease on the server.
+
+        The last program in the list is the server.
 
         Args:
             folder: an existing folder; at most one keeper runs in it.
@@ -105,7 +110,10 @@ class ServerLease:
 
     @classmethod
     def join(cls, folder: Path) -> ServerLease | None:
-        """Join the server that another process started in ``folder``; None if there is none."""
+        """Acquire a lease on the server that another process started in ``folder``.
+
+        Return None if no server is running there.
+        """
         if not is_keeper_running(folder):
             return None
         try:
@@ -114,19 +122,22 @@ class ServerLease:
             return None
 
     def is_keeper_running(self) -> bool:
-        """Return whether the supervisor, and therefore the server, is still running."""
+        """Return whether the server's supervisor process is still running."""
         return is_keeper_running(self._folder)
 
     def stop(self) -> None:
-        """Shut the server down in an orderly way; wait until all its processes have ended."""
+        """Shut the server down gracefully and wait for all its processes to exit."""
         self._send_command(keeper.COMMAND_STOP)
 
     def kill(self) -> None:
-        """Kill all processes of the server (SIGKILL), as in a power failure."""
+        """Kill all server processes with SIGKILL, simulating a power failure."""
         self._send_command(keeper.COMMAND_KILL)
 
     def leave(self) -> None:
-        """Release the lease; the server ends when the last holder has released it."""
+        """Release the lease.
+
+        The server stops when its last lease is released.
+        """
         if self._descriptor is not None:
             os.close(self._descriptor)
             self._descriptor = None
@@ -164,7 +175,10 @@ def wait_for_keeper_exit(folder: Path, timeout_s: float = 90.0) -> None:
 
 
 def _lock_folder(folder: Path, patience_s: float = 0.0) -> int | None:
-    """Lock the folder for a supervisor and return the descriptor, or None if it is in use."""
+    """Lock a server's folder and return the lock's file descriptor.
+
+    Return None if another supervisor holds the lock.
+    """
     descriptor = os.open(folder / _LOCK_FILE_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     deadline = time.monotonic() + patience_s
     while True:

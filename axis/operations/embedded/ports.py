@@ -11,7 +11,7 @@ _PORT_RANGE = range(20000, 32000)
 
 
 def find_free_ports(count: int) -> list[int]:
-    """Return ``count`` different ports that are free now.
+    """Return ``count`` distinct TCP ports that are currently free.
 
     Another process may take one before it is used; the caller must then retry with new ports.
     """

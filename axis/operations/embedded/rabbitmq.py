@@ -113,7 +113,10 @@ def find_rabbitmq() -> Path:
 
 
 class PrivateRabbitMQ(PrivateServer):
-    """A private RabbitMQ node; see :class:`axis.operations.embedded.server.PrivateServer`."""
+    """An embedded RabbitMQ node that runs from its own folder.
+
+    See :class:`axis.operations.embedded.server.PrivateServer`.
+    """
 
     name: ClassVar[str] = "RabbitMQ"
 
@@ -145,7 +148,7 @@ class PrivateRabbitMQ(PrivateServer):
 
     @property
     def management_url(self) -> str:
-        """The URL of the management API, with the administrator's name and password."""
+        """The management API URL, including the administrator's credentials."""
         return f"http://{_USER}:{self._state['password']}@127.0.0.1:{self._state['management']}"
 
     @property
@@ -269,7 +272,7 @@ class PrivateRabbitMQ(PrivateServer):
         )
 
     def _is_ready(self) -> bool:
-        """Return whether the AMQP port and, if enabled, the management API answer."""
+        """Return whether the AMQP port and the management API (if enabled) respond."""
         try:
             with socket.create_connection(("127.0.0.1", self._state["amqp"]), timeout=5) as probe:
                 probe.sendall(b"AMQP\x00\x00\x09\x01")

@@ -18,10 +18,11 @@ _MAX_START_ATTEMPTS = 3
 
 
 class PrivateServer(ABC):
-    """A loopback server with its own folder that stops when its last lease is released.
+    """The base class for embedded servers that listen on localhost only.
 
-    As a context manager it starts on entry and stops on exit. The data stay in the folder and are
-    used again at the next start; ports may differ between starts.
+    Each server has its own folder and stops when its last lease is released. As a context manager
+    it starts on entry and stops on exit. The data stays in the folder and is used again at the next
+    start; ports may differ between starts.
 
     Args:
         folder: created if missing; at most one server runs in it.
@@ -57,7 +58,7 @@ class PrivateServer(ABC):
     @property
     @abstractmethod
     def url(self) -> str:
-        """The URL of the server, with the administrator's name and password."""
+        """The server URL, including the administrator's credentials."""
 
     @property
     @abstractmethod
@@ -66,7 +67,10 @@ class PrivateServer(ABC):
 
     @abstractmethod
     def _launch(self) -> ServerLease:
-        """Choose ports (in ``self._state``), write the configuration and start a supervisor."""
+        """Choose ports, write the configuration and start the server under a supervisor.
+
+        The chosen ports are stored in ``self._state``.
+        """
 
     @abstractmethod
     def _is_ready(self) -> bool:
@@ -74,7 +78,7 @@ class PrivateServer(ABC):
 
     @property
     def is_running(self) -> bool:
-        """Return whether this process holds a lease and the server is running."""
+        """Return whether the server is running and this process holds a lease on it."""
         return self._lease is not None and self._lease.is_keeper_running()
 
     def start(self) -> None:
@@ -115,7 +119,10 @@ class PrivateServer(ABC):
                 )
 
     def join(self) -> bool:
-        """Join the server that another process runs in the folder; False if there is none."""
+        """Attach to the server that another process started in the same folder.
+
+        Return False if no server is running there.
+        """
         lease = ServerLease.join(self.folder)
         if lease is None:
             return False
@@ -123,24 +130,36 @@ class PrivateServer(ABC):
         return True
 
     def stop(self) -> None:
-        """Shut the server down gracefully and wait until it has exited, keeping its data."""
+        """Shut the server down gracefully and wait for it to exit.
+
+        Its data is kept.
+        """
         lease, self._lease = self._lease, None
         if lease is not None:
             lease.stop()
 
     def kill(self) -> None:
-        """Kill all server processes (SIGKILL), as in a power failure, keeping the data."""
+        """Kill all server processes with SIGKILL, simulating a power failure.
+
+        The server's data is kept.
+        """
         lease, self._lease = self._lease, None
         if lease is not None:
             lease.kill()
 
     def restart(self) -> None:
-        """Stop the server and start it on the same data; ports may change."""
+        """Restart the server with its existing data.
+
+        The ports may change.
+        """
         self.stop()
         self.start()
 
     def leave(self) -> None:
-        """Release the server; it keeps running while other processes hold it."""
+        """Release this process's lease on the server.
+
+        The server keeps running as long as another process holds a lease.
+        """
         lease, self._lease = self._lease, None
         if lease is not None:
             lease.leave()
@@ -157,7 +176,7 @@ class PrivateServer(ABC):
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def read_log_tail(self, lines: int = 60) -> str:
-        """Return the last ``lines`` lines that the server has logged since its last start."""
+        """Return the last lines that the server has logged since it was started."""
         text = ""
         for path in self._list_log_files():
             if path.exists():
@@ -170,7 +189,10 @@ class PrivateServer(ABC):
         return [self.folder / "output.log", *({self.log} - {self.folder / "output.log"})]
 
     def _wait_until_ready(self) -> str | None:
-        """Wait for the server and return None when it is ready, or the reason for failure."""
+        """Wait until the server is ready.
+
+        Return None on success, or the reason why it failed to start.
+        """
         deadline = time.monotonic() + self.start_timeout_s
         while time.monotonic() < deadline:
             if not self.is_running:

@@ -39,7 +39,7 @@ _WORD_DIGEST_BYTES: Final = 8
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DocumentAccess:
-    """A user's request to view or search documents, for the access log."""
+    """A document view or search that is to be recorded in the access log."""
 
     who: str
     action: str  #: a command such as ``trace``, or a page of the console such as ``/search``
@@ -62,7 +62,7 @@ def authorize_and_log_access(
     role: AdminRole,
     now: datetime,
 ) -> None:
-    """Check that an account may view documents with a command, and log the access.
+    """Check that an account is allowed to view documents, and log the access.
 
     Raises:
         AxisError: ``admin.not-permitted``: the account does not have the role.
@@ -82,7 +82,7 @@ def authorize_and_log_access(
 def record_access(
     engine: sa.Engine, sealer: EntrySealer | None, look: DocumentAccess, *, now: datetime
 ) -> None:
-    """Record in the access log the documents that a user is about to see.
+    """Write access log entries for the documents that a user is about to see.
 
     Without a sealer, no digests of the search words are stored. This serves accounts that may not
     read the ledger's key.
@@ -101,7 +101,10 @@ def record_access(
 def _add_access_entries(
     connection: sa.Connection, sealer: EntrySealer | None, access: DocumentAccess, *, now: datetime
 ) -> None:
-    """Add an access log entry per document shown, or a single entry if none is known."""
+    """Add one access log entry for each document shown.
+
+    If no document is known, a single entry is added.
+    """
     shown, text = list(access.packages), access.text
     if access.document:
         shown += list_history_packages(connection, access.document)
@@ -138,7 +141,7 @@ def _add_access_entries(
 
 
 def list_document_accesses(engine: sa.Engine, name: str, *, limit: int) -> list[AccessLogEntry]:
-    """Return the access log entries of a document, newest first.
+    """Return the access log entries for a document, newest first.
 
     See :func:`build_document_filter` for the packages that belong to a document.
 
@@ -152,7 +155,7 @@ def list_document_accesses(engine: sa.Engine, name: str, *, limit: int) -> list[
 
 
 def build_document_filter(connection: sa.Connection, name: str) -> sa.ColumnElement[bool]:
-    """Return an SQL condition that selects the packages of a document by its DocumentId.
+    """Return an SQL condition that selects all packages with a document's DocumentId.
 
     Args:
         connection: the transaction; an auditor's rights are enough.
@@ -184,7 +187,10 @@ def _hash_search_word(sealer: EntrySealer, entry_id: UUID, word: str) -> str:
 
 @contextmanager
 def _translate_logging_errors() -> Iterator[None]:
-    """Convert a database error, such as a read-only user, into ``admin.not-recorded``."""
+    """Re-raise database errors as ``admin.not-recorded`` errors.
+
+    For example, writing to the access log fails if the database user is read-only.
+    """
     try:
         yield
     except DBAPIError as error:

@@ -37,7 +37,9 @@ DAY_CLOSE_DELAY: Final = timedelta(hours=1)
 
 
 def record_daily_digests(engine: sa.Engine, sealer: EntrySealer, *, now: datetime) -> int:
-    """Record the access log digest of each completed day, and return the number added.
+    """Record a hash of each completed day's access log in the ledger.
+
+    Return the number of days that were recorded.
 
     Raises:
         DatabaseUnavailableError: the next call records the remaining days.
@@ -66,7 +68,7 @@ def record_daily_digests(engine: sa.Engine, sealer: EntrySealer, *, now: datetim
 
 
 def find_tampered_days(engine: sa.Engine) -> Iterator[date]:
-    """Yield the days whose access log does not match a digest in the ledger.
+    """Yield each day whose access log does not match the hash recorded in the ledger.
 
     Purged days can no longer be compared, and the most recent days have no ledger entry yet.
 
@@ -99,7 +101,9 @@ def count_expired_accesses(engine: sa.Engine, settings: RetentionSettings, *, no
 def purge_access_log(
     engine: sa.Engine, sealer: EntrySealer, settings: RetentionSettings, *, now: datetime
 ) -> int:
-    """Delete expired access log entries, record the purge, and return their number.
+    """Delete expired access log entries and return how many were deleted.
+
+    The purge is recorded in the ledger.
 
     Raises:
         DatabaseUnavailableError: nothing was removed.
@@ -124,7 +128,10 @@ def _get_first_retained_day(settings: RetentionSettings, now: datetime) -> date 
 
 
 def _load_daily_digests(connection: sa.Connection) -> tuple[dict[date, tuple[int, str]], date]:
-    """Return the ledger's count and digest for each day, and the first day not purged."""
+    """Return the daily access log counts and hashes, and the first unpurged day.
+
+    The values are read from the ledger.
+    """
     closed = {}
     kept_from = date.min
     for entry in list_package_entries(connection, [ACCESS_LOG_ID]):
@@ -148,7 +155,7 @@ def _compute_daily_digest(connection: sa.Connection, day: date) -> tuple[int, st
 
 
 def _hash_entries(records: Iterable[AccessLogEntry]) -> str:
-    """Return the SHA-256 of access log entries, encoded as lines of canonical JSON.
+    """Return the SHA-256 hash of access log entries encoded as canonical JSON lines.
 
     The entries must be ordered by time and id.
     """

@@ -55,7 +55,7 @@ _BATCH_SIZE: Final = 500
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AdminCommand:
-    """A command with its arguments and the account that runs it."""
+    """An admin command with its arguments and the account that runs it."""
 
     who: str  #: operating system account
     role: AdminRole  #: the role that the command requires
@@ -67,7 +67,10 @@ class AdminCommand:
 
     @property
     def digest(self) -> bytes:
-        """The SHA-256 of account, command, arguments and secrets, to which approvals bind."""
+        """The SHA-256 hash that ties an approval to this exact command.
+
+        It covers the account, the command name, the arguments and any secrets.
+        """
         fields = [self.who, self.command, dict(self.arguments)]
         if self.secrets:
             fields.append(self.secrets.hex())
@@ -75,7 +78,9 @@ class AdminCommand:
 
 
 def authorize_command(engine: sa.Engine, order: AdminCommand) -> None:
-    """Check that an account has the role that a command requires, without recording it.
+    """Check that an account has the role that a command requires.
+
+    The command is not recorded.
 
     Raises:
         AxisError: ``admin.not-permitted``: the account does not have the role.
@@ -86,7 +91,7 @@ def authorize_command(engine: sa.Engine, order: AdminCommand) -> None:
 
 
 def require_role(connection: sa.Connection, order: AdminCommand) -> None:
-    """Check within a transaction that an account has the role that a command requires."""
+    """Check an account's role for a command, using the caller's transaction."""
     if not has_role(list_account_roles(connection), order.who, order.role):
         raise AxisError(
             "admin.not-permitted", account=order.who, command=order.command, role=order.role.value
@@ -124,7 +129,7 @@ def decide_approval_request(
     why: str | None,
     now: datetime,
 ) -> ApprovalRequest:
-    """Record a second user's approval or refusal of a request, and return the request.
+    """Approve or reject another administrator's request and return the request.
 
     Raises:
         AxisError: ``admin.request-unknown``: no such request is open.
@@ -186,9 +191,10 @@ def set_roles(
     by: str,
     now: datetime,
 ) -> Collection[AdminRole]:
-    """Replace an account's roles, or add to them with ``keep``, and return the new roles.
+    """Set an account's roles and return the resulting roles.
 
-    An account that is left without roles is removed.
+    If ``keep`` is true, the roles are added to the existing ones instead of replacing them. An
+    account that is left without roles is removed.
 
     Raises:
         AxisError: ``admin.unknown``: the account to remove has no roles.
@@ -247,7 +253,7 @@ def _request_approval(
 def record_system_action(
     connection: sa.Connection, sealer: EntrySealer, order: AdminCommand, *, now: datetime
 ) -> AdminAction:
-    """Record a system's change to its own configuration, in the caller's transaction.
+    """Record a change that a registered system made to its own configuration.
 
     The system's credential authorises the change. No operating system account is involved.
     """
@@ -277,7 +283,10 @@ def _record_admin_action(
 
 
 def build_admin_action_entry(act: AdminAction) -> LedgerEntry:
-    """Build the ledger entry of an admin action, with private values as commitments."""
+    """Build the ledger entry for an admin action.
+
+    Private values appear in the entry only as commitments.
+    """
     fields = [
         str(act.id),
         act.at.isoformat(timespec="microseconds"),
@@ -300,7 +309,7 @@ def build_admin_action_entry(act: AdminAction) -> LedgerEntry:
 
 
 def find_tampered_admin_actions(engine: sa.Engine) -> Iterator[tuple[str, UUID]]:
-    """Yield the problem code and id of each admin action that does not match the ledger.
+    """Yield (problem code, id) for each admin action that does not match the ledger.
 
     An earlier version recorded secrets with a few commands, and those secrets have since been
     removed. For these commands, everything except the arguments is compared.

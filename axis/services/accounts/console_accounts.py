@@ -40,7 +40,7 @@ _SECRET_OWNER: Final = "console"  # noqa: S105
 
 
 class ConsoleAccountKind(StrEnum):
-    """The type of a console account, which determines the pages that it can see."""
+    """The console account type, which determines the pages that a user can see."""
 
     OPERATOR = "operator"  #: sees everything and can run operator actions
     AUDITOR = "auditor"  #: everything, read-only
@@ -49,7 +49,7 @@ class ConsoleAccountKind(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AccountCredentials:
-    """New credentials of a console account, which are shown to the user only once."""
+    """Newly generated console credentials, which are shown to the user only once."""
 
     name: str
     password: str
@@ -102,7 +102,7 @@ def create_openid_account(
     by: str,
     now: datetime,
 ) -> AccountRecord:
-    """Create an account that can sign in only through the OpenID provider, and return it.
+    """Create and return a console account that can sign in only through OpenID.
 
     Raises:
         AxisError: ``signin.account-taken``: an account with this name exists.
@@ -151,7 +151,9 @@ def reset_account(engine: sa.Engine, name: str, *, key: bytes) -> AccountCredent
 
 
 def close_account(engine: sa.Engine, name: str, *, by: str, now: datetime) -> None:
-    """Close a console account, deleting its secrets and sessions but keeping its record.
+    """Deactivate a console account and delete its credentials and sessions.
+
+    The account record is kept.
 
     Raises:
         AxisError: ``signin.account-unknown``: no account has this name.
@@ -192,7 +194,9 @@ def authenticate_with_password(
     key: Callable[[], bytes],
     now: datetime,
 ) -> AccountRecord:
-    """Authenticate with a password and an unused one-time code, and return the account.
+    """Verify a user's password and one-time code, and return the account.
+
+    Each one-time code can be used only once.
 
     Raises:
         SigninDeniedError: name, password or code is wrong.
@@ -249,7 +253,7 @@ def change_password(
 
 
 def hash_session_secret(secret: str) -> bytes:
-    """Return the SHA-256 of a session secret, which is the form that is stored."""
+    """Return the SHA-256 hash under which a session secret is stored."""
     return hashlib.sha256(secret.encode()).digest()
 
 

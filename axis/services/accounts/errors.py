@@ -6,18 +6,21 @@ from axis.errors import AxisError
 
 
 class SigninDeniedError(AxisError):
-    """The name, password or one-time code is wrong; the error does not reveal which."""
+    """Raised when the user name, password or one-time code is wrong.
+
+    The error does not reveal which of them is wrong.
+    """
 
     code = "signin.denied"
 
 
 class SessionExpiredError(AxisError):
-    """The user is not signed in, or the session has expired."""
+    """Raised when the user is not signed in or the session has expired."""
 
     code = "signin.session-over"
 
 
 class PasswordWeakError(AxisError):
-    """A new password is too short or the same as the previous password."""
+    """Raised when a new password is too short or the same as the previous one."""
 
     code = "signin.password-weak"

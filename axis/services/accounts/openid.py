@@ -54,7 +54,7 @@ class OpenIDIdentity:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenIDRedirect:
-    """The redirect URL of a started OpenID sign-in, and the state for the browser to store."""
+    """The redirect URL and browser state for an OpenID sign-in that is in progress."""
 
     url: str
     kept: str

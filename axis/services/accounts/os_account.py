@@ -7,7 +7,10 @@ from getpass import getuser
 
 
 def get_os_account() -> str:
-    """Return the operating system account of this process, or the user who ran ``sudo``."""
+    """Return the name of the current operating system user.
+
+    Under ``sudo``, this is the user who ran ``sudo``.
+    """
     if os.name != "posix":
         return getuser()
     import pwd

@@ -32,7 +32,10 @@ _ARGON2_COST: Final = {"iterations": 3, "lanes": 4, "memory_cost": 64 * 1024}
 
 
 def generate_password() -> str:
-    """Return a random password of five groups of four letters, about 98 bits."""
+    """Generate a random password with about 98 bits of entropy.
+
+    It consists of five groups of four letters.
+    """
     return "-".join("".join(secrets.choice(_PASSWORD_ALPHABET) for _ in range(4)) for _ in range(5))
 
 
@@ -73,7 +76,7 @@ def verify_password(kept: str | None, password: str) -> bool:
 
 
 def find_totp_step(secret: str, code: str, now: datetime) -> int | None:
-    """Return the time step of a one-time code, or None if the code is wrong or expired."""
+    """Return the TOTP time step that matches a code, or None if it is wrong or expired."""
     totp = _create_totp(secret)
     present = int(now.timestamp()) // _PERIOD_S
     for step in range(present - _TOTP_WINDOW, present + _TOTP_WINDOW + 1):

@@ -86,7 +86,7 @@ def summarize_personal_data(
     email: str | None,
     lang: Lang,
 ) -> list[PersonalDataCategory]:
-    """Return the personal data stored under a name and, optionally, an account and e-mail.
+    """Summarise the personal data that is stored about a person, by category.
 
     The contents of documents are not read, because they belong to the offices that wrote them.
 

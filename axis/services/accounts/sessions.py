@@ -53,12 +53,15 @@ class ConsoleUser:
 
     @property
     def form_token(self) -> str:
-        """The CSRF token of this session's forms."""
+        """The CSRF token for this session."""
         return derive_csrf_token(self.secret)
 
 
 def begin_session(engine: sa.Engine, name: str, *, terms: SessionTimeouts, now: datetime) -> str:
-    """Start a session, delete expired sessions, and return the new session's secret."""
+    """Start a console session and return its secret.
+
+    Expired sessions are deleted at the same time.
+    """
     secret = secrets.token_urlsafe(32)
     with transaction(engine) as connection:
         delete_expired_sessions(connection, idle=now - terms.idle, whole=now - terms.whole)
@@ -103,7 +106,7 @@ def sign_out(engine: sa.Engine, secret: str) -> None:
 
 
 def derive_csrf_token(secret: str) -> str:
-    """Return the CSRF token for forms, derived from the cookie's secret."""
+    """Derive a CSRF token from the secret in the session cookie."""
     return hmac.new(secret.encode(), b"axis console form", hashlib.sha256).hexdigest()
 
 

@@ -32,7 +32,7 @@ BATCH_SIZE: Final = 200
 
 @dataclass(slots=True)
 class AttachmentCleanupResult:
-    """The numbers of uploads, attachments and files that a cleanup removed."""
+    """Counts of the uploads, attachments and files that a cleanup removed."""
 
     uploads: int = 0  #: abandoned uploads that were removed
     ended: int = 0  #: expired attachments, to which packages can no longer refer
@@ -47,7 +47,7 @@ def clean_up_attachments(
     now: datetime,
     wall: Callable[[], float] = time.time,
 ) -> AttachmentCleanupResult:
-    """Remove unused detached attachments and abandoned uploads.
+    """Delete abandoned uploads and uploaded attachments that no package refers to.
 
     An interrupted cleanup is completed as well.
 

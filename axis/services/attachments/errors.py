@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class AttachmentMismatchError(AxisError):
-    """The digest of an uploaded attachment differs from the announced digest."""
+    """Raised when an uploaded attachment does not match its declared digest."""
 
     code = "part.mismatch"

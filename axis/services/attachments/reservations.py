@@ -37,7 +37,10 @@ _RENEW_AFTER_S: Final = RESERVATION_LEASE.total_seconds() / 2
 
 
 class UploadReservation:
-    """The storage reserved for one upload, to be used by a single task."""
+    """A storage reservation for one upload.
+
+    An instance must be used by only one task.
+    """
 
     def __init__(
         self,
@@ -54,7 +57,9 @@ class UploadReservation:
         self._began = self._renewed = time.monotonic()
 
     async def ensure_capacity(self, size_bytes: int, *, most: int) -> None:
-        """Extend the reservation to at least ``size_bytes``, reserving ahead up to ``most``.
+        """Extend the reservation to at least ``size_bytes``.
+
+        Additional space may be reserved in advance, up to ``most`` bytes in total.
 
         Raises:
             AxisError: ``part.too-many-waiting``: the system has exceeded its quota.
@@ -110,7 +115,7 @@ def _compute_granted_bytes(
     requested_bytes: int,
     now: datetime,
 ) -> int:
-    """Return the number of requested bytes that the system's quota allows for an upload."""
+    """Return how many of the requested bytes fit within the system's upload quota."""
     lock_upload_quota(connection, upload.system_id)
     used_bytes = count_unreferenced_bytes(connection, upload.system_id)
     used_bytes += count_reserved_bytes(connection, upload.system_id, besides=upload.id, now=now)

@@ -34,7 +34,7 @@ from axis.store.errors import DatabaseUnavailableError
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoredAttachment:
-    """A durably stored attachment, to which the uploading system's packages may refer."""
+    """A stored attachment that the uploading system can reference in its packages."""
 
     digest: bytes  #: SHA-256 of the exact bytes (32 bytes)
     size_bytes: int
@@ -52,7 +52,9 @@ async def store_attachment(
     expected: bytes | None = None,
     also: Collection[str] = (),
 ) -> StoredAttachment:
-    """Store a detached attachment for an authenticated system, idempotently.
+    """Store an attachment that a registered system uploads separately from its package.
+
+    The caller must have authenticated the system. The operation is idempotent.
 
     Args:
         pieces: the decoded bytes of the attachment, in pieces of any size.
@@ -144,7 +146,7 @@ def record_stored_attachment(
     digests: Mapping[str, bytes],
     now: datetime,
 ) -> StoredAttachment:
-    """Record that a system has uploaded a durably stored attachment, and return it.
+    """Create the database record for an uploaded attachment and return the attachment.
 
     ``digests`` maps algorithms to the additional digests by which an envelope may refer to it.
     """

@@ -122,7 +122,7 @@ async def append_upload(
     now: datetime,
     size_bytes: int | None = None,
 ) -> UploadState:
-    """Append bytes to an upload and store them durably, even if the stream breaks off.
+    """Append bytes to an upload, keeping what was received if the stream is interrupted.
 
     Args:
         pieces: the bytes from ``offset`` on.
@@ -182,9 +182,9 @@ def complete_upload(
     expected: bytes | None = None,
     also: Collection[str] = (),
 ) -> StoredAttachment:
-    """Complete an upload and store it as a detached attachment, idempotently.
+    """Complete a resumable upload and store the result as an attachment.
 
-    The stored bytes are read once to compute their digest.
+    The operation is idempotent. The stored bytes are read once to compute their digest.
 
     Args:
         engine: the database.
@@ -243,7 +243,7 @@ def cancel_upload(engine: sa.Engine, bodies: BodyStore, *, system_id: str, uploa
 def _rehash_completed_upload(
     bodies: BodyStore, digest: bytes, also: Collection[str]
 ) -> tuple[StoredBody, Mapping[str, bytes]]:
-    """Recompute the size and digests of a completed upload, for a retried request."""
+    """Recompute a completed upload's size and digests when the client retries."""
     hashers = {name: hashlib.new(name) for name in also}
     size = 0
     for piece in bodies.stream(digest):

@@ -41,7 +41,7 @@ class AuditorIdentity:
 def authorize_auditor(
     connection: sa.Connection, settings: AuditSettings, why: str
 ) -> AuditorIdentity:
-    """Check that the current account and database user may audit, and return the auditor.
+    """Check that the current user has audit permission and return their identity.
 
     Raises:
         AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.
@@ -65,7 +65,7 @@ def authorize_auditor(
 
 
 def create_export_sealer(settings: Settings) -> EntrySealer:
-    """Return the sealer for the ledger entries of exports.
+    """Create the ``EntrySealer`` that is used to record audit exports in the ledger.
 
     Raises:
         AxisError: the key cannot be used.
@@ -84,7 +84,9 @@ def record_audit_export(
     facts: Mapping[str, str | int],
     now: datetime,
 ) -> None:
-    """Record idempotently in the ledger that an auditor received an export.
+    """Record in the ledger that an auditor received an export.
+
+    The operation is idempotent.
 
     Args:
         connection: the database.

@@ -28,7 +28,10 @@ from axis.store.search import extract_search_words
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AccessLogQuery:
-    """A filter for access log entries, in which unset fields match every entry."""
+    """A filter for access log entries.
+
+    A field that is not set matches every entry.
+    """
 
     document: str | None = None  #: a DocumentId, a number/notation or a package id
     who: str | None = None

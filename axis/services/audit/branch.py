@@ -33,7 +33,10 @@ class DirectoryBranch:
         return f"{self.code}{named}: {len(self.office_ids)} offices, sha256:{digest}"
 
     def has_office(self, name: str, at: datetime) -> bool:
-        """Return whether an office id, or a code at a given time, belongs to the branch."""
+        """Return whether an office id or code belongs to this branch of the directory.
+
+        Codes are resolved as of the given time.
+        """
         t = to_micros(at)
         return name in self.office_ids or any(
             start <= t < end for start, end in self.codes.get(name, ())
@@ -43,7 +46,7 @@ class DirectoryBranch:
 def build_directory_branch(
     directory: Directory, code: str, at: datetime, *, as_of: str = ""
 ) -> DirectoryBranch:
-    """Return the office that has ``code`` at time ``at``, with all its subordinates.
+    """Return an office and all its subordinate offices as of the given time.
 
     Raises:
         OfficeUnknownError: no office has the code then.

@@ -118,7 +118,7 @@ def check_consistency(
     queues: Mapping[str, int] | None = None,
     told: Callable[[int], None] = lambda _count: None,
 ) -> Iterator[InvariantViolation]:
-    """Check the database, bodies, queues and ledger, and yield each invariant violation.
+    """Yield each inconsistency in the database, package storage, queues and ledger.
 
     Args:
         engine: the database.
@@ -152,7 +152,7 @@ def check_consistency(
 
 
 def count_parked_notices(settings: Settings) -> Mapping[str, int]:
-    """Return the number of messages in queues that should be empty, for :func:`check_consistency`.
+    """Return the message count of each RabbitMQ queue that should be empty.
 
     Raises:
         BusUnavailableError: RabbitMQ cannot be reached.
@@ -227,7 +227,10 @@ def _check_body(
 def _check_attachments(
     engine: sa.Engine, bodies: BodyStore, *, deep: bool
 ) -> Iterator[InvariantViolation]:
-    """Check the sizes of detached attachments and, with ``deep``, their digests."""
+    """Check that separately uploaded attachments have their recorded sizes.
+
+    If ``deep`` is true, their digests are checked as well.
+    """
     last: tuple[UUID, str] | None = None
     while True:
         with transaction(engine) as connection:

@@ -64,7 +64,7 @@ class _ExportParameters:
 
     @property
     def identity(self) -> str:
-        """A hex digest of the parameters, to recognise an interrupted export."""
+        """A hash of the parameters, used to recognise an interrupted export."""
         choice = _describe_filter(self.choice)
         fields = [self.log, self.size, self.root.hex(), choice, self.format, self.part_rows]
         return hashlib.sha256(encode_canonical(fields)).hexdigest()
@@ -93,7 +93,7 @@ def export_audit_rows(
     as_of: str = "",
     progress: Callable[[int, int], None] = lambda done, size: None,
 ) -> AuditExport:
-    """Export signed ledger entries for the current auditor, and record the export.
+    """Export signed ledger entries for an auditor and record the export in the ledger.
 
     Args:
         engine: the database, with an auditor's rights.
@@ -179,7 +179,10 @@ def _write_part_files(
     files: list[ExportFile],
     progress: Callable[[int, int], None],
 ) -> None:
-    """Write the remaining part files of an export, appending each to ``files`` when done."""
+    """Write the remaining files of a multi-part export.
+
+    Each file is appended to ``files`` as soon as it is complete.
+    """
     start = files[-1].until if files else 0
     source = _iter_matching_rows(engine, parameters, start, progress)
     while start < parameters.size:

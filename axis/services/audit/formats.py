@@ -16,7 +16,10 @@ _INTEGER_COLUMNS: Final = frozenset(("log", "index"))
 
 
 def write_csv(path: Path, rows: Iterable[ExportRow]) -> None:
-    """Write CSV in UTF-8 with a byte order mark, which spreadsheet programs need for Vietnamese."""
+    """Write rows to a UTF-8 CSV file with a byte order mark.
+
+    Spreadsheet programs need the mark to display Vietnamese correctly.
+    """
     with path.open("w", encoding="utf-8-sig", newline="") as file:
         cells = ([row[name] for name in EXPORT_COLUMNS] for row in rows)
         writing.write_csv(file, chain([EXPORT_COLUMNS.values()], cells))
@@ -29,7 +32,10 @@ def write_jsonl(path: Path, rows: Iterable[ExportRow]) -> None:
 
 
 def write_parquet(path: Path, rows: Iterable[ExportRow]) -> None:
-    """Write Parquet, with the Vietnamese headings in the metadata of the columns."""
+    """Write rows to a Parquet file.
+
+    The Vietnamese headings are stored in the column metadata.
+    """
     from arro3.core import Array, DataType, Field, RecordBatch, RecordBatchReader, Schema
     from arro3.io import write_parquet as write
 

@@ -46,7 +46,7 @@ class ExportManifest(msgspec.Struct, frozen=True):
 
 
 def load_export_signer(settings: Settings, log: int) -> NoteSigner:
-    """Return the signer of export manifests, using the export key or else the notary's.
+    """Load the signer for export manifests, falling back to the notary's key.
 
     Raises:
         AxisError: the key cannot be used.
@@ -58,7 +58,7 @@ def load_export_signer(settings: Settings, log: int) -> NoteSigner:
 
 
 def sign_manifest(folder: Path, manifest: ExportManifest, signer: NoteSigner) -> bytes:
-    """Write an export manifest and its signed note, and return the manifest's SHA-256."""
+    """Write and sign an export manifest, and return its SHA-256 hash."""
     content = encode_canonical(manifest)
     write_durably(folder / _MANIFEST_FILE, content)
     digest = hashlib.sha256(content).digest()
@@ -70,7 +70,7 @@ def sign_manifest(folder: Path, manifest: ExportManifest, signer: NoteSigner) ->
 
 
 def verify_export(folder: Path, key: VerifierKey) -> ExportManifest:
-    """Check an export's manifest and every file in it.
+    """Verify an audit export's manifest and every file that it lists.
 
     Raises:
         AxisError: the manifest is not signed by ``key``.
@@ -93,7 +93,7 @@ def verify_export(folder: Path, key: VerifierKey) -> ExportManifest:
 
 
 def hash_file(path: Path) -> str:
-    """Return the SHA-256 of a file in hex digits."""
+    """Return a file's SHA-256 hash as a hex string."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 

@@ -42,14 +42,14 @@ def get_report_heading(lang: Lang = "vi") -> str:
 
 
 def format_report_period(begin: date, end: date, lang: Lang = "vi") -> str:
-    """Return the line of the audit report that states its period."""
+    """Format the reporting period for the audit report."""
     if lang == "vi":
         return f"Từ {begin:%d/%m/%Y} đến {end:%d/%m/%Y} (giờ Việt Nam)."
     return f"From {begin:%d/%m/%Y} to {end:%d/%m/%Y} (time of Vietnam)."
 
 
 def format_chart_legend(days: Mapping[date, tuple[int, int]], lang: Lang = "vi") -> str:
-    """Return the legend of the chart of packages per day."""
+    """Return the legend for the packages-per-day chart."""
     peak = max(sum(pair) for pair in days.values())
     if lang == "vi":
         return f"Số gói tin mỗi ngày: chấp nhận (xanh), từ chối (đỏ); cao nhất {peak}"
@@ -64,7 +64,7 @@ def get_empty_section_text(lang: Lang) -> str:
 def build_report_sections(
     statistics: AuditStatistics, ledger: Mapping[str, str | int | None], lang: Lang = "vi"
 ) -> list[AuditReportSection]:
-    """Return the sections of the report, in the reader's language."""
+    """Build the sections of the audit report in the given language."""
 
     def say(vi: str, en: str) -> str:
         return vi if lang == "vi" else en
@@ -122,7 +122,7 @@ _WEAKNESS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
 
 
 def _build_refusal_rows(statistics: AuditStatistics, lang: Lang) -> list[tuple[str, object]]:
-    """Return the count of each refusal reason, labelled with its title and error code."""
+    """Build one report row per rejection reason, with its title, error code and count."""
     rows: list[tuple[str, object]] = []
     for code, count in statistics.refusals.items():
         title = Refusal(code=code, fault=FaultCategory.INPUT).title(lang)
@@ -171,7 +171,7 @@ def _render_table(rows: Iterable[tuple[str, object]]) -> str:
 
 
 def _render_chart(days: Mapping[date, tuple[int, int]], lang: Lang) -> str:
-    """Draw accepted and refused packages of each day as stacked bars."""
+    """Render a stacked bar chart of accepted and rejected packages per day."""
     if not days:
         return ""
     peak = max(sum(pair) for pair in days.values()) or 1

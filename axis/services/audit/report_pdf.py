@@ -86,7 +86,7 @@ def _draw_table(pdf: ReportPdf, rows: Sequence[tuple[str, str]]) -> None:
 
 
 def _draw_chart(pdf: ReportPdf, days: Mapping[date, tuple[int, int]], lang: Lang) -> None:
-    """Draw accepted and refused packages of each day as stacked bars, with some of the dates."""
+    """Draw a stacked bar chart of accepted and rejected packages per day."""
     from axis.formats.pdf import BLUE, FONT, RED
 
     if pdf.will_page_break(_PLOT_MM + 4 * _LINE_MM):

@@ -43,7 +43,10 @@ ExportRow = dict[str, str | int | None]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExportFilter:
-    """The filter of an audit export, in which unset fields match every row."""
+    """A filter that selects the rows of an audit export.
+
+    A field that is not set matches every row.
+    """
 
     #: matches the sender, the addressee or the receiving office
     offices: frozenset[str] = frozenset()
@@ -80,7 +83,7 @@ class ExportFilter:
 
 
 def build_export_row(entry: StoredLedgerEntry, context: LedgerEntryContext) -> ExportRow:
-    """Build the export row of a ledger entry that has been assigned a log index.
+    """Build the export row for a ledger entry that has been appended to the log.
 
     Raises:
         AxisError: ``ledger.entry-malformed``: the stored entry was modified.

@@ -36,11 +36,14 @@ _TOTAL_TIMEOUT_FACTOR: Final = 10  #: a whole response may take this many times 
 
 
 class DownloadFailedError(Exception):
-    """A download failed; the message is the reason."""
+    """Raised when a download fails.
+
+    The message gives the reason.
+    """
 
 
 class HostUnreachableError(DownloadFailedError):
-    """The server did not send a complete HTTP response."""
+    """Raised when a server does not send a complete HTTP response."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,7 +75,7 @@ def download_crls(
 
 
 def get_crl_filename(url: str) -> str:
-    """Return the file name under which :func:`download_crls` saves the CRL of a URL."""
+    """Return the local file name for the CRL at a URL."""
     return f"{hashlib.sha256(url.encode()).hexdigest()[:16]}.crl"
 
 
@@ -116,7 +119,7 @@ def build_crl_error(url: str, reason: str) -> AxisError:
 
 
 def _save_crl(url: str, crl: x509.CertificateRevocationList, target: Path) -> bool:
-    """Replace the stored CRL, and return False if the new CRL is identical."""
+    """Save a CRL in place of the stored one and return whether it changed."""
     old = None
     with suppress(OSError, AxisError):  # a missing or damaged file is replaced
         old = read_crl(target.read_bytes(), source=str(target))
@@ -151,7 +154,7 @@ def download_url(
     timeout_s: float,
     post: tuple[str, bytes] | None = None,
 ) -> bytes:
-    """Return the body at a URL, following redirects within ``hosts``.
+    """Download the content at a URL, following redirects only to the allowed hosts.
 
     Args:
         url: an HTTP or HTTPS address.
@@ -181,7 +184,10 @@ def download_url(
 
 
 def _follow_redirect(url: str, response: urllib.error.HTTPError, hosts: Collection[str]) -> str:
-    """Return the target of a redirect; raise DownloadFailedError for any other response."""
+    """Return the target URL of an HTTP redirect.
+
+    Any other response raises DownloadFailedError.
+    """
     location = response.headers.get("Location")
     if response.code not in _REDIRECT_STATUSES or not location:
         raise DownloadFailedError(f"HTTP {response.code} from {url}")
@@ -195,7 +201,10 @@ def _follow_redirect(url: str, response: urllib.error.HTTPError, hosts: Collecti
 
 
 def _read_body(response: http.client.HTTPResponse, max_bytes: int, total_s: float) -> bytes:
-    """Read a body within a total time, so that a slow server cannot delay the other downloads."""
+    """Read an HTTP response body with a size limit and an overall timeout.
+
+    The timeout prevents a slow server from delaying the other downloads.
+    """
     deadline = time.monotonic() + total_s
     data = bytearray()
     while piece := response.read1(64 * 1024):
@@ -208,7 +217,10 @@ def _read_body(response: http.client.HTTPResponse, max_bytes: int, total_s: floa
 
 
 class NoRedirectHandler(urllib.request.HTTPRedirectHandler):
-    """A redirect handler that raises an error, so that the caller can check the target."""
+    """A urllib handler that disables automatic redirects.
+
+    A redirect raises an error, so that the caller can check its target.
+    """
 
     def redirect_request(
         self,

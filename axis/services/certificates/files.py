@@ -35,7 +35,10 @@ _COLUMNS: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CertificateCandidate:
-    """A certificate or read error from a file, with the office that it is meant for."""
+    """A certificate that was read from a file and is to be registered for an office.
+
+    If the file could not be read, ``certificate`` holds the error.
+    """
 
     file: str
     certificate: Certificate | AxisError
@@ -55,7 +58,7 @@ class CertificateImportResult:
 def find_certificates(
     paths: Sequence[Path], *, office: str | None, password: bytes | None
 ) -> list[CertificateCandidate]:
-    """Return the certificates in files, folders and lists, except CA certificates.
+    """Load the non-CA certificates from the given files, folders and certificate lists.
 
     Args:
         paths: the files, folders and lists to search.
@@ -85,7 +88,7 @@ def register_certificates(
     valid_to: datetime | None,
     now: datetime,
 ) -> Iterator[CertificateImportResult]:
-    """Register certificates one by one, continuing after an invalid certificate.
+    """Register each certificate, continuing with the others if one is invalid.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -115,7 +118,7 @@ def register_certificates(
 def _iter_certificate_files(
     path: Path, office: str | None
 ) -> Iterator[tuple[Path | AxisError, str | None]]:
-    """Yield the files with certificates, each with the code of its office."""
+    """Yield each certificate file together with its office code."""
     if path.is_dir():
         files = (file for file in path.rglob("*") if file.suffix.lower() in _CERTIFICATE_SUFFIXES)
         yield from ((file, office) for file in sorted(files))
@@ -143,7 +146,7 @@ def _iter_certificate_files(
 def _resolve_listed_file(
     folder: Path, filename: str, files_by_name: dict[str, list[Path]]
 ) -> Path | AxisError:
-    """Resolve a file name in a certificate list, by exact path or by a tolerant match.
+    """Find the file that a certificate list names, allowing for spelling differences.
 
     Args:
         folder: the folder of the list.

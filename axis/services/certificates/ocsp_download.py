@@ -62,12 +62,18 @@ class OcspQueryResult:
 
 
 class OcspClient:
-    """An OCSP client for one round of queries, which skips unreachable responders."""
+    """An OCSP client for a single batch of queries.
+
+    Responders that prove unreachable are skipped for the rest of the batch.
+    """
 
     def __init__(
         self, urls: Iterable[str], authorities: AuthorityIndex, other_hosts: Collection[str] = ()
     ) -> None:
-        """Allow redirects only to the hosts of ``urls`` and to ``other_hosts``."""
+        """Initialise the client with the responder URLs.
+
+        Redirects are allowed only to the hosts in ``urls`` and ``other_hosts``.
+        """
         self._urls = tuple(urls)
         self._hosts = collect_hosts(self._urls).union(other_hosts)
         self._authorities = authorities
@@ -82,7 +88,7 @@ class OcspClient:
         *,
         now: datetime,
     ) -> OcspQueryResult | None:
-        """Fetch and save an OCSP response, unless ``current`` is less than half expired.
+        """Fetch and save a new OCSP response once half of the current one's lifetime is over.
 
         Return None if there is no responder or the issuer is unknown; path validation reports that.
         """
@@ -120,7 +126,9 @@ class OcspClient:
     def _query(
         self, url: str, link: PathCertificate, issuer: PathCertificate, now: datetime
     ) -> tuple[VerifiedOcspResponse, GoodOcspStatus | None]:
-        """Return a verified response, and its validity unless the certificate is revoked.
+        """Query an OCSP responder and return the verified response and certificate status.
+
+        The status is None if the certificate is revoked.
 
         Raises:
             DownloadFailedError: there is no response, or it is not authentic and current.
@@ -185,7 +193,7 @@ def download_ocsp_responses(
     *,
     clock: Callable[[], datetime],
 ) -> Iterator[OcspQueryResult]:
-    """Keep a current OCSP response for each certificate in a folder, without a database.
+    """Download OCSP responses for the given certificates into a folder, as needed.
 
     A certificate whose issuer is not among ``issuers`` is skipped; path validation reports it.
     ``clock`` is read for each certificate, because querying thousands takes a long time.
@@ -213,12 +221,12 @@ def download_ocsp_responses(
 
 
 def get_response_filename(certificate_sha256: bytes) -> str:
-    """Return the file name under which the OCSP response of a certificate is saved."""
+    """Return the local file name for a certificate's OCSP response."""
     return f"{certificate_sha256.hex()}.ors"
 
 
 def _read_certificate_statuses(link: PathCertificate, data: bytes) -> list[OcspStatus]:
-    """Return the statuses in a response that have the serial number of a certificate."""
+    """Return the statuses in an OCSP response that match a certificate's serial number."""
     serial = link.certificate.serial_number
     answers = parse_ocsp_response(data, source="–")
     return [answer for answer in answers if answer.single.serial_number == serial]

@@ -36,7 +36,7 @@ def register_certificate(
     now: datetime,
     directory: Directory | None = None,
 ) -> tuple[bool, bool]:
-    """Register a certificate, and bind it to the given office from ``valid_from`` on.
+    """Register a certificate and assign it to an office, starting at ``valid_from``.
 
     Return whether the certificate is new and whether the binding is new. The directory is loaded if
     the caller passes none.
@@ -66,7 +66,7 @@ def list_certificates(
     expiring_before: datetime | None = None,
     directory: Directory | None = None,
 ) -> tuple[list[RegisteredCertificate], Directory]:
-    """Return the registered certificates, ordered by expiry, together with the directory.
+    """Return the registered certificates, ordered by expiry, and the office directory.
 
     With ``office``, only certificates that were ever bound to the office with this code are
     returned. The directory is loaded if the caller passes none.
@@ -84,7 +84,7 @@ def list_certificates(
 
 
 def find_certificate(engine: sa.Engine, digest: str) -> tuple[RegisteredCertificate, Directory]:
-    """Return the certificate with a digest prefix, together with the office directory."""
+    """Look up a certificate by fingerprint prefix and return it with the office directory."""
     with transaction(engine) as connection:
         return trust.find_certificate_by_prefix(connection, digest), load_directory(connection)
 
@@ -92,7 +92,7 @@ def find_certificate(engine: sa.Engine, digest: str) -> tuple[RegisteredCertific
 def revoke_certificate(
     engine: sa.Engine, digest: str, *, reason: str, now: datetime
 ) -> tuple[bytes, bool]:
-    """Revoke a certificate, and return its SHA-256 and whether it was newly revoked.
+    """Revoke a certificate and return its fingerprint and whether its status changed.
 
     Packages signed with it are refused from now on. Packages that were already accepted stay
     accepted.
@@ -104,7 +104,7 @@ def revoke_certificate(
 
 @dataclass(frozen=True, slots=True)
 class CertificatePathStatus:
-    """The result of validating a certificate's path."""
+    """The result of validating a certificate chain."""
 
     error: AxisError | None = None  #: with ``Fault.OUTAGE``, the status cannot be determined now
     weak: bool = False  #: it has a path through a legacy authority, even if revocation is unknown
@@ -118,7 +118,7 @@ class CertificatePathStatus:
 
 
 class CertificatePathChecker:
-    """A validator for current certificate paths that also finds unusable trust files."""
+    """A validator that checks certificate chains and reports unusable trust files."""
 
     def __init__(self, source: TrustSource, *, now: datetime) -> None:
         """Load the trust material, skipping unreadable files.
@@ -131,7 +131,10 @@ class CertificatePathChecker:
         self._validator = get_path_validator(source.get_material(skip_unreadable=True))
 
     def check_path(self, der: bytes) -> CertificatePathStatus:
-        """Validate a certificate's path as for a package arriving now, and return its status."""
+        """Validate a certificate's chain at the current time and return its status.
+
+        The rules are the same as for an incoming package.
+        """
         try:
             path = self._validator.find_cached(hashlib.sha256(der).digest(), self._now)
             return CertificatePathStatus(
@@ -154,7 +157,10 @@ class CertificatePathChecker:
 
 
 def select_certificates(engine: sa.Engine, digest: str | None) -> list[RegisteredCertificate]:
-    """Return the certificate with a digest prefix, or all certificates if none is given."""
+    """Return the certificate that matches a fingerprint prefix, or all certificates.
+
+    All certificates are returned if no prefix is given.
+    """
     with transaction(engine) as connection:
         if digest:
             return [trust.find_certificate_by_prefix(connection, digest)]

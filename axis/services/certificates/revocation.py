@@ -90,7 +90,7 @@ def fetch_ocsp_responses(
     skip: Callable[[bytes], bool] = lambda _: False,
     clock: Callable[[], datetime],
 ) -> list[OcspQueryResult]:
-    """Fetch and store OCSP responses for certificates and their intermediate authorities.
+    """Fetch and store OCSP responses for certificates and their intermediate CAs.
 
     Only the responders in ``[trust] ocsp_urls`` are queried, and only if the stored response has
     passed half of its validity. There is no result for a certificate that cannot be parsed or has
@@ -141,7 +141,7 @@ def fetch_ocsp_responses(
 def list_certificates_in_use(
     source: TrustSource, *, now: datetime, only_due: bool = False
 ) -> list[x509.Certificate]:
-    """Return the active registered certificates, and the intermediates that issued them.
+    """Return the active registered certificates and their intermediate CA certificates.
 
     With ``only_due``, only certificates that are bound to an office and need a new OCSP response
     are included.
@@ -208,7 +208,10 @@ def _check_crl(
 def _add_intermediates(
     certificates: Iterable[x509.Certificate], authorities: AuthorityIndex
 ) -> list[PathCertificate]:
-    """Return the certificates and their intermediates without duplicates, CAs first."""
+    """Return the given certificates preceded by their intermediate CA certificates.
+
+    Duplicates are removed.
+    """
     links: dict[bytes, PathCertificate] = {}
     for certificate in certificates:
         with suppress(NoCertificatePathError):
@@ -230,6 +233,6 @@ def _list_allowed_hosts(settings: Settings) -> frozenset[str]:
 
 
 def _remove_legacy_file(path: Path) -> None:
-    """Delete the file in which an earlier release stored a download, if it exists."""
+    """Delete a downloaded file left by an earlier release, if it exists."""
     with suppress(OSError):
         path.unlink()

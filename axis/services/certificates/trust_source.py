@@ -26,7 +26,10 @@ _MAX_RECENT: Final = 500  #: changed responses that are kept outside the large i
 
 
 class TrustSource:
-    """A cache of the trust material that reloads only changed files and rows."""
+    """A cache of CA certificates and revocation data.
+
+    Only the files and database rows that have changed are reloaded.
+    """
 
     def __init__(self, engine: sa.Engine, folder: TrustFolder) -> None:
         self.engine = engine
@@ -42,7 +45,9 @@ class TrustSource:
     def get_material(
         self, connection: sa.Connection | None = None, *, skip_unreadable: bool = False
     ) -> TrustMaterial:
-        """Return the current trust material, which is the same object until it changes.
+        """Return the current CA certificates and revocation data.
+
+        The same object is returned until the data changes.
 
         Args:
             connection: an open connection to use for the one query that this normally costs.
@@ -94,18 +99,21 @@ class TrustSource:
 
 
 def open_trust_folder(settings: Settings) -> TrustFolder:
-    """Return the configured folders of trust anchors, intermediates and CRLs."""
+    """Return the configured folders for trust anchors, intermediate CAs and CRLs."""
     trust = settings.trust
     return TrustFolder(*map(settings.path, (trust.anchors, trust.intermediates, trust.crls)))
 
 
 def open_trust_source(engine: sa.Engine, settings: Settings) -> TrustSource:
-    """Create a trust material cache for an installation, to be reused by the process."""
+    """Create the cache of CA certificates and revocation data.
+
+    A process should create it once and reuse it.
+    """
     return TrustSource(engine, open_trust_folder(settings))
 
 
 def load_available_trust_material(settings: Settings) -> TrustMaterial:
-    """Return the trust files, with the downloaded revocation data if the database can be read.
+    """Load the trust files and, if the database is available, its revocation data.
 
     Raises:
         AxisError: ``certificate.unreadable``: a file in the trust folders cannot be read.
@@ -124,7 +132,7 @@ def load_available_trust_material(settings: Settings) -> TrustMaterial:
 def _add_responses(
     connection: sa.Connection, known: ChainMap[int, Mapping[bytes, bytes]], *, after: int
 ) -> ChainMap[int, Mapping[bytes, bytes]]:
-    """Return a copy of the OCSP response index with the responses newer than a version.
+    """Return a copy of the OCSP response index, updated with newly stored responses.
 
     Only the small map of recent changes is copied, so the cost does not grow with the index.
     """

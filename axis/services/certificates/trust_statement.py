@@ -70,7 +70,7 @@ def build_trust_statement(
 
 
 def find_current_crl(source: TrustSource, sha256: bytes) -> bytes | None:
-    """Return the current CRL with this SHA-256 in DER, or None.
+    """Return the current DER-encoded CRL that has the given SHA-256 hash, or None.
 
     It raises the same errors as :func:`build_trust_statement`.
     """
@@ -81,7 +81,10 @@ def find_current_crl(source: TrustSource, sha256: bytes) -> bytes | None:
 def collect_ocsp_responses(
     validator: PathValidator, certificate: x509.Certificate
 ) -> dict[str, bytes]:
-    """Return the newest OCSP response for each certificate of a chain, by its SHA-256."""
+    """Return the newest OCSP response for each certificate in a chain.
+
+    The result is keyed by SHA-256 hash.
+    """
     responses = {}
     with suppress(AxisError):  # a certificate that cannot be parsed has no responses
         chain = validator.authorities.list_chain(parse_path_certificate(certificate))
@@ -104,7 +107,7 @@ def _load_path_validator(source: TrustSource) -> PathValidator:
 
 
 def _has_valid_path(validator: PathValidator, certificate: x509.Certificate, now: datetime) -> bool:
-    """Return whether an intermediate CA has a valid path now, or had one at its expiry."""
+    """Return whether an intermediate CA's chain is valid, or was valid when it expired."""
     rules = PathRules(for_documents=False, check_revocation=False)
     try:
         validator.find(
@@ -116,7 +119,7 @@ def _has_valid_path(validator: PathValidator, certificate: x509.Certificate, now
 
 
 def _list_office_codes(directory: Directory, code: str, now: datetime) -> list[str]:
-    """Return the codes of an office, except those that now belong to another office."""
+    """Return an office's codes, omitting any that now belong to another office."""
 
     def find_holder(code: str) -> str | None:
         office = directory.find(code, now)

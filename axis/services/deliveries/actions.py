@@ -70,7 +70,7 @@ class ActionRequest:
 
 @dataclass(slots=True)
 class ActionResult:
-    """The deliveries that an operator action changed, left unchanged or could not change."""
+    """The outcome of an operator action for each affected delivery."""
 
     moved: list[UUID] = field(default_factory=list)
     unchanged: list[UUID] = field(default_factory=list)  #: already in the requested state
@@ -160,7 +160,7 @@ def _check_quarantine(
 def _list_office_changes(
     before: Mapping[UUID, Delivery], steps: Sequence[_DeliveryChange]
 ) -> list[tuple[UUID, str, str]]:
-    """Return the package, old office and new office of each reassigned delivery."""
+    """Return (package id, old office, new office) for each reassigned delivery."""
     targets = [(step.delivery.id, step.added or step.reopened or step.delivery) for step in steps]
     return [
         (current.package_id, before[key].office_id, current.office_id)
@@ -222,7 +222,7 @@ def _plan_delivery_change(
 def _release_and_hold(
     delivery: Delivery, reason: str, request: ActionRequest, sealer: EntrySealer, now: datetime
 ) -> _DeliveryChange:
-    """End the quarantine of a delivery that no system can receive yet."""
+    """Release a delivery from quarantine and hold it until a system can receive it."""
     unassigned = replace(delivery, system_id=None)
     released = apply_event(
         unassigned, DeliveryEvent.RELEASE, sealer=sealer, now=now, who=request.who, why=request.why

@@ -35,7 +35,7 @@ def list_office_backlogs(
     directory: Directory,
     now: datetime,
 ) -> list[OfficeBacklog]:
-    """Return the offices of the deliveries that match a filter, by province and code.
+    """Return the offices that have matching deliveries, ordered by province and code.
 
     An office without its own contact uses the contact of its nearest parent office. An empty filter
     selects the deliveries that need an operator's attention.
@@ -63,7 +63,7 @@ def _build_office_backlog(
 def find_office_contact(
     directory: Directory, place: OfficeSnapshot, at: datetime
 ) -> ContactFact | None:
-    """Return the contact details of an office, or else of its nearest parent office."""
+    """Return an office's contact details, falling back to its nearest parent office."""
     for office_id in (place.office_id, *place.above):
         record = directory.get_record(office_id)
         contact = find_valid_fact(record.contacts, to_micros(at)) if record else None

@@ -31,7 +31,7 @@ from axis.store.retention import is_body_purged
 def list_delivery_attachments(
     engine: sa.Engine, *, delivery_id: UUID, system_id: str
 ) -> list[PackageAttachmentRecord]:
-    """Return the detached attachments of a delivery, in the order of the manifest.
+    """Return a delivery's detached attachments in manifest order.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
@@ -44,7 +44,10 @@ def list_delivery_attachments(
 def list_attachments_by_package(
     engine: sa.Engine, package_ids: Collection[UUID]
 ) -> Mapping[UUID, Sequence[PackageAttachmentRecord]]:
-    """Return the detached attachments of each package that has any, by package id."""
+    """Return the detached attachments of the given packages, keyed by package id.
+
+    Packages without detached attachments are omitted.
+    """
     with open_read_connection(engine) as connection:
         return select_detached_attachments(connection, package_ids)
 
@@ -59,7 +62,7 @@ def fetch_delivery_attachment(
     content_id: str,
     now: datetime,
 ) -> tuple[PackageAttachmentRecord, Iterator[bytes]]:
-    """Return a detached attachment of a delivery and an iterator over its bytes.
+    """Return the record and content stream for one of a delivery's detached attachments.
 
     This counts as fetching the delivery, like :func:`.mailbox.fetch_delivery` of its envelope,
     because the document can no longer be recalled unseen. A system confirms the delivery once it

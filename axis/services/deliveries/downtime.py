@@ -20,7 +20,11 @@ CLOCK_SETTLE_TIME: Final = timedelta(minutes=5)
 
 
 def compute_next_round(last: SchedulerRun | None, now: datetime) -> SchedulerRun:
-    """Return the next scheduler round, with the time when expiry resumes after a gap."""
+    """Build the record for the scheduler run that is starting.
+
+    After scheduler downtime, the record includes the time at which deliveries may start to expire
+    again.
+    """
     if last is None or now < last.at:
         return SchedulerRun(now)  # a clock that was ahead and then corrected is not a gap
     if now - last.at > GAP_THRESHOLD:

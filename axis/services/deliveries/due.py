@@ -60,7 +60,7 @@ _ALARM_SUBJECT = "scheduler"  #: subject of the scheduler's own alarms
 
 @dataclass(slots=True, kw_only=True)
 class DeliveryScheduler:
-    """The scheduler tasks that release, reassign and expire deliveries in the database."""
+    """A scheduler that releases, reassigns and expires deliveries."""
 
     engine: sa.Engine
     settings: SchedulerSettings
@@ -93,7 +93,7 @@ class DeliveryScheduler:
         self._aged_at = current_round.at
 
     def send_reminders(self) -> int:
-        """Remind offices of late or upcoming deadlines, and return the number of reminders."""
+        """Remind offices of missed or upcoming deadlines and return the number of reminders."""
         reminders = ReminderSender(
             engine=self.engine,
             settings=self.settings,
@@ -104,7 +104,7 @@ class DeliveryScheduler:
         return reminders.run_round(self._load_directory(), self._load_types())
 
     def release_deliveries(self) -> int:
-        """Release held deliveries that now have a system, and reassign pending deliveries.
+        """Release held deliveries that can now be routed, and reassign pending deliveries.
 
         Return the number of deliveries that changed.
         """
@@ -155,7 +155,7 @@ class DeliveryScheduler:
                 count += len(moved)
 
     def _reassign(self) -> int:
-        """Reassign unfetched deliveries to their current office and system in the directory.
+        """Reassign unfetched deliveries according to the current office directory.
 
         An office that merged, was divided or changed its eOffice system then finds its pending
         deliveries in its new mailbox.
@@ -205,7 +205,7 @@ class DeliveryScheduler:
                 count += len(moved)
 
     def _release_parked(self, directory: Directory) -> int:
-        """Release deliveries that were parked for a queue that their office no longer uses."""
+        """Release deliveries that are parked because of a queue their office no longer uses."""
         count, last = 0, None
         while True:
             with transaction(self.engine) as connection:
@@ -237,7 +237,10 @@ class DeliveryScheduler:
         *,
         before: Sequence[Delivery] = (),
     ) -> None:
-        """Save transitions, and transfer the requests of deliveries that changed office."""
+        """Save delivery state transitions.
+
+        If a delivery has moved to another office, its requests are transferred to that office.
+        """
         now = {step.delivery.id: step.delivery for step in moved}
         append_ledger_entries(connection, [step.entry for step in moved if step.entry is not None])
         save_deliveries(connection, list(now.values()))
@@ -251,7 +254,10 @@ class DeliveryScheduler:
         )
 
     def _begin_round(self) -> SchedulerRun:
-        """Record a scheduler round, and raise an alarm if too long has passed since the last."""
+        """Record the start of a scheduler run.
+
+        An alarm is raised if too much time has passed since the previous run.
+        """
         now = self.clock()
         with transaction(self.engine) as connection:
             last = find_last_scheduler_run(connection)
@@ -271,7 +277,7 @@ class DeliveryScheduler:
         return current_round
 
     def expire_deliveries(self) -> int:
-        """Expire deliveries not confirmed within their time to live, and return the count.
+        """Expire deliveries that were not confirmed in time and return how many expired.
 
         If a system has fetched a delivery, the reason ``unconfirmed`` informs the sender that the
         office may have the document. If the office has registered the document, the delivery counts
@@ -329,7 +335,7 @@ def _end_overdue_delivery(
 
 
 def _may_need_rerouting(to: DeliveryDestination, directory: Directory, now: datetime) -> bool:
-    """Return whether the pending deliveries to an address may need a new route."""
+    """Return whether a recipient's pending deliveries may need to be rerouted."""
     office = directory.get_office(to.office_id, now)
     system = directory.get_office_system(to.office_id, now)
     return (
@@ -343,7 +349,10 @@ def _may_need_rerouting(to: DeliveryDestination, directory: Directory, now: date
 def _find_current_route(
     delivery: Delivery, directory: Directory, now: datetime, document_type: str | None
 ) -> RoutingResult:
-    """Return the current route of a delivery, which stays with its office while active."""
+    """Return a delivery's route according to the current directory.
+
+    The delivery stays with its office as long as that office is active.
+    """
     office = directory.get_office(delivery.office_id, now)
     if office is None or office.state != OfficeState.ACTIVE:
         return route_delivery(delivery, directory, now, document_type=document_type)
@@ -354,7 +363,7 @@ def _find_current_route(
 
 
 def _is_notified_through(system_id: str | None, route: RoutingResult, directory: Directory) -> bool:
-    """Return whether a delivery is still routed to this system through its queue."""
+    """Return whether a delivery is still routed through the given system's queue."""
     system = directory.get_system(system_id or "")
     is_same = route.held_reason is None and route.delivery.system_id == system_id
     return is_same and system is not None and system.receives_by in QUEUED_RECEIVE_METHODS
@@ -363,7 +372,10 @@ def _is_notified_through(system_id: str | None, route: RoutingResult, directory:
 def _release_parked_delivery(
     route: RoutingResult, sealer: EntrySealer, now: datetime
 ) -> list[DeliveryTransition]:
-    """Return the transitions that release a parked delivery, or hold it if unroutable."""
+    """Return the state transitions that release a parked delivery.
+
+    A delivery that cannot be routed is held instead.
+    """
     system = None if route.held_reason else route.delivery.system_id
     rerouted = replace(route.delivery, system_id=system)
     released = apply_event(

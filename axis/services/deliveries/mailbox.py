@@ -44,7 +44,7 @@ from axis.store.ledger import append_ledger_entries
 def list_pending_deliveries(
     engine: sa.Engine, system_id: str, *, limit: int = 100
 ) -> list[ListedDelivery]:
-    """Return the pending deliveries of a system, express first and then oldest first."""
+    """Return a system's pending deliveries, ordered by priority and then oldest first."""
     with transaction(engine) as connection:
         return select_mailbox(connection, system_id, limit=limit)
 
@@ -79,7 +79,7 @@ def list_pending_page(
 
 
 def count_pending_deliveries(engine: sa.Engine, system_id: str) -> Mapping[str, int]:
-    """Return the number of pending deliveries of a system, by message type."""
+    """Count a system's pending deliveries by message type."""
     with open_read_connection(engine) as connection:
         return notifications.count_open_by_type(connection, system_id)
 
@@ -87,13 +87,16 @@ def count_pending_deliveries(engine: sa.Engine, system_id: str) -> Mapping[str, 
 def find_delivery_ids_in_range(
     engine: sa.Engine, system_id: str, first: UUID, last: UUID
 ) -> list[UUID]:
-    """Return up to two of a system's delivery ids in a range, to detect ambiguous ids."""
+    """Return at most two of a system's delivery ids that lie within a range.
+
+    Two results mean that an abbreviated id is ambiguous.
+    """
     with open_read_connection(engine) as connection:
         return notifications.select_delivery_ids_in_range(connection, system_id, first, last)
 
 
 def get_delivery(engine: sa.Engine, *, delivery_id: UUID, system_id: str) -> DeliveryWithBody:
-    """Return a delivery of a system in any state, with the digest of its package.
+    """Return a system's delivery and its package digest, whatever the delivery's state.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
@@ -111,7 +114,7 @@ def fetch_delivery(
     system_id: str,
     now: datetime,
 ) -> tuple[Delivery, bytes]:
-    """Record the fetch of a delivery, and return it with the bytes that its sender signed.
+    """Mark a delivery as fetched and return it with the original signed package.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
@@ -137,7 +140,7 @@ def fetch_delivery(
 def confirm_delivery(
     engine: sa.Engine, sealer: EntrySealer, *, delivery_id: UUID, system_id: str, now: datetime
 ) -> Delivery:
-    """Record that a system has stored a fetched package, which completes the delivery.
+    """Complete a delivery by recording that the receiving system has stored the package.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
@@ -195,7 +198,10 @@ def apply_delivery_step(
     reason: str | None = None,
     why: str | None = None,
 ) -> Delivery:
-    """Apply a state transition to a delivery and record it in the ledger, idempotently."""
+    """Apply a state transition to a delivery and record it in the ledger.
+
+    The operation is idempotent.
+    """
     transition = apply_event(
         delivery,
         step,
@@ -214,7 +220,7 @@ def apply_delivery_step(
 
 
 def read_delivery(connection: sa.Connection, delivery_id: UUID, system_id: str) -> DeliveryWithBody:
-    """Return a delivery of a system, without locking it.
+    """Return a system's delivery without locking it.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.
@@ -228,7 +234,7 @@ def read_delivery(connection: sa.Connection, delivery_id: UUID, system_id: str) 
 def lock_system_delivery(
     connection: sa.Connection, delivery_id: UUID, system_id: str
 ) -> tuple[Delivery, bytes]:
-    """Lock a system's delivery and return it with the digest of its package.
+    """Lock a system's delivery and return it with its package digest.
 
     Raises:
         DeliveryUnknownError: this system has no such delivery.

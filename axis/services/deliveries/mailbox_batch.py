@@ -36,14 +36,14 @@ from axis.tracing import is_tracing, record_span
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeliveryBodyRequest:
-    """A system's request for the body of a delivery."""
+    """A system's request to download a delivered package."""
 
     delivery_id: UUID
     system_id: str
 
 
 class MailboxListRequest(NamedTuple):
-    """A request to list the pending deliveries of a system."""
+    """A request to list a system's pending deliveries."""
 
     system_id: str
     limit: int
@@ -62,7 +62,7 @@ class DeliveryStepRequest:
 def find_delivery_bodies(
     engine: sa.Engine, requests: Sequence[DeliveryBodyRequest]
 ) -> list[DeliveryWithBody | AxisError]:
-    """Return for each request the delivery with the digest of its body, or an error.
+    """Look up the delivery and package digest for each request, or return its error.
 
     Errors returned: DeliveryUnknownError, DeliveryEndedError, TransitionRefusedError
     and an error for a removed body.
@@ -80,7 +80,7 @@ def find_delivery_bodies(
 def list_pending_in_batch(
     engine: sa.Engine, requests: Sequence[MailboxListRequest]
 ) -> list[list[ListedDelivery]]:
-    """Return the pending deliveries for each request, express first, then oldest first.
+    """Return each request's pending deliveries, ordered by priority and then oldest first.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -93,7 +93,9 @@ def list_pending_in_batch(
 
 
 def get_mailbox_markers(engine: sa.Engine, system_ids: Collection[str]) -> Mapping[str, object]:
-    """Return for each system a marker that changes when a new delivery arrives.
+    """Return a change marker for each system's mailbox.
+
+    A marker changes whenever a new delivery arrives.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -194,7 +196,7 @@ _STEP_LABELS: Final = {
 
 
 def _record_step_metrics(delivery: Delivery, now: datetime) -> None:
-    """Update the metrics for a recorded step and for the duration of the delivery."""
+    """Update the state transition and duration metrics for a delivery."""
     step = _STEP_LABELS.get(delivery.state)
     if step is not None:
         increment_counter("axis_steps", step=step)

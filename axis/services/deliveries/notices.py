@@ -28,7 +28,7 @@ __all__ = [
 
 
 def list_systems_by_method(engine: sa.Engine, receives_by: ReceiveMethod) -> frozenset[str]:
-    """Return the ids of the systems that use a delivery method and are not closed."""
+    """Return the ids of the systems that use a delivery method, excluding closed systems."""
     with transaction(engine) as connection:
         return notifications.select_systems_by_method(connection, receives_by)
 
@@ -42,7 +42,10 @@ def get_delivery_method(engine: sa.Engine, system_id: str) -> ReceiveMethod | No
 def filter_pending_deliveries(
     engine: sa.Engine, system_id: str, delivery_ids: Collection[UUID]
 ) -> Mapping[UUID, tuple[ListedDelivery, Sequence[PackageAttachmentRecord]]]:
-    """Return the given deliveries that are still pending, with detached attachments."""
+    """Return those of the given deliveries that are still pending.
+
+    Each delivery is returned with its detached attachments.
+    """
     with transaction(engine) as connection:
         pending = notifications.filter_open_deliveries(connection, system_id, delivery_ids)
         packages = {listed.delivery.package_id for listed in pending.values()}
@@ -56,7 +59,7 @@ def filter_pending_deliveries(
 def get_delivery_attachment(
     engine: sa.Engine, delivery: Delivery, content_id: str
 ) -> PackageAttachmentRecord:
-    """Return a detached attachment of a delivery by its content id.
+    """Look up one of a delivery's detached attachments by content id.
 
     Raises:
         AxisError: ``part.unknown``: the delivery has no such attachment.

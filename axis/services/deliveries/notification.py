@@ -71,7 +71,7 @@ def generate_jitter() -> float:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeliveryNotifier:
-    """A publisher of delivery notices from the database to the systems' queues."""
+    """A publisher that notifies receiving systems of deliveries through their queues."""
 
     engine: sa.Engine
     publisher: NoticePublisher
@@ -82,7 +82,9 @@ class DeliveryNotifier:
     chance: Callable[[], float] = generate_jitter
 
     async def run_round(self, systems: Collection[str]) -> int:
-        """Publish due notices to the systems that are not backing off, and return the count.
+        """Publish the delivery notifications that are due and return how many were published.
+
+        Systems that are in back-off are skipped.
 
         Raises:
             DatabaseUnavailableError: try again.
@@ -105,7 +107,7 @@ class DeliveryNotifier:
             return due, dict(list_queue_health(connection))
 
     async def _notify(self, system_id: str, health: NotificationHealth) -> int:
-        """Publish a system's missing notices, and return how many its queue accepted."""
+        """Publish a system's outstanding notifications and return how many were accepted."""
         state = get_circuit_state(health, now=self.clock())
         if state is CircuitState.OPEN:
             return 0
@@ -128,7 +130,10 @@ class DeliveryNotifier:
         return len(results) - len(failures)
 
     def _list_unnotified(self, system_id: str, limit: int) -> list[PendingNotification]:
-        """Return a system's deliveries that lack a notice, or else release its parked ones."""
+        """Return the deliveries that a system has not yet been notified of.
+
+        If there are none, the system's parked deliveries are released.
+        """
         now = self.clock()
         before = now - timedelta(seconds=self.settings.untold_after_s)
         with transaction(self.engine) as connection:
@@ -145,7 +150,10 @@ class DeliveryNotifier:
             return list_pending_notifications(connection, deliveries=ids) if ids else []
 
     async def _list_unconfirmed(self, system_id: str, limit: int) -> list[PendingNotification]:
-        """Return notified but unconfirmed deliveries, unless notices are still queued."""
+        """Return the deliveries that a system was notified of but has not confirmed.
+
+        The result is empty while the system's queues still contain notifications.
+        """
         for lane in PriorityLane:
             declared = await self.channel.queue_declare(
                 get_system_queue(system_id, lane), passive=True
@@ -218,7 +226,10 @@ def list_systems_to_notify(
     settings: SchedulerSettings,
     now: datetime,
 ) -> list[str]:
-    """Return the given systems that need notices, sorted, including any in backoff."""
+    """Return those of the given systems that have notifications due, in sorted order.
+
+    Systems that are in back-off are included.
+    """
     pending = select_systems_to_notify(
         connection,
         systems,
@@ -232,7 +243,10 @@ def list_systems_to_notify(
 async def publish_notices(
     publisher: NoticePublisher, system_id: str, notifications: Sequence[PendingNotification]
 ) -> Sequence[PublishUnconfirmedError | None]:
-    """Publish delivery notices to a system's queues, and return None or an error for each."""
+    """Publish delivery notifications to a system's queues.
+
+    Return one result per notification: None on success, or the error.
+    """
     return await publisher.publish_all(
         (
             DELIVERY_EXCHANGE,
@@ -244,7 +258,7 @@ async def publish_notices(
 
 
 def build_retry_policy(settings: SchedulerSettings | WebhookSenderSettings) -> RetryPolicy:
-    """Build the retry policy for systems that accept no notifications."""
+    """Build the retry policy for failed delivery notifications."""
     return RetryPolicy(
         first=timedelta(seconds=settings.retry_first_s),
         most=timedelta(seconds=settings.retry_most_s),
@@ -273,5 +287,5 @@ def _apply_event_to_all(
 
 
 def _is_queue_rejection(error: PublishUnconfirmedError) -> bool:
-    """Return whether a notice failed because of a full queue rather than a broker outage."""
+    """Return whether publishing failed because of a full queue rather than an outage."""
     return isinstance(error.__cause__, aiormq.exceptions.DeliveryError)

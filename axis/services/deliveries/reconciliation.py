@@ -37,7 +37,10 @@ _COLUMN_ALIASES: Final = {
 
 
 class RegisterRefusedError(TableRefusedError):
-    """A document register cannot be read; ``problems`` lists the reasons."""
+    """Raised when an office's document register file cannot be parsed.
+
+    ``problems`` lists the reasons.
+    """
 
     code = "reconcile.unreadable"
 
@@ -102,7 +105,7 @@ def reconcile_register(
     since: datetime | None,
     until: datetime | None,
 ) -> ReconciliationResult:
-    """Compare a document register with the deliveries routed to a system in a period.
+    """Compare a document register with a system's deliveries for a given period.
 
     Raises:
         RegisterRefusedError: the register cannot be read.
@@ -131,7 +134,7 @@ def reconcile_register(
 
 
 def read_register(data: bytes, *, source: str) -> tuple[list[RegisterLine], tuple[Refusal, ...]]:
-    """Parse a document register, and return its lines and the parser's remarks.
+    """Parse a document register and return its lines and any warnings.
 
     Lines without a value in any known column are omitted.
 

@@ -46,7 +46,7 @@ BATCH_SIZE: Final = 500
 def _choose_due_reminder_kind(
     request: OfficeAssignment, known: Mapping[str, datetime], days: WorkdayCalendar, before: int
 ) -> str | None:
-    """Return the reminder kind for a due date, or None if that reminder was already sent.
+    """Return which deadline reminder to send for a request, or None if already sent.
 
     A postponed due date gets a reminder of its own, unless the last one was at most ``before``
     working days before it.
@@ -72,7 +72,7 @@ class ReminderSender:
     days: WorkdayCalendar = field(default_factory=WorkdayCalendar)
 
     def run_round(self, directory: Directory, types: TypeRegistry) -> int:
-        """Send the reminders and escalations that are due, and return their number.
+        """Send the reminders and escalations that are due and return how many were sent.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.
@@ -86,7 +86,7 @@ class ReminderSender:
         return late + self._remind_due_soon(directory, types)
 
     def _remind_due_soon(self, directory: Directory, types: TypeRegistry) -> int:
-        """Remind offices that have not answered a request that is due soon."""
+        """Remind offices of unanswered requests whose deadline is approaching."""
         now, count = self.clock(), 0
         with transaction(self.engine) as connection:
             for rules in types.reminding():
@@ -180,7 +180,7 @@ class ReminderSender:
     def _find_contact_email(
         self, delivery: Delivery, kind: str, directory: Directory, now: datetime
     ) -> str:
-        """Return the e-mail address to remind: the office's, or the operator's contact.
+        """Return the email address that should receive a reminder or escalation.
 
         Escalations always go to the operator's contact. If the office merged since, its successor
         is reminded.

@@ -32,7 +32,7 @@ BATCH_SIZE: Final = 1000
 
 @dataclass(slots=True)
 class RequeueResult:
-    """The numbers of republished and unconfirmed notices for one system."""
+    """Counts of the notifications that were and were not republished for one system."""
 
     system_id: str
     told: int = 0
@@ -47,9 +47,10 @@ async def requeue_deliveries(
     clock: Callable[[], datetime],
     told: Callable[[int], None] = lambda _count: None,
 ) -> list[RequeueResult]:
-    """Republish a notice for every open delivery of ``systems``, without purging queues.
+    """Republish the notification for every open delivery to the given systems.
 
-    The progress callback ``told`` is called after each batch with its number of deliveries.
+    The queues are not purged. The progress callback ``told`` is called after each batch with its
+    number of deliveries.
 
     Raises:
         BusUnavailableError: RabbitMQ cannot be reached.

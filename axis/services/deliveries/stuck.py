@@ -51,7 +51,10 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StuckDeliveryReport:
-    """The deliveries that need an operator, or else the number of deliveries in transit."""
+    """A report on the deliveries that need an operator's attention.
+
+    If there are none, it gives the number of deliveries in transit.
+    """
 
     deliveries: Sequence[DeliveryMatch]  #: the oldest first
     why: Mapping[UUID, DeliveryExplanation]  #: by delivery
@@ -100,7 +103,10 @@ def list_stuck_deliveries(
 
 
 def compute_late_thresholds(clock: SchedulerSettings, now: datetime) -> LateThresholds:
-    """Return for each lane the routing time before which an open delivery counts as late."""
+    """Return the cut-off time for late deliveries in each priority lane.
+
+    An open delivery is late if it was routed before the cut-off time.
+    """
     return LateThresholds(
         express=now - timedelta(minutes=clock.late_express_minutes),
         normal=now - timedelta(hours=clock.escalate_hours),
@@ -127,7 +133,7 @@ def require_deliveries(engine: sa.Engine, ids: Collection[UUID]) -> None:
 
 
 def require_known_address(engine: sa.Engine, code: str) -> None:
-    """Raise an error unless an office code is or once was a valid address.
+    """Raise an error unless an office code is a current or former recipient address.
 
     Raises:
         RecipientUnknownError: no office has or ever had it.
@@ -138,7 +144,7 @@ def require_known_address(engine: sa.Engine, code: str) -> None:
 
 
 def require_document(engine: sa.Engine, name: str) -> None:
-    """Raise an error unless a document has this DocumentId, number/notation or id.
+    """Raise an error if no document has the given DocumentId, number or package id.
 
     Raises:
         AxisError: ``document.unknown``: no document has this name.
@@ -149,7 +155,10 @@ def require_document(engine: sa.Engine, name: str) -> None:
 
 
 def filter_polling_systems(engine: sa.Engine, system_ids: Collection[str]) -> list[str]:
-    """Return the given systems that poll for deliveries and therefore get no notices."""
+    """Return those of the given systems that poll for deliveries.
+
+    These systems receive no notifications.
+    """
     with transaction(engine) as connection:
         systems = find_systems(connection, system_ids)
     return sorted(

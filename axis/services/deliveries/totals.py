@@ -139,7 +139,7 @@ def count_stuck_deliveries(
 
 
 def expand_with_subordinates(directory: Directory, office_ids: Collection[str]) -> tuple[str, ...]:
-    """Return the ids of the given offices and of all their current or former subordinates."""
+    """Return the given office ids plus those of all current and former subordinates."""
     found, new = set[str](), set(office_ids)
     while new:
         found |= new

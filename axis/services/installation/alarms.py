@@ -19,7 +19,7 @@ from axis.store.engine import transaction
 
 
 def raise_alarm(engine: sa.Engine, refusal: Refusal, subject: str, *, now: datetime) -> None:
-    """Record an alarm for the operators, or count it again if it is already active."""
+    """Raise an operator alarm, or increment its count if it is already active."""
     with transaction(engine) as connection:
         alarms.save_alarm(connection, refusal, subject, at=now)
 
@@ -27,7 +27,7 @@ def raise_alarm(engine: sa.Engine, refusal: Refusal, subject: str, *, now: datet
 def list_alarms(
     engine: sa.Engine, *, now: datetime, over: bool = False
 ) -> tuple[list[tuple[AlarmRecord, AlertState | None]], list[SilenceRule]]:
-    """Return the active alarms with their notification state, and the active silences.
+    """Return the active alarms, their notification states and the active silence rules.
 
     With ``over``, resolved alarms are included.
     """
@@ -86,7 +86,7 @@ def silence_alarms(
     why: str | None,
     now: datetime,
 ) -> UUID:
-    """Suppress matching alerts until a given time, and return the id of the silence.
+    """Suppress matching alerts until a given time and return the silence rule's id.
 
     ``code`` and ``subject`` are patterns with ``*``.
     """
@@ -99,7 +99,7 @@ def silence_alarms(
 
 
 def end_silence(engine: sa.Engine, silence_id: UUID, *, now: datetime) -> bool:
-    """End an alert silence, and return False if it was not active."""
+    """End a silence rule and return whether it was active."""
     with transaction(engine) as connection:
         return alarms.end_silence_rule(connection, silence_id, at=now)
 
@@ -120,7 +120,7 @@ def _require_active_alarm(connection: sa.Connection, code: str, subject: str) ->
 def _find_alert_state(
     alarm: AlarmRecord, cares: Mapping[tuple[str, str], AlertState]
 ) -> AlertState | None:
-    """Return the notification state of the current occurrence of an alarm, or None."""
+    """Return the notification state for an alarm's current occurrence, or None."""
     alert_state = cares.get((alarm.code, alarm.subject))
     return (
         alert_state if alert_state is not None and alert_state.first_at == alarm.first_at else None

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 
 @contextmanager
 def close_on_http_error() -> Iterator[None]:
-    """Close the connection of an HTTP error response, which urllib raises as an exception."""
+    """Close the connection if urllib raises an ``HTTPError`` inside the block."""
     try:
         yield
     except urllib.error.HTTPError as error:

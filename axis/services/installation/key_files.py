@@ -41,7 +41,7 @@ def read_key_file(path: Path) -> bytes:
 
 
 def write_key_file(path: Path, content: bytes) -> None:
-    """Durably create a key file that only its owner can read, without overwriting.
+    """Durably create a new key file that only its owner can read.
 
     Raises:
         AxisError: ``ledger.key-exists``: the file already exists.
@@ -75,7 +75,7 @@ def replace_private_file(path: Path, content: bytes) -> None:
 
 
 def create_salt_key(path: Path) -> None:
-    """Create a new key for ids and salts (32 random bytes).
+    """Create a random 32-byte key file for deriving ledger entry ids and salts.
 
     Raises:
         AxisError: ``ledger.key-exists``: the file already exists; replacing it would change all
@@ -97,7 +97,7 @@ def create_notary_key(path: Path) -> None:
 
 
 def read_signer(path: Path, name: str, kind: int = ED25519) -> NoteSigner:
-    """Load an Ed25519 key file as a note signer with the given name.
+    """Load an Ed25519 key file and return a ``NoteSigner`` with the given key name.
 
     Raises:
         AxisError: the file cannot be read, or other users can read it.

@@ -34,7 +34,7 @@ __all__ = [
 
 
 def open_body_store(settings: Settings) -> BodyStore:
-    """Open the configured store of package and attachment bodies.
+    """Open the configured storage for package and attachment content.
 
     Raises:
         AxisError: it cannot be opened.
@@ -45,12 +45,15 @@ def open_body_store(settings: Settings) -> BodyStore:
 
 
 def open_database(url: str) -> sa.Engine:
-    """Return a database engine for a URL, which connects on first use."""
+    """Create a database engine for a URL.
+
+    The engine connects on first use.
+    """
     return open_engine(url)
 
 
 def open_checked_database(settings: Settings, *, pool_size: int = 5) -> sa.Engine:
-    """Open the configured database, and check its schema version and durability.
+    """Open the configured database and check its schema version and durability settings.
 
     Processes that issue receipts need these checks.
 
@@ -69,7 +72,7 @@ def open_checked_database(settings: Settings, *, pool_size: int = 5) -> sa.Engin
 
 
 def check_database(engine: sa.Engine) -> str:
-    """Check the database's durability and schema version, and return the schema revision.
+    """Check the database's schema and durability settings, and return the schema revision.
 
     Raises:
         SchemaOutdatedError: the database schema is of another version.
@@ -82,7 +85,7 @@ def check_database(engine: sa.Engine) -> str:
 
 
 def ping_database(engine: sa.Engine) -> None:
-    """Check that the database answers and has a schema, with one short query.
+    """Run one short query to check that the database is reachable and initialised.
 
     Raises:
         DatabaseUnavailableError: the query fails.
@@ -101,7 +104,7 @@ def upgrade_database(engine: sa.Engine) -> str:
 
 
 def open_sealer_if_readable(settings: Settings) -> EntrySealer | None:
-    """Return the ledger sealer, or None if its key is missing or unreadable."""
+    """Return the ledger's ``EntrySealer``, or None if its key is missing or unreadable."""
     try:
         return open_sealer(settings)
     except AxisError:
@@ -109,7 +112,7 @@ def open_sealer_if_readable(settings: Settings) -> EntrySealer | None:
 
 
 def open_sealer(settings: Settings) -> EntrySealer:
-    """Load the salt key and return the sealer that creates ledger entries.
+    """Load the salt key and return the ``EntrySealer`` that encodes ledger entries.
 
     Raises:
         AxisError: ``ledger.key-unreadable``: the salt key is missing; ``axis notary init`` makes

@@ -22,7 +22,7 @@ _DIGEST_PREFIX: Final = "sha256:"
 def find_damaged_bodies(
     connection: sa.Connection, bodies: BodyStore, rows: Iterable[LedgerRowTuple]
 ) -> list[LedgerFinding]:
-    """Return a finding for each accepted package whose stored body is missing or corrupt.
+    """Report each accepted package whose stored content is missing or corrupt.
 
     Each body is read and hashed, except purged ones. The rows themselves are checked elsewhere
     (:func:`axis.ledger.row_check.check_ledger_rows`).

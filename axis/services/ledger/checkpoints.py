@@ -31,7 +31,7 @@ class TimestampedCheckpoint(NamedTuple):
 
 
 def get_latest_log(engine: sa.Engine) -> int:
-    """Return the year of the newest log.
+    """Return the year of the most recent ledger log.
 
     Raises:
         AxisError: ``ledger.no-checkpoint``: there is no log yet.
@@ -54,7 +54,7 @@ def resolve_log_year(connection: sa.Connection, log: int | None) -> int:
 
 
 def get_latest_checkpoint(engine: sa.Engine, log: int | None = None) -> SignedCheckpoint:
-    """Return the newest checkpoint of a log, by default of the newest log.
+    """Return the latest checkpoint of the given log (default: the most recent log).
 
     Raises:
         AxisError: ``ledger.no-checkpoint``: the log has no checkpoint yet.
@@ -65,7 +65,7 @@ def get_latest_checkpoint(engine: sa.Engine, log: int | None = None) -> SignedCh
 
 
 def require_latest_checkpoint(connection: sa.Connection, log: int) -> SignedCheckpoint:
-    """Return the newest checkpoint of a log, within a transaction.
+    """Return a log's latest checkpoint, raising an error if it has none.
 
     Raises:
         AxisError: ``ledger.no-checkpoint``: the log has no checkpoint yet.
@@ -77,7 +77,7 @@ def require_latest_checkpoint(connection: sa.Connection, log: int) -> SignedChec
 
 
 def get_latest_checkpoint_note(engine: sa.Engine, settings: Settings) -> str:
-    """Return the newest checkpoint of the newest log as a note with all its cosignatures.
+    """Return the ledger's latest checkpoint as signed text, including its cosignatures.
 
     If a quorum of witnesses is configured, this is the newest checkpoint that the quorum cosigned;
     while there is none, it is the newest signed one.
@@ -98,7 +98,7 @@ def get_latest_checkpoint_note(engine: sa.Engine, settings: Settings) -> str:
 
 
 def get_latest_signature_status(engine: sa.Engine) -> tuple[SignedCheckpoint | None, int]:
-    """Return the newest checkpoint of the newest log, and how many witnesses cosigned it.
+    """Return the ledger's latest checkpoint and the number of witnesses that cosigned it.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -111,7 +111,7 @@ def get_latest_signature_status(engine: sa.Engine) -> tuple[SignedCheckpoint | N
 
 
 def get_latest_timestamp(engine: sa.Engine, log: int | None = None) -> TimestampedCheckpoint:
-    """Return the newest timestamped checkpoint of a log, by default of the newest log.
+    """Return a log's latest timestamped checkpoint (default: the most recent log).
 
     Raises:
         AxisError: ``ledger.no-checkpoint``: there is no log yet.

@@ -44,7 +44,7 @@ class WitnessAddress:
 
 
 def parse_witness(text: str) -> WitnessAddress:
-    """Parse a witness from the ``URL VERIFIER-KEY`` format of ``[notary] witnesses``.
+    """Parse a ``[notary] witnesses`` setting of the form ``URL VERIFIER-KEY``.
 
     Raises:
         VerifierKeyError: the key is invalid.
@@ -62,7 +62,7 @@ def collect_cosignatures(
     log_key: VerifierKey,
     now: Callable[[], datetime],
 ) -> int:
-    """Request missing cosignatures for the last checkpoint, and return how many it has.
+    """Ask witnesses to cosign the latest checkpoint and return its cosignature count.
 
     A witness that does not respond is logged and retried on the next call.
 

@@ -25,7 +25,7 @@ _BATCH_SIZE: Final = 2_000
 def list_entries(
     engine: sa.Engine, *, log: int | None = None, start: int | None = None, limit: int = 50
 ) -> Iterator[StoredLedgerEntry]:
-    """Yield the entries of a log in order and in constant memory.
+    """Yield a log's entries in order, without loading them all into memory.
 
     The default is the newest log. Without a ``start`` index, the last ``limit`` entries are
     yielded.
@@ -64,7 +64,7 @@ def find_entry(engine: sa.Engine, name: int | UUID, *, log: int | None = None) -
 def look_up_entry(
     connection: sa.Connection, name: int | UUID, *, log: int | None = None
 ) -> StoredLedgerEntry | None:
-    """Return a ledger entry by id or index within a transaction, or None."""
+    """Look up a ledger entry by id or index, returning None if it does not exist."""
     if isinstance(name, UUID):
         return find_entry_by_id(connection, name)
     year = find_latest_log(connection) if log is None else log

@@ -23,7 +23,7 @@ def export_tiles(
     log: int,
     progress: Callable[[int, int], None] = lambda done, size: None,
 ) -> Checkpoint:
-    """Copy all tiles that the newest checkpoint covers, skipping existing files.
+    """Export a log's tiles up to its latest checkpoint, skipping files that already exist.
 
     After an interruption, run it again to continue. The checkpoint is written last, so a folder
     with a checkpoint always contains all of its tiles.

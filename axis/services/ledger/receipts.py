@@ -45,14 +45,20 @@ _ATTACHMENT_CHECK_MARKER: Final = f'"event":"{LedgerEvent.ATTACHMENT_CHECK}"'.en
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LedgerReceipt:
-    """A receipt for one ledger entry, with a proof once a checkpoint covers the entry."""
+    """A receipt for one ledger entry.
+
+    It includes an inclusion proof as soon as a checkpoint covers the entry.
+    """
 
     entry: StoredLedgerEntry
     proof: InclusionProof | None
 
     @property
     def name(self) -> str:
-        """A file name that sorts by log index: ``2026-00001234-ContentHandover.tlog-proof``."""
+        """The receipt's file name, such as ``2026-00001234-ContentHandover.tlog-proof``.
+
+        File names sort in log order.
+        """
         event = parse_leaf(self.entry.leaf).event.rsplit("/", 1)[-1].rsplit(":", 1)[-1]
         return f"{self.entry.log}-{self.entry.leaf_index:08}-{event}.tlog-proof"
 
@@ -60,7 +66,7 @@ class LedgerReceipt:
 def iter_document_receipts(
     engine: sa.Engine, settings: Settings, document: str, office: str
 ) -> Iterator[LedgerReceipt]:
-    """Yield the receipts of a document for an office, in the order of the log.
+    """Yield an office's receipts for a document, in log order.
 
     An office gets receipts for the packages that it sent, with all their deliveries, and for the
     deliveries to it, with the acceptance of their package.
@@ -78,7 +84,7 @@ def iter_document_receipts(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReceiptPage:
-    """One page of the receipts of a package, in log order."""
+    """One page of a package's receipts, in log order."""
 
     receipts: list[LedgerReceipt]
     count: int  #: the total number of the package's receipts
@@ -86,7 +92,7 @@ class ReceiptPage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReceiptsRequest:
-    """A sender's request for receipts of a package."""
+    """A sender's request for a package's receipts."""
 
     package_id: UUID
     system_id: str
@@ -97,7 +103,7 @@ class ReceiptsRequest:
 def list_sender_receipts(
     source: ReceiptSource, requests: Sequence[ReceiptsRequest]
 ) -> list[ReceiptPage | AxisError]:
-    """Return a page of receipts, or an error, for each sender's request.
+    """Return a page of receipts or an error for each request from a sending system.
 
     The error is ``package.unknown`` if the system did not send the package.
 
@@ -126,7 +132,7 @@ def list_sender_receipts(
 def list_recipient_receipts(
     source: ReceiptSource, delivery: Delivery, *, skip: int, limit: int
 ) -> ReceiptPage:
-    """Return a page of the receipts of a delivery and its package, for the recipient.
+    """Return a page of the recipient's receipts for a delivery and its package.
 
     If the delivery replaces other deliveries, their redirections are included, because only these
     prove why it belongs to this recipient.
@@ -153,7 +159,7 @@ def list_recipient_receipts(
 def get_entry_receipt(
     source: ReceiptSource, entry_id: UUID, *, system_id: str | None = None
 ) -> LedgerReceipt:
-    """Return the receipt for one ledger entry, if the system with ``system_id`` is a party to it.
+    """Return the receipt for a ledger entry if the given system is allowed to see it.
 
     Raises:
         AxisError: ``ledger.unknown``: there is no such entry, no checkpoint covers it yet, or the
@@ -174,13 +180,13 @@ def get_entry_receipt(
 
 
 class ReceiptSource:
-    """A thread-safe builder of receipts for ledger entries.
+    """A thread-safe factory for ledger receipts.
 
     It caches the hashes of tiles, which never change, and the newest checkpoints.
     """
 
     def __init__(self, engine: sa.Engine, settings: Settings) -> None:
-        """Use the tile folder and the witness quorum from ``settings``."""
+        """Initialise the source with the configured tile folder and witness quorum."""
         self.engine = engine
         self._settings = settings
         self._newest: dict[int, _CheckpointCache] = {}
@@ -192,7 +198,7 @@ class ReceiptSource:
     def iter_receipts(
         self, entries: Iterable[StoredLedgerEntry], *, stamped: bool = False
     ) -> Iterator[LedgerReceipt]:
-        """Yield the receipts for ledger entries from the database.
+        """Yield a receipt for each of the given ledger entries.
 
         With ``stamped`` the earliest checkpoint with a time stamp is preferred.
 
@@ -213,7 +219,10 @@ class ReceiptSource:
             yield LedgerReceipt(entry=entry, proof=make_receipt(entry, path, signed.note))
 
     def get_checkpoint_marker(self) -> object:
-        """Return a marker that changes when this machine has a new checkpoint this year."""
+        """Return a value that changes whenever a new checkpoint is published.
+
+        It reflects the current year's log on this machine.
+        """
         return get_tile_folder(self._settings, datetime.now(UTC).year).published_at
 
     def build_page(
@@ -271,7 +280,7 @@ class ReceiptSource:
 
 
 class _CheckpointCache(NamedTuple):
-    """The cached newest checkpoints of a log, in order of preference."""
+    """A cache of a log's latest checkpoints, in order of preference."""
 
     read_at: float
     checkpoints: Sequence[SignedCheckpoint]
@@ -312,7 +321,7 @@ def _find_replaced_deliveries(connection: sa.Connection, delivery: Delivery) -> 
 
 
 def _is_system_party(connection: sa.Connection, entry: StoredLedgerEntry, system_id: str) -> bool:
-    """Return whether a system sent the entry's package, or receives the delivery of the entry.
+    """Return whether a system is the sender or recipient that a ledger entry concerns.
 
     An entry about the package itself concerns the systems of all its deliveries.
     """

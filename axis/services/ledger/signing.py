@@ -24,7 +24,10 @@ _TOKEN_STATE_NAME: Final = "notary.token"  # noqa: S105  a file's name
 
 
 def has_signing_key(settings: Settings) -> bool:
-    """Return whether a signing key is configured, without checking that a token is online."""
+    """Return whether a ledger signing key is configured.
+
+    A hardware token is not checked for availability.
+    """
     key = settings.notary.key
     return is_token_uri(key) or settings.path(key).exists()
 
@@ -49,7 +52,7 @@ def create_missing_keys(settings: Settings) -> list[Path]:
 
 
 def load_named_signer(settings: Settings, name: str) -> NoteSigner:
-    """Return a note signer that uses the notary's key under the given name.
+    """Load the notary's key and return a ``NoteSigner`` with the given key name.
 
     Raises:
         AxisError: the key cannot be used.
@@ -77,7 +80,10 @@ def get_signer_state_folder(settings: Settings) -> Path:
 
 
 def get_log_origin(settings: Settings, log: int) -> str:
-    """Return the origin (name) of a year's log, which is also the name of its key."""
+    """Return the origin string that identifies the log for a given year.
+
+    The origin is also the name of the log's key.
+    """
     return f"{settings.notary.origin}/{log}"
 
 
@@ -87,7 +93,7 @@ def get_tile_folder(settings: Settings, log: int) -> TileFolder:
 
 
 def load_log_signer(settings: Settings, log: int) -> NoteSigner:
-    """Return the signer of a year's log.
+    """Load the checkpoint signer for the given year's log.
 
     Raises:
         AxisError: the key cannot be used; see :func:`load_named_signer`.
@@ -96,7 +102,10 @@ def load_log_signer(settings: Settings, log: int) -> NoteSigner:
 
 
 def get_signer_state_file(settings: Settings, log: int) -> Path:
-    """Return the file next to the key that stores the last checkpoint of a log."""
+    """Return the path of the file that stores a log's last signed checkpoint.
+
+    The file is kept in a folder next to the signing key.
+    """
     return get_signer_state_folder(settings) / str(log)
 
 

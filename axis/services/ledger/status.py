@@ -37,7 +37,7 @@ class WitnessStatus(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LedgerStatus:
-    """The size of a year's log, and its signed, cosigned and timestamped checkpoints."""
+    """The size and latest checkpoints of one year's ledger log."""
 
     log: int | None  #: None: there is no log yet
     waiting: int  #: recorded entries that are in no log yet
@@ -58,7 +58,7 @@ class LedgerStatus:
 def get_ledger_status(
     engine: sa.Engine, settings: Settings, log: int | None = None, *, witnesses: Sequence[str] = ()
 ) -> LedgerStatus:
-    """Return the status of a log, by default the newest, and of the given witnesses.
+    """Return the status of a log (default: the most recent) and its witnesses.
 
     Raises:
         VerifierKeyError: the key of a witness is invalid.

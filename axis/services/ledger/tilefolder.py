@@ -25,7 +25,7 @@ class TileFolder:
         self.path = path
 
     def read(self, tile: LedgerTile) -> bytes:
-        """Return a tile, deriving a partial tile from the full tile if that has replaced it.
+        """Read a tile, deriving a partial tile from the full one if necessary.
 
         Raises:
             AxisError: ``ledger.tile-missing``: neither the tile nor its full tile exists.
@@ -41,7 +41,7 @@ class TileFolder:
         return derive_partial_tile(tile, full)
 
     def write(self, tiles: Iterable[tuple[LedgerTile, bytes]]) -> None:
-        """Write tiles durably, and remove the partial tiles that full tiles replace.
+        """Write tiles durably and delete any partial tiles that they supersede.
 
         Raises:
             AxisError: ``ledger.tile-conflict``: a tile already exists with different content.

@@ -16,24 +16,24 @@ _MAX_TILE_BYTES: Final = 256 * (65_535 + 2)
 
 
 class TileSource(Protocol):
-    """The interface for reading the files of a log."""
+    """The interface for reading a log's tiles and checkpoint."""
 
     def read(self, tile: LedgerTile) -> bytes:
-        """Return the bytes of a tile of the log."""
+        """Return the content of a tile."""
 
     def read_checkpoint(self) -> str | None:
         """Return the newest signed checkpoint."""
 
 
 class HttpTileSource:
-    """A reader for the tiles and checkpoint of a log on a web server."""
+    """A client that reads a log's tiles and checkpoint over HTTP."""
 
     def __init__(self, prefix: str) -> None:
-        """Store the log's base URL, which uses ``http`` or ``https``."""
+        """Initialise the client with the log's HTTP or HTTPS base URL."""
         self._prefix = prefix.rstrip("/")
 
     def read(self, tile: LedgerTile) -> bytes:
-        """Return a tile, deriving a partial tile from the full tile if that has replaced it.
+        """Download a tile, deriving a partial tile from the full one if necessary.
 
         Raises:
             AxisError: ``ledger.tile-missing``: the server has neither the tile nor its full tile.

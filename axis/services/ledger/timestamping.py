@@ -76,7 +76,7 @@ def timestamp_latest_checkpoint(
 
 
 def request_timestamp(settings: Settings, content: bytes) -> bytes:
-    """Request an RFC 3161 timestamp for bytes, and return the verified response.
+    """Request an RFC 3161 timestamp for ``content`` and return the verified response.
 
     Raises:
         OSError, ValueError: the authority cannot be reached, or its certificates cannot be read.

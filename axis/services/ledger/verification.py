@@ -45,7 +45,7 @@ SEGMENT_SIZE: Final = 64 * TILE_WIDTH  #: entries per segment
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LogVerificationTask:
-    """The parameters of the worker processes that verify a log."""
+    """The parameters passed to each log verification worker process."""
 
     url: str
     folder: str
@@ -163,7 +163,7 @@ def verify_segment(
     start: int,
     sizes: Sequence[int],
 ) -> LogSegmentResult:
-    """Check the rows of one log segment, individually and against the tiles."""
+    """Verify each row in one log segment and compare the rows with the published tiles."""
     stop = min(start + SEGMENT_SIZE, task.size)
     with transaction(engine) as connection:
         rows = select_raw_entries(connection, task.log, start, stop)

@@ -55,7 +55,7 @@ def compare_checkpoints(
 
 
 def check_log_growth(source: TileSource, key: VerifierKey, memory: Path) -> LogGrowth:
-    """Check that the newest checkpoint extends the one in the state file, and save it.
+    """Verify that a log's latest checkpoint extends the saved one, and then save it.
 
     ``memory`` is the path of the state file.
 

@@ -56,7 +56,7 @@ class WitnessMonitor:
             self._thread.join()
 
     def check(self) -> None:
-        """Raise an error if a witness contradicts the log, which must stop the notary.
+        """Raise an error that stops the notary if a witness has reported a conflict.
 
         Raises:
             AxisError: ``notary.rolled-back``: a witness knows a larger log of ours than we do.
@@ -100,7 +100,7 @@ def run_witness_round(engine: sa.Engine, settings: Settings, now: Callable[[], d
 
 
 def require_cosignatures(engine: sa.Engine, settings: Settings, *, log: int, now: datetime) -> None:
-    """Check that every checkpoint was cosigned by the quorum within the allowed time.
+    """Check that enough witnesses cosigned every checkpoint within the allowed time.
 
     APIs call this if they must stop accepting packages while cosignatures are missing.
 

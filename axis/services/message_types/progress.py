@@ -25,7 +25,7 @@ _MAX_CASES: Final = 20
 def list_open_messages(
     engine: sa.Engine, name: str, *, refused_since: datetime, now: datetime
 ) -> tuple[Sequence[UndeliveredMessage], Mapping[str, str]]:
-    """Return the messages of a type that are unfinished, or were refused and not resent.
+    """Return messages of a given type that are undelivered, or rejected and not resent.
 
     The names of their senders and recipients are returned too, by code. Messages that were refused
     before ``refused_since`` are omitted.
@@ -42,7 +42,7 @@ def list_open_messages(
 def rank_offices(
     engine: sa.Engine, name: str, story: str | None, *, now: datetime
 ) -> tuple[Sequence[tuple[int | None, OfficeAssignment, AnswerStatus]], Mapping[str, str]]:
-    """Return the rank, request and status of each office that got a request of a type.
+    """Rank the offices that received a request of the given message type.
 
     The names of the offices are returned too, by code. ``story`` is the key of one case. Without
     it, the newest cases are ranked one after another.

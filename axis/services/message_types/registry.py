@@ -59,7 +59,7 @@ class MessageTypeSummary:
 
 
 def create_type_cache(engine: sa.Engine) -> CachedValue[TypeRegistry]:
-    """Return a cache of the message types that is reloaded when they change."""
+    """Create a message type cache that reloads whenever a type changes."""
     version = -1
 
     def reload(types: TypeRegistry | None) -> TypeRegistry:
@@ -99,7 +99,7 @@ def list_message_types(engine: sa.Engine) -> list[MessageTypeSummary]:
 
 
 def describe_message_type(engine: sa.Engine, type_id: str) -> MessageTypeSummary:
-    """Return one version of a message type, or the newest if the id has no version.
+    """Return a summary of a message type version (default: the newest version).
 
     Raises:
         TypeUnknownError: there is no such type.
@@ -116,7 +116,7 @@ def describe_message_type(engine: sa.Engine, type_id: str) -> MessageTypeSummary
 
 
 def find_message_type(engine: sa.Engine, type_id: str) -> MessageType:
-    """Return a custom message type with its files, by default in its newest version.
+    """Return a custom message type and its files (default: the newest version).
 
     Raises:
         TypeUnknownError: no such type was added.
@@ -137,7 +137,7 @@ def check_message_type(
     version: str,
     progress: Callable[[int, int], None] = lambda done, size: None,
 ) -> MessageType:
-    """Check the files of a message type against all other types and its own stored messages.
+    """Validate a message type's files against the other types and its stored messages.
 
     Args:
         engine: the database.
@@ -189,7 +189,7 @@ def add_message_type(
     dry_run: bool = False,
     progress: Callable[[int, int], None] = lambda done, size: None,
 ) -> bool | None:
-    """Check a version of a message type, then add it or replace its files.
+    """Validate and add a message type version, replacing its files if it already exists.
 
     The check is that of :func:`check_message_type`. Return whether the version is new, or None for
     ``dry_run``, which only checks.
@@ -216,7 +216,7 @@ def add_message_type(
 def change_type_state(
     engine: sa.Engine, type_id: str, state: TypeVersionState, *, now: datetime
 ) -> MessageTypeRules:
-    """Activate or retire a version of a message type, and return its rules.
+    """Activate or retire a message type version and return its rules.
 
     Raises:
         TypeUnknownError: there is no such type.
@@ -254,7 +254,10 @@ def _iter_stored_messages(
     key: tuple[str, str],
     accepted: Sequence[tuple[str, bytes]],
 ) -> Iterator[AcceptedMessageSample]:
-    """Yield the stored messages of a type, parsed with the rules used to relay them."""
+    """Yield the stored messages of a given type.
+
+    Each message is parsed with the rules that were used to relay it.
+    """
     bodies = open_configured_body_store(settings)
     before = registry.type_of(*key)
     for package_id, digest in accepted:

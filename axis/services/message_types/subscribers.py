@@ -30,7 +30,7 @@ _COMMANDS: Final = {True: "type accept", False: "type decline"}
 def set_subscription_as_operator(
     engine: sa.Engine, type_id: str, kind: str, code: str, *, takes: bool, now: datetime
 ) -> tuple[str, bool]:
-    """Subscribe or unsubscribe an office or system to a message type, for an operator.
+    """Add or remove a message type subscription at an operator's request.
 
     Return the id of the version, and whether anything changed. ``kind`` states whether ``code`` is
     the code of an ``office`` or the id of a ``system``, which covers all its offices.
@@ -66,7 +66,7 @@ def set_subscription_as_system(
     code: str | None,
     now: datetime,
 ) -> tuple[str, bool]:
-    """Record a system's own subscription to a message type, or its cancellation.
+    """Add or remove a message type subscription at the request of the system itself.
 
     The change is recorded in the ledger. With ``code`` it applies to one office of the system,
     otherwise to all. Return the id of the version, and whether anything changed.

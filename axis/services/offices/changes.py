@@ -60,7 +60,10 @@ def import_offices(
     dry_run: bool = False,
     progress: ProgressCallback = ignore_progress,
 ) -> tuple[OfficeImportPlan, int]:
-    """Import the new offices from a CSV file, or none if any line is invalid."""
+    """Import new offices from a CSV file.
+
+    If any line is invalid, nothing is imported.
+    """
     return update_directory(
         engine,
         lambda directory: plan_office_import(directory, data, now, source=source),
@@ -82,7 +85,10 @@ def set_office_state(
     by: str,
     now: datetime,
 ) -> tuple[OfficeUpdatePlan, int]:
-    """Suspend an office from ``start`` on, which holds its documents, or reactivate it."""
+    """Suspend or reactivate an office, effective from ``start``.
+
+    Documents addressed to a suspended office are held.
+    """
     return update_directory(
         engine,
         lambda directory: plan_state_change(directory, code, state, start=to_micros(start)),
@@ -104,7 +110,7 @@ def set_office_contact(
     by: str,
     now: datetime,
 ) -> tuple[OfficeUpdatePlan, int]:
-    """Replace the contact data of an office from ``start`` on."""
+    """Replace an office's contact details, effective from ``start``."""
     return update_directory(
         engine,
         lambda directory: plan_contact_change(
@@ -134,7 +140,7 @@ def reorganise_offices(
 def apply_reorganisation_plan(
     engine: sa.Engine, data: bytes, *, source: str, by: str, now: datetime, dry_run: bool = False
 ) -> tuple[ReorganisationPlan, int]:
-    """Record all reorganisations of a plan file, in the order of its lines."""
+    """Record the reorganisations listed in a plan file, in file order."""
     return update_directory(
         engine,
         lambda directory: plan_reorganisation_file(directory, data, source=source),
@@ -157,7 +163,7 @@ def set_successor_rules(
     by: str,
     now: datetime,
 ) -> tuple[SplitRulePlan, int]:
-    """Record which successor receives the documents of a split office from ``start`` on.
+    """Set the rules that route a split office's documents to its successors.
 
     ``subunits`` and ``document_types`` map names to the codes of successors. All other documents go
     to the office ``default``, or are held for the user ``hold`` to decide.
@@ -181,7 +187,7 @@ def set_successor_rules(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlanSimulation:
-    """The result of a dry run of a reorganisation plan, with its effects on a given day."""
+    """The simulated effects of a reorganisation plan on a given day."""
 
     on: datetime
     plan: ReorganisationPlan
@@ -197,7 +203,7 @@ def simulate_reorganisation_plan(
     grace: timedelta,
     now: datetime,
 ) -> PlanSimulation:
-    """Return the effects of a plan file on codes, systems, deliveries and certificates.
+    """Simulate how a plan file would affect office codes, systems, deliveries and certificates.
 
     Nothing is recorded. ``on`` is the day to simulate, by default the day of the last
     reorganisation. ``grace`` is how long the certificates of a closed office may still sign.

@@ -60,7 +60,7 @@ class OfficeChangeSet:
 
 
 def load_current_directory(engine: sa.Engine) -> Directory:
-    """Load the current directory, which takes seconds if it is large.
+    """Load the current office directory, which can take several seconds.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -77,10 +77,11 @@ def list_offices(
     below: str | None = None,
     unconnected: bool = False,
 ) -> list[OfficeListing]:
-    """Return the offices that are active or suspended at a given time, in recorded order.
+    """Return the offices that are active or suspended at a given time.
 
-    ``level`` restricts them to one level, ``below`` to the subordinates of the office with this
-    code, and ``unconnected`` to offices that no connected system serves.
+    Offices are listed in the order in which they were recorded. ``level`` restricts them to one
+    level, ``below`` to the subordinates of the office with this code, and ``unconnected`` to
+    offices that no connected system serves.
 
     Raises:
         OfficeUnknownError: no office has or had the code ``below``.
@@ -107,7 +108,7 @@ def list_offices(
 
 
 def describe_office(engine: sa.Engine, code: str, at: datetime) -> OfficeDetails:
-    """Return the details of the office that has a code at a given time, or last had it.
+    """Look up an office by its current or former code and return its details.
 
     Raises:
         OfficeUnknownError: no office has or had the code.
@@ -131,7 +132,7 @@ def describe_office(engine: sa.Engine, code: str, at: datetime) -> OfficeDetails
 def get_office_history(
     engine: sa.Engine, code: str, at: datetime, *, directory: Directory | None = None
 ) -> tuple[str, list[FactHistoryEntry]]:
-    """Return the id of an office and all facts about it, in the order they were recorded.
+    """Return an office's id and its change history in the directory, oldest entry first.
 
     Corrected facts are included, and so are facts of other offices that name this office as
     successor. The office is found as in :func:`find_office_record`. The directory is loaded if the
@@ -151,10 +152,10 @@ def get_office_history(
 def list_changed_offices(
     engine: sa.Engine, *, since: int = 0, directory: Directory | None = None
 ) -> OfficeChangeSet:
-    """Return the offices that changed after a directory version, or all offices for 0.
+    """Return the offices that have changed since a given directory version.
 
-    Changes are included up to the version of ``directory``, which is loaded if the caller passes
-    none.
+    Version 0 returns all offices. Changes are included up to the version of ``directory``, which is
+    loaded if the caller passes none.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -167,7 +168,7 @@ def list_changed_offices(
 
 
 def reload_offices(engine: sa.Engine, known: Directory) -> OfficeChangeSet | None:
-    """Return all offices if the directory has changed since the snapshot ``known``, else None.
+    """Reload all offices, or return None if the directory snapshot is still current.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -181,7 +182,7 @@ def reload_offices(engine: sa.Engine, known: Directory) -> OfficeChangeSet | Non
 
 
 def export_2025_reform_files(engine: sa.Engine) -> Mapping[str, bytes]:
-    """Rebuild the imported files of the 1 July 2025 reform from the current directory.
+    """Export the current directory as the import files for the July 2025 administrative reform.
 
     The result maps file names to their contents.
 
@@ -196,7 +197,7 @@ def export_2025_reform_files(engine: sa.Engine) -> Mapping[str, bytes]:
 
 
 def find_office_record(directory: Directory, code: str, at: datetime) -> OfficeRecord:
-    """Return the record of the office that has a code at a given time, or last had it.
+    """Look up an office's directory record by its current or former code.
 
     An office id is accepted instead of a code.
 

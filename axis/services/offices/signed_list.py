@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SignedOfficeList:
-    """The signed list of all offices, as a signed note followed by JSON Lines."""
+    """The signed list of all offices.
+
+    It consists of a header in the signed-note format, followed by JSON Lines.
+    """
 
     data: bytes
     valid_until: datetime
@@ -27,7 +30,7 @@ class SignedOfficeList:
 def sign_office_list(
     settings: Settings, directory: Directory, versions: Mapping[str, int], *, now: datetime
 ) -> SignedOfficeList:
-    """Return the list of all offices at ``now``, signed with the notary's key.
+    """Build the list of all offices and sign it with the notary's key.
 
     Args:
         settings: the settings with the signing key and the validity of the list in days.

@@ -62,7 +62,7 @@ class IntakeBackpressure:
         self._counting: asyncio.Task[int] | None = None
 
     async def check(self) -> None:
-        """Check that the axis has the capacity to accept more packages.
+        """Check that the server has the capacity to accept more packages.
 
         Raises:
             IntakeBusyError: the axis is overloaded; the fact ``retry_after_s`` gives the retry
@@ -95,7 +95,7 @@ class IntakeBackpressure:
         )
 
     async def _count_waiting(self) -> int | None:
-        """Return the length of the intake queue, or None while RabbitMQ does not respond.
+        """Return the intake queue length, or None if RabbitMQ is not responding.
 
         A request that times out stays open for the next check, because cancelling it would close
         the channel permanently.

@@ -94,7 +94,7 @@ def add_holder_routes(
     concerned: Iterable[tuple[ChangeKind, Delivery]],
     offices: Mapping[str, Collection[str]],
 ) -> tuple[AdmissionResult, Mapping[str, str]]:
-    """Route a change request to the offices that hold the document as well as its addressees.
+    """Add routes so that a change request also reaches the offices that now hold the document.
 
     A document may have gone to another office than the one addressed: an operator redirected it, or
     the rule of a divided office chose another successor. The request then follows the document.
@@ -142,7 +142,7 @@ def build_routes_to_removed(
     concerned: Iterable[tuple[ChangeKind, Delivery]],
     reached: Collection[str],
 ) -> dict[str, DeliveryRoute]:
-    """Return routes, by address, to offices that an update removes but does not reach.
+    """Return the missing routes to the receivers that an update removes from a document.
 
     ``admission`` and the offices in ``reached`` are the results of :func:`add_holder_routes`.
     """
@@ -157,7 +157,7 @@ def build_routes_to_removed(
 
 
 def build_route_to_holder(delivery: Delivery) -> DeliveryRoute:
-    """Return the route of a change request to the office that holds a delivery's document."""
+    """Return the route that takes a change request to the office holding the document."""
     return DeliveryRoute(
         address=OrganId(delivery.address),
         office_id=delivery.office_id,
@@ -171,7 +171,7 @@ def build_route_to_holder(delivery: Delivery) -> DeliveryRoute:
 def build_additional_delivery(
     sibling: Delivery, route: DeliveryRoute, position: int, sealer: EntrySealer, *, now: datetime
 ) -> tuple[Delivery, SealedLedgerEntry]:
-    """Return an additional delivery of a package, copied from ``sibling``, and its ledger entry."""
+    """Build another delivery of the same package as ``sibling``, with its ledger entry."""
     held = route.held_reason is not None
     delivery_id = derive_delivery_id(sibling.package_id, route.address)
     entry = sealer.seal(

@@ -81,7 +81,7 @@ class DocumentChange:
 
     @property
     def stopped(self) -> set[UUID]:
-        """The ids of deliveries that the change recalled before they were handed out."""
+        """The ids of the deliveries that were recalled before the receiver fetched them."""
         return {delivery.id for delivery in self._list_stopped_deliveries()}
 
     def _list_stopped_deliveries(self) -> list[Delivery]:
@@ -235,7 +235,7 @@ def _build_added_deliveries(
     *,
     now: datetime,
 ) -> tuple[tuple[Delivery, ...], tuple[SealedLedgerEntry, ...]]:
-    """Return deliveries of the original document to the receivers that an update adds."""
+    """Build deliveries of the original document for receivers added by an update."""
     if not plan.added:
         return (), ()
     routes: Mapping[str, DeliveryRoute] = {route.address: route for route in admission.added}
@@ -262,7 +262,7 @@ def _build_update_delivery(
     *,
     now: datetime,
 ) -> tuple[Delivery, SealedLedgerEntry]:
-    """Return a delivery of an update to a receiver that has no earlier version."""
+    """Build the delivery that sends an update to a receiver that has no earlier version."""
     (route,) = [route for route in admission.added if route.address == address]
     position = max(sibling.position for sibling in records.deliveries) + 1 + number
     return build_additional_delivery(records.deliveries[0], route, position, sealer, now=now)
@@ -275,7 +275,7 @@ def apply_early_recalls(
     *,
     now: datetime,
 ) -> set[UUID]:
-    """Apply recalls that arrived before their documents; return the ids of recalled deliveries.
+    """Apply recalls that arrived before their documents, and return the recalled delivery ids.
 
     A recall can overtake its document when several relays run, or when it uses the express lane. It
     stops only the first document that arrives. If several different documents arrive together, it

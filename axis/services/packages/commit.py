@@ -134,7 +134,7 @@ class _BatchProgress:
                 _raise_executable_alarms(connection, records)
 
     def get_results(self) -> dict[UUID, VerdictResult]:
-        """Return the results that can be sent to senders without rereading the database."""
+        """Return the verdicts that can be sent to senders without another database query."""
         changed = {
             delivery.package_id for delivery in self.deliveries if delivery.id in self.stopped
         }
@@ -278,7 +278,7 @@ def _raise_alarms(
 
 
 def _raise_executable_alarms(connection: sa.Connection, records: PackageRecords) -> None:
-    """Raise an alarm if a package with an executable is delivered because quarantine is off."""
+    """Raise an alarm if an executable attachment is delivered because quarantine is disabled."""
     package = records.package
     for attachment in records.attachments:
         if attachment.finding is not None and not attachment.finding.is_indeterminate:
@@ -296,7 +296,7 @@ def _lock_resent_refusals(
     validated: Mapping[UUID, ValidatedPackage],
     old: Mapping[UUID, StoredVerdict],
 ) -> dict[UUID, ValidatedPackage]:
-    """Lock and return the refused packages that were resent after their refusal.
+    """Lock and return the packages that were resent after being refused.
 
     An intake notice that a crash left in the queue belongs to the refused submission, as its
     ``received_at`` shows. Such a notice changes nothing.
@@ -320,7 +320,7 @@ def _get_document_keys(batch: Iterable[ValidatedPackage]) -> set[tuple[str, str]
 
 
 def _get_changed_document_ids(batch: Iterable[ValidatedPackage]) -> set[str]:
-    """Return the DocumentIds to which recalls, updates and replacements may refer."""
+    """Return the DocumentIds that the batch's recalls, updates and replacements may refer to."""
     return {
         name
         for package in batch
@@ -379,7 +379,7 @@ def _build_pending_notification(
 
 
 def build_delivery_notice(notification: PendingNotification) -> DeliveryNotice:
-    """Return the notice that is published to the receiver's queue for a delivery."""
+    """Build the queue message that notifies a receiver of a delivery."""
     delivery = notification.delivery
     return DeliveryNotice(
         delivery_id=delivery.id,

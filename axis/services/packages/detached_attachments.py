@@ -17,7 +17,7 @@ from axis.trust.values import VerifiedSignature
 def load_detached_attachments(
     engine: sa.Engine, inspections: Iterable[tuple[str, object]], *, now: datetime
 ) -> Mapping[str, UploadIndex]:
-    """Return the uploaded detached attachments that packages refer to, by system.
+    """Look up the detached attachments that packages refer to, grouped by sending system.
 
     Most batches refer to none.
 
@@ -47,7 +47,7 @@ def load_detached_attachments(
 
 
 def list_detached_digests(inspection: object) -> list[tuple[str, bytes]]:
-    """Return the digest algorithm and digest of each detached attachment of a package.
+    """Return the algorithm and digest of each detached attachment in a package.
 
     These are the attachments that the package signs but does not contain.
     """

@@ -6,13 +6,13 @@ from axis.errors import AxisError, Refusal
 
 
 class IntakeBusyError(AxisError):
-    """The axis is temporarily overloaded and did not accept the package."""
+    """The server is temporarily overloaded and did not accept the package."""
 
     code = "intake.busy"
 
 
 def build_set_aside_refusal(cause: str | None) -> Refusal | None:
-    """Return the error shown to sender and operator for a package that was set aside.
+    """Return the error to report for a package that was set aside after a processing failure.
 
     Args:
         cause: the failure that stopped processing; None if the package is still being processed, in

@@ -25,7 +25,7 @@ MAX_BUFFERED_BYTES: Final = 2 * SCANNED_BYTES
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SubmissionTicket:
-    """An acknowledgement that a package was stored for validation; not a signed receipt."""
+    """An unsigned acknowledgement that a package was stored for validation."""
 
     package_id: UUID
     digest: bytes
@@ -47,7 +47,7 @@ async def submit_package(
     admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
     relayed: str | None = None,
 ) -> SubmissionTicket:
-    """Accept one package of an authenticated system for validation.
+    """Store a package from an authenticated system and queue it for validation.
 
     A package over ``max_bytes`` is hashed completely but not kept; the relay records its refusal
     like any other. ``admit`` may refuse a package by its digest and size before it is kept.
@@ -102,7 +102,10 @@ async def _store_body(
     scanner: PriorityScanner,
     admit: Callable[[StoredBody], Awaitable[None]],
 ) -> tuple[StoredBody, bool]:
-    """Store a body; return its digest and size, and False if it was too large to be kept."""
+    """Store a package body and return its digest and size.
+
+    The second return value is False if the body was too large to be stored.
+    """
     # A small body is assembled in memory and stored at once; a large one is streamed.
     buffered: list[bytes] = []
     size = 0

@@ -38,7 +38,7 @@ class _SigningProgress(NamedTuple):
 
 
 class LedgerHealth:
-    """A check that the ledger is being signed and cosigned, used for intake back-pressure."""
+    """A health check that stops package intake if the ledger is not being signed or cosigned."""
 
     def __init__(
         self,
@@ -55,7 +55,7 @@ class LedgerHealth:
         self._behind: tuple[int | None, int, float] | None = None
 
     def find_stop_reason(self) -> str | None:
-        """Return the reason why the intake must stop, or None.
+        """Return the reason to stop accepting packages, or None if the ledger is healthy.
 
         The reason is ``witnesses``, ``notary`` or ``database-away``.
 
@@ -91,7 +91,7 @@ class LedgerHealth:
             return _SigningProgress(log, size, head > size or has_inbox_entries(connection))
 
     def _measure_lag(self, signed: _SigningProgress) -> float:
-        """Return for how many seconds entries have waited while nothing was signed."""
+        """Return how long ledger signing has been stalled, in seconds."""
         if not signed.is_behind:
             self._behind = None
             return 0.0

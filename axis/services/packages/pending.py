@@ -47,7 +47,7 @@ PARKED_CHECK_ROUNDS: Final = 12
 
 @dataclass(slots=True, kw_only=True)
 class PackageResubmitter:
-    """A job that republishes the intake notices of packages that have no verdict yet."""
+    """A job that requeues packages that have no verdict yet."""
 
     engine: sa.Engine
     amqp: AmqpSettings
@@ -56,7 +56,7 @@ class PackageResubmitter:
     _unreadable: int = 0  #: messages in the parking queue that are not notices
 
     async def run_round(self) -> int:
-        """Resubmit the pending packages that are due, and return their number.
+        """Resubmit the pending packages that are due, and return how many were resubmitted.
 
         The first round also resubmits packages that were set aside, because the axis may have been
         fixed, and all packages if the intake queue is empty, because RabbitMQ may have lost data.
@@ -84,7 +84,7 @@ class PackageResubmitter:
         return published
 
     async def resubmit_all(self, systems: Collection[str] | None) -> int:
-        """Resubmit all pending packages of the given systems, and return their number.
+        """Resubmit all pending packages from the given systems, and return the count.
 
         If ``systems`` is None, the packages of all systems are resubmitted.
 
@@ -104,7 +104,7 @@ class PackageResubmitter:
             yield channel
 
     async def publish(self, channel: Channel, packages: Sequence[PendingPackage]) -> int:
-        """Publish packages to the intake queue again; return how many RabbitMQ confirmed."""
+        """Republish packages to the intake queue and return how many RabbitMQ confirmed."""
         publisher = NoticePublisher(
             channel, window=self.amqp.publish_window, timeout_s=self.amqp.publish_timeout_s
         )
@@ -119,7 +119,7 @@ class PackageResubmitter:
         return len(published)
 
     async def record_parked(self, channel: Channel) -> None:
-        """Move packages from the parking queue into the database, where operators see them.
+        """Move packages from the parking queue to the database so that operators can see them.
 
         Delivery notices are dropped, because their deliveries are in the database already. Messages
         that are not notices of the axis stay in the queue.

@@ -124,9 +124,9 @@ def build_accepted_records(
 def _build_acceptance_facts(
     validated: ValidatedPackage, admission: AdmissionResult
 ) -> dict[str, str | int] | None:
-    """Return the public facts of an acceptance entry in the ledger.
+    """Return the public fields for the ledger entry that records a package's acceptance.
 
-    They name the revocation lists that were used and the ledger entry of the sending axis.
+    They name the revocation lists that were used and the ledger entry of the sending peer.
     """
     facts: dict[str, str | int] = {}
     if admission.lists:
@@ -139,7 +139,7 @@ def _build_acceptance_facts(
 def build_refused_records(
     judged: ValidatedPackage, refusal: Refusal, sealer: EntrySealer, *, now: datetime
 ) -> PackageRecords:
-    """Return the records of a refused package, with the header fields that could be read.
+    """Build the database records for a refused package, including any readable header fields.
 
     If the same bytes were refused before, a new ledger entry is written only if the reason differs.
     """

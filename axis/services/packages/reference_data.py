@@ -50,7 +50,7 @@ class ReferenceDataCache:
         self._lock = threading.Lock()
 
     def get_current(self) -> ReferenceData:
-        """Return the current reference data, at the cost of two version queries.
+        """Return the reference data, reloading it if it has changed.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -93,7 +93,7 @@ class ReferenceDataCache:
             )
 
     def _load_types(self, connection: sa.Connection, version: int) -> TypeRegistry:
-        """Return the message types, reusing their compiled schemas if the version is unchanged."""
+        """Load the message types, or reuse the cached ones if they have not changed."""
         if self._reference is None or self._versions is None or version != self._versions[2]:
             return load_type_registry(connection)
         return self._reference.types

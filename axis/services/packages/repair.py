@@ -97,7 +97,7 @@ def list_possible_repairs(
 
 
 def find_local_directory(settings: Settings) -> Directory | None:
-    """Return the directory of this installation; None on a machine that has none."""
+    """Return the local office directory, or None if this machine has none."""
     file = settings.database_url.partition("sqlite:///")[2]
     if file and not Path(file).exists():
         return None
@@ -113,7 +113,10 @@ def find_local_directory(settings: Settings) -> Directory | None:
 
 
 def _normalize_office_code(directory: Directory, code: str) -> str:
-    """Return an office code as the directory spells it, or unchanged if it is unknown."""
+    """Normalize an office code to its spelling in the directory.
+
+    An unknown code is returned unchanged.
+    """
     plain = clean_up_text(code).upper()
     spellings = (
         code,

@@ -59,7 +59,7 @@ def reopen_resent_deliveries(
     *,
     now: datetime,
 ) -> list[UUID]:
-    """Reopen deliveries that ended before their package was sent again.
+    """Reopen the failed deliveries of packages that have been resent.
 
     Args:
         connection: the transaction of the batch.
@@ -107,7 +107,7 @@ def reapply_resent_recalls(
     *,
     now: datetime,
 ) -> list[UUID]:
-    """Reapply resent recalls to the documents that were resent before them.
+    """Apply a recall again when both the document and the recall have been resent.
 
     Returns:
         the ids of the deliveries that carry the repeated requests to the offices.
@@ -152,7 +152,7 @@ def _deliver_requests(
     *,
     now: datetime,
 ) -> list[UUID]:
-    """Deliver change packages to the offices that must answer; return the delivery ids.
+    """Deliver change requests to the offices that must answer, and return the delivery ids.
 
     An office that has confirmed the change package receives it again. An office whose delivery of
     the document was stopped the first time may never have been sent the change package.
@@ -198,7 +198,10 @@ def _deliver_requests(
 def _reopen_delivery(
     delivery: Delivery, route: DeliveryRoute | None, sealer: EntrySealer, now: datetime
 ) -> list[DeliveryTransition]:
-    """Return the transitions that reopen a delivery; it is held if there is no route for it."""
+    """Return the state transitions that reopen a delivery.
+
+    A delivery that has no route is put on hold.
+    """
     if route is not None and route.system_id is not None:
         rerouted = replace(delivery, office_id=route.office_id, system_id=route.system_id)
         system, served = route.system_id, route.served

@@ -61,7 +61,7 @@ def load_verdicts(
 
 
 def find_verdict(engine: sa.Engine, package_id: UUID) -> VerdictWithDeliveries | None:
-    """Return the verdict on a package, or None if it is missing or being revalidated."""
+    """Return a package's verdict, or None if it has none or is being revalidated."""
     verdict = load_verdicts(engine, [package_id]).get(package_id)
     if verdict is not None and verdict.package.refusal is not None:
         with transaction(engine) as connection:
@@ -73,7 +73,7 @@ def find_verdict(engine: sa.Engine, package_id: UUID) -> VerdictWithDeliveries |
 def find_pending_verdict(
     engine: sa.Engine, package_id: UUID, system_id: str
 ) -> PendingVerdict | None:
-    """Return a package of a system that is recorded as waiting for its verdict, or None.
+    """Look up a package that a system submitted and that is still awaiting its verdict.
 
     A package that was submitted a moment ago may not be recorded yet.
     """
@@ -90,7 +90,7 @@ def find_pending_verdict(
 
 
 def list_undecided_packages(engine: sa.Engine, system_id: str) -> list[PendingPackage]:
-    """Return the packages of a system that have never had a verdict, oldest first."""
+    """Return a system's packages that have never received a verdict, oldest first."""
     with transaction(engine) as connection:
         packages = list_pending_packages(connection, systems=[system_id])
         decided = find_packages(connection, [package.notice.package_id for package in packages])
@@ -100,7 +100,7 @@ def list_undecided_packages(engine: sa.Engine, system_id: str) -> list[PendingPa
 def find_package_ids_in_range(
     engine: sa.Engine, system_id: str, first: UUID, last: UUID
 ) -> set[UUID]:
-    """Return the ids of a system's packages in an id range.
+    """Return a system's package ids between ``first`` and ``last``.
 
     If many packages match, the result is incomplete but still contains at least two.
     """
@@ -119,7 +119,7 @@ def list_sent_verdicts(
     only_open: bool = False,
     limit: int = 100,
 ) -> list[VerdictWithDeliveries]:
-    """Return a page of the verdicts on a system's packages, newest first.
+    """Return one page of verdicts for the packages that a system sent, newest first.
 
     ``only_open`` selects packages with open deliveries. ``before`` holds the ``decided_at`` and id
     of the last package on the previous page.
@@ -138,7 +138,7 @@ def list_sent_verdicts(
 
 
 def check_body_retained(engine: sa.Engine, package_id: UUID) -> None:
-    """Check that the body of a package was not deleted at the end of its retention period.
+    """Raise an error if a package body was deleted at the end of its retention period.
 
     Raises:
         AxisError: ``delivery.purged``: the body was deleted.
@@ -151,7 +151,7 @@ def check_body_retained(engine: sa.Engine, package_id: UUID) -> None:
 def claim_submission_key(
     engine: sa.Engine, system_id: str, key: str, package_id: UUID, *, now: datetime
 ) -> UUID:
-    """Claim an idempotency key for a package, and return the id of the package holding it."""
+    """Claim an idempotency key and return the id of the package that owns it."""
     with transaction(engine) as connection:
         return claim_idempotency_key(connection, system_id, key, package_id, at=now)
 
@@ -159,7 +159,7 @@ def claim_submission_key(
 def list_envelope_errors(
     package: Package, read: Callable[[], bytes], *, package_bytes: int
 ) -> Sequence[Refusal]:
-    """Return all errors in the envelope of a package, so that they can be corrected at once.
+    """Return all envelope errors in a package so that the sender can fix them together.
 
     The list is empty if the package was accepted or refused for another reason. In that case
     ``read``, which returns the body of the package, is not called.

@@ -66,7 +66,9 @@ def check_revision_order(
 def _check_next_revision(
     message: CustomMessage, accepted: Sequence[MessageRevision], *, first: int, itself: UUID
 ) -> None:
-    """Check that a message revision is the next in order or already belongs to this package.
+    """Check that a message has the next expected revision number.
+
+    A revision that was already recorded for the same package also passes.
 
     Raises:
         AxisError: ``order.revision-known``: another package with the same content holds this

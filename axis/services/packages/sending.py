@@ -31,7 +31,9 @@ def send_packages(
     timeout_s: float,
     clock: Callable[[], datetime],
 ) -> list[tuple[SubmissionTicket, Package | None]]:
-    """Submit packages and return each ticket with its verdict, or with None on timeout.
+    """Submit packages and wait up to ``timeout_s`` for their verdicts.
+
+    Each package's ticket is returned with its verdict, or with None if the wait timed out.
 
     Args:
         engine: the database.

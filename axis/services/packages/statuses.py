@@ -52,7 +52,7 @@ class AnsweredRequests:
 
 
 class StatusBatch:
-    """The status packages of one batch, and the state of the deliveries that they refer to."""
+    """A batch of status packages and the deliveries that they report on."""
 
     def __init__(
         self,
@@ -78,7 +78,7 @@ class StatusBatch:
         self._now = now
 
     def add_deferred_statuses(self) -> None:
-        """Apply the statuses that arrived before the registration (03) in the same batch.
+        """Apply the statuses that were deferred because they preceded status 03 (registered).
 
         Some systems report 03, 04 and 05 simultaneously on separate connections.
         """
@@ -89,7 +89,7 @@ class StatusBatch:
             self.add_status(validated, is_last=True)
 
     def add_status(self, judged: ValidatedPackage, *, is_last: bool = False) -> None:
-        """Apply one status package on top of the earlier statuses of the batch."""
+        """Apply the next status package in the batch."""
         status, admission = _get_status_envelope(judged), judged.admission
         if self.records:
             self._now += TIMESTAMP_STEP
@@ -147,14 +147,14 @@ class StatusBatch:
         self.records.append(record)
 
     def _resolve_document_id(self, meaning: StatusMatch, name: str) -> DocumentId:
-        """Return the DocumentId of the document that a status refers to by ``name``."""
+        """Resolve the document reference in a status package to a DocumentId."""
         documents = self._addressed.get(name, ())
         return DocumentId(
             next((d.document_id for d in documents if d.package_id == meaning.package_id), name)
         )
 
     def _require_status_used(self, status_code: str, document_id: str) -> None:
-        """Check that the message type of the referenced document uses a status code.
+        """Check that a status code is valid for the referenced document's message type.
 
         Raises:
             AxisError: ``type.status-not-used``: the type does not use this status.
@@ -173,7 +173,10 @@ class StatusBatch:
                 )
 
     def apply(self, connection: sa.Connection) -> None:
-        """Write the changed deliveries and requests; the packages are written already."""
+        """Save the changed deliveries and change requests.
+
+        The packages must already have been saved.
+        """
         changed = [d for key, d in self._deliveries.items() if d != self._before[key]]
         save_deliveries(connection, sorted(changed, key=lambda d: d.id))
         insert_change_requests(connection, self._new_requests)
@@ -276,7 +279,7 @@ def build_status_batch(
     types: TypeRegistry | None,
     now: datetime,
 ) -> StatusBatch:
-    """Return the effects of the admitted status packages of a batch; nothing is written yet."""
+    """Compute the effects of a batch of admitted status packages without saving them."""
     addressed: dict[str, list[DocumentDelivery]] = {}
     requests: list[ChangeRequestRecord] = []
     if judged:
@@ -315,7 +318,7 @@ def _list_affected_deliveries(
     addressed: dict[str, list[DocumentDelivery]],
     requests: Sequence[ChangeRequestRecord],
 ) -> set[UUID]:
-    """Return every delivery that a status of the batch may change."""
+    """Return the ids of all deliveries that the status packages may change."""
     touched = {known.delivery_id for known in requests}
     for package in validated:
         is_from_sender = _get_status_envelope(package).status_code.value in SENDER_STATUSES
@@ -344,13 +347,13 @@ def _set_document_id(
 
 
 def _get_represented_offices(validated: ValidatedPackage) -> frozenset[str]:
-    """Return the reporting office and the closed offices whose documents it receives."""
+    """Return the office that sent a status and the closed offices that it has succeeded."""
     assert validated.admission is not None  # noqa: S101  only admitted packages are passed in
     return validated.inherited | {validated.admission.sender_office}
 
 
 def _resolve_target_address(validated: ValidatedPackage) -> dict[str, frozenset[str]]:
-    """Map the address in a status's ResponseFor/OrganId to the offices it resolves to."""
+    """Resolve the ResponseFor/OrganId address of a status package to office ids."""
     (address,) = _get_status_envelope(validated).addresses
     return {address: validated.offices.get(address, frozenset())}
 

@@ -30,7 +30,10 @@ from axis.store.packages import find_package, find_packages
 def is_uploaded(
     engine: sa.Engine, bodies: BodyStore, system_id: str, digest: bytes, size: int, *, now: datetime
 ) -> bool:
-    """Return whether a system has uploaded a package body, and if so retain it for a while."""
+    """Return whether a system has already uploaded a package body.
+
+    A body that is found is temporarily protected from clean-up.
+    """
     wanted = ("sha256", digest)
     with transaction(engine) as connection:
         found = find_uploaded_attachments(connection, system_id, [wanted], now=now).get(wanted)
@@ -44,7 +47,7 @@ def read_verdicts(
     owed: Collection[tuple[IntakeNotice, str]],
     answered: Collection[UUID],
 ) -> Mapping[UUID, Package]:
-    """Return the available verdicts on packages, and record which replies are outstanding.
+    """Return the verdicts that are ready, and record which senders still await a reply.
 
     Args:
         engine: the database.
@@ -64,7 +67,7 @@ def read_verdicts(
 
 
 def list_outstanding_replies(engine: sa.Engine) -> list[str]:
-    """Return the stored data of the replies that are still owed to senders."""
+    """Return the stored reply details for senders that are still awaiting a verdict."""
     with transaction(engine) as connection:
         return pending_packages.list_unsent_verdicts(connection)
 
@@ -89,7 +92,7 @@ def read_acceptance_receipts(
 
 
 def read_acceptance_receipt(source: ReceiptSource, package_id: UUID, system_id: str) -> str | None:
-    """Return the receipt for the acceptance of a package; None if it has not been signed.
+    """Return a package's acceptance receipt, or None if it has not been signed yet.
 
     Raises:
         AxisError: ``document.unknown``: this system sent no such package.

@@ -22,7 +22,7 @@ _CHANGE_TYPE_PATTERN: Final = re.compile(
 
 
 class PriorityScanner:
-    """A scanner that finds the priority in the first bytes of an incoming package."""
+    """A scanner that reads an incoming package's priority from its first bytes."""
 
     def __init__(self) -> None:
         self._head = bytearray()
@@ -37,7 +37,10 @@ class PriorityScanner:
 
     @property
     def lane(self) -> PriorityLane:
-        """The intake lane for the package's priority; the normal lane if it has no priority."""
+        """The priority lane in which the package is queued.
+
+        A package without a priority uses the normal lane.
+        """
         priority = _PRIORITY_PATTERN.search(self._head)
         if priority is None or _CHANGE_TYPE_PATTERN.search(self._head):
             return PriorityLane.NORMAL

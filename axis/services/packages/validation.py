@@ -60,7 +60,7 @@ def validate_package(
     now: datetime,
     parts: UploadIndex = NO_UPLOADS,
 ) -> ValidatedPackage:
-    """Validate a package and return its verdict as of the time ``now``.
+    """Validate a package and return its verdict.
 
     Args:
         notice: the intake notice of the package.

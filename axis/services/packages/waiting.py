@@ -26,7 +26,7 @@ def wait_for_verdicts(
     timeout_s: float,
     since: datetime | None = None,
 ) -> Mapping[UUID, Package]:
-    """Return the verdicts on packages that become available within ``timeout_s``.
+    """Wait up to ``timeout_s`` for the verdicts on the given packages.
 
     A refused package may pass when it is sent again. With ``since``, a time before it was
     submitted, the function waits for a new verdict instead of returning an older refusal at once.
@@ -57,7 +57,7 @@ def wait_for_verdicts(
 
 
 def record_pending_packages(engine: sa.Engine, notices: Iterable[IntakeNotice]) -> None:
-    """Record packages as pending, because their senders are waiting for verdicts.
+    """Record that the given packages are awaiting a verdict.
 
     The packages are then published to the relay again, even if RabbitMQ has lost its data.
 
@@ -69,5 +69,8 @@ def record_pending_packages(engine: sa.Engine, notices: Iterable[IntakeNotice]) 
 
 
 def is_stale_refusal(package: Package, since: datetime | None) -> bool:
-    """Return whether a refusal predates the submission at ``since`` and may still change."""
+    """Return whether a package's refusal predates its resubmission at ``since``.
+
+    Such a refusal may still change.
+    """
     return since is not None and package.refusal is not None and package.decided_at < since

@@ -73,7 +73,7 @@ _FINAL_STATE_STEPS: Final[Mapping[str, tuple[DeliveryEvent, str | None]]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OutgoingPeerPackage:
-    """A package that is being forwarded to a peer axis."""
+    """A package that is being forwarded to a peer."""
 
     system_id: str  #: the other axis
     bundle: ForwardingBundle  #: with the deliveries that may still be forwarded
@@ -84,7 +84,7 @@ class OutgoingPeerPackage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerRefusal:
-    """The reason why a peer axis did not accept a package."""
+    """The reason why a peer did not accept a package."""
 
     code: str
     title: str
@@ -100,7 +100,7 @@ def open_body_as_file(bodies: BodyStore, digest: bytes) -> AbstractAsyncContextM
 def list_packages_to_forward(
     engine: sa.Engine, system_id: str, *, now: datetime
 ) -> Sequence[ForwardingBundle]:
-    """Return the packages to forward to a peer axis, urgent first and then oldest first."""
+    """Return the packages to forward to a peer, ordered by urgency and then by age."""
     with transaction(engine) as connection:
         return list_bundles_to_forward(connection, system_id, now=now, limit=BATCH_SIZE)
 
@@ -113,9 +113,10 @@ def begin_forwarding(
     *,
     now: datetime,
 ) -> OutgoingPeerPackage | None:
-    """Record that a package is being forwarded, or return None if no delivery is pending.
+    """Mark a package as being forwarded to a peer.
 
-    From this point a recall cannot stop the delivery here, and must go to the office at the peer.
+    Return None if none of its deliveries is pending. From this point a recall cannot stop the
+    delivery locally and must go to the office at the peer.
     """
     fetched = []
     with transaction(engine) as connection:
@@ -160,7 +161,10 @@ def record_peer_acceptance(
     *,
     now: datetime,
 ) -> None:
-    """Record that a peer axis accepted a package, with the peer's id and ledger entry."""
+    """Record that a peer accepted a package.
+
+    The package id and the ledger entry that the peer assigned are stored.
+    """
     accepted = []
     with transaction(engine) as connection:
         for forwarded in sent.bundle.deliveries:
@@ -207,7 +211,7 @@ def record_peer_refusal(
     *,
     now: datetime,
 ) -> None:
-    """Mark the deliveries of a package as refused because the peer can never accept it."""
+    """Mark a package's deliveries as refused after a peer has permanently rejected it."""
     with transaction(engine) as connection:
         for pending in bundle.deliveries:
             try:
@@ -229,7 +233,7 @@ def record_peer_refusal(
 def postpone_forwarding(
     engine: sa.Engine, system_id: str, package_id: UUID, refusal: PeerRefusal, *, now: datetime
 ) -> None:
-    """Record why a peer axis did not accept a package, and schedule a retry."""
+    """Record why a peer did not accept a package, and schedule a retry."""
     log.warning(
         "another axis has not taken a package; it is sent again later",
         extra={"peer": system_id, "package": str(package_id), "code": refusal.code},
@@ -251,7 +255,10 @@ def postpone_forwarding(
 def list_due_status_polls(
     engine: sa.Engine, system_id: str, *, now: datetime
 ) -> Mapping[UUID, Sequence[ForwardedDelivery]]:
-    """Return the forwarded deliveries due for a status poll, by the peer's package id."""
+    """Return the forwarded deliveries that are due for a status poll.
+
+    They are grouped by the package id that the peer assigned.
+    """
     packages: dict[UUID, list[ForwardedDelivery]] = {}
     with transaction(engine) as connection:
         for relayed in list_deliveries_to_poll(connection, system_id, now=now, limit=BATCH_SIZE):
@@ -297,7 +304,7 @@ def record_peer_progress(
     *,
     now: datetime,
 ) -> int:
-    """Record the states that a peer reports for deliveries, and return how many ended.
+    """Record the delivery states reported by a peer, and return how many deliveries ended.
 
     ``there`` maps each address to its state at the peer and the cause. Open deliveries to an
     address that is missing from it are forwarded again later.
@@ -356,7 +363,7 @@ def _apply_peer_final_state(
 def _recall_forwarded_delivery(
     connection: sa.Connection, delivery: Delivery, sealer: EntrySealer, *, now: datetime
 ) -> None:
-    """Recall a delivery that only the peer link has fetched, without involving an office.
+    """Recall a delivery that was fetched for forwarding but has not reached an office.
 
     The state table leads from fetched to recalled through the parked state.
 

@@ -38,7 +38,7 @@ __all__ = [
 
 
 def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None:
-    """Add a peer axis, or change its address, as of ``peer.added_at``.
+    """Add a peer, or update the address of an existing one.
 
     A system with the same id and the given name is added to the directory unless it exists.
 
@@ -65,13 +65,13 @@ def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None
 
 
 def list_peers(engine: sa.Engine) -> Sequence[PeerRecord]:
-    """Return the peer axis installations, sorted by id."""
+    """Return all peers, sorted by id."""
     with transaction(engine) as connection:
         return select_peers(connection)
 
 
 def list_peer_links(engine: sa.Engine) -> Sequence[tuple[PeerRecord, PeerBacklog]]:
-    """Return each peer axis with its backlog of unfinished deliveries, sorted by id."""
+    """Return each peer with its delivery backlog, sorted by peer id."""
     with transaction(engine) as connection:
         return [
             (peer, count_peer_backlog(connection, peer.system_id))
@@ -82,7 +82,7 @@ def list_peer_links(engine: sa.Engine) -> Sequence[tuple[PeerRecord, PeerBacklog
 def record_link_status(
     engine: sa.Engine, system_id: str, failure: str | None, at: datetime
 ) -> None:
-    """Record that the link to a peer axis works, or the reason why it failed."""
+    """Record the success or failure of the latest attempt to contact a peer."""
     with transaction(engine) as connection:
         if failure is None:
             save_peer_response(connection, system_id, at=at)

@@ -42,7 +42,7 @@ def get_period_report(
     express: timedelta,
     days: WorkdayCalendar,
 ) -> PeriodReport:
-    """Return the report of a week or month, computing it if the period is not closed yet.
+    """Return a weekly or monthly report, computing it if the period is still open.
 
     Raises:
         AxisError: ``report.period-in-future``: the period has not begun.
@@ -65,7 +65,9 @@ def compute_period_report(
     days: WorkdayCalendar,
     newest_directory: bool = False,
 ) -> PeriodReport:
-    """Compute the report of a period as of its closing time, or as of now if that is earlier.
+    """Compute a weekly or monthly report from the data known when the period closed.
+
+    If the period is still open, the current data is used.
 
     Args:
         engine: the database.
@@ -117,7 +119,7 @@ def close_period(
     express: timedelta,
     days: WorkdayCalendar,
 ) -> PeriodReport:
-    """Close a week or month by computing and storing its report, and return the report.
+    """Close a week or month and return its final, stored report.
 
     Raises:
         AxisError: ``report.period-open``: the period is not due for closing yet.
@@ -130,14 +132,17 @@ def close_period(
 
 
 def find_closed_report(engine: sa.Engine, period: str, kind: type[ReportT]) -> ReportT | None:
-    """Return the latest revision of the closed report of a period, or None."""
+    """Return the latest stored report for a closed period, or None."""
     with transaction(engine) as connection:
         stored = select_closed_report(connection, period)
     return msgspec.json.decode(stored.content, type=prepare_struct_type(kind)) if stored else None
 
 
 def store_first_revision(engine: sa.Engine, report: ReportT) -> ReportT:
-    """Store the first revision of a closed report, or return it if another process already has."""
+    """Store the first revision of a closed report.
+
+    If another process has already stored it, that revision is returned instead.
+    """
     report.revision = 1
     with transaction(engine) as connection:
         is_first = insert_closed_report(connection, _to_closed_report(report))
@@ -189,7 +194,7 @@ def preview_correction(
     express: timedelta,
     days: WorkdayCalendar,
 ) -> tuple[PeriodReport, PeriodReport]:
-    """Return the closed report of a period and a preview of its correction.
+    """Return a closed report together with a preview of its corrected version.
 
     Raises:
         AxisError: ``report.period-open``: the period is not closed.

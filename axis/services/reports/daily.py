@@ -58,13 +58,13 @@ class DailyTally(msgspec.Struct, kw_only=True):
                 counts[name] = counts.get(name, 0) + number
 
     def add_cause(self, cause: str, owner: str, number: int = 1) -> None:
-        """Count open messages under their cause and the party that must act."""
+        """Count unfinished messages by reason for the delay and by responsible party."""
         self.why[cause] = self.why.get(cause, 0) + number
         self.owners[owner] = self.owners.get(owner, 0) + number
 
     @property
     def is_empty(self) -> bool:
-        """Whether all counts of the day are zero."""
+        """Whether all of the day's counts are zero."""
         return not any(getattr(self, name) for name in DAILY_COUNT_FIELDS)
 
 
@@ -77,7 +77,10 @@ class DailyReportLine(msgspec.Struct, kw_only=True):
 
 
 class DailyReport(msgspec.Struct, kw_only=True):
-    """The daily report on all offices, which does not change once it is closed."""
+    """The daily report on all offices.
+
+    It does not change once the day is closed.
+    """
 
     period: str
     as_of: datetime
@@ -102,7 +105,7 @@ def count_daily_deliveries(
     day_close: Collection[str],
     as_of: datetime | None = None,
 ) -> DailyTallies:
-    """Return the message counts of a day by office and message type.
+    """Count one day's deliveries by office and message type.
 
     Args:
         lines: the deliveries of the day, and all that are still in progress.
@@ -141,7 +144,7 @@ def count_daily_deliveries(
 
 
 def add_due_requests(days: DailyTallies, type_name: str, asked: Iterable[OfficeAssignment]) -> None:
-    """Count the requests due on this day, and whether they were answered in time."""
+    """Add the requests that are due on a day to its tallies, noting which were answered on time."""
     for request in asked:
         if request.due_at is None or request.state in _WITHDRAWN_STATES:
             continue

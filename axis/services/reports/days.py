@@ -29,7 +29,7 @@ from axis.store.types import load_type_registry
 
 
 def get_daily_report(engine: sa.Engine, period: ReportingPeriod, *, now: datetime) -> DailyReport:
-    """Return the report of a day, computing it if the day is not closed yet.
+    """Return a daily report, computing it if the day is still open.
 
     A computed report is as of 17:00, or as of ``now`` if that is earlier.
 
@@ -46,7 +46,7 @@ def get_daily_report(engine: sa.Engine, period: ReportingPeriod, *, now: datetim
 
 
 def close_daily_report(engine: sa.Engine, period: ReportingPeriod, *, now: datetime) -> DailyReport:
-    """Close a day after 17:00 by storing its report, and return the report."""
+    """Store and return the final report for a day that has closed at 17:00."""
     return store_first_revision(engine, _compute_daily_report(engine, period, now))
 
 

@@ -29,7 +29,7 @@ COMPLETED_STATUS: Final = "06"
 
 @dataclass(slots=True)
 class DeadlineCompliance:
-    """The deadline compliance counts of one office in a period."""
+    """Counts that show how well an office met its deadlines in a period."""
 
     sent: int = 0  #: deliveries that the office sent
     sent_late: int = 0  #: of these, sent later than the morning after signing
@@ -50,7 +50,7 @@ def list_deadline_compliance(
     express: timedelta,
     days: WorkdayCalendar,
 ) -> list[tuple[str, str | None, DeadlineCompliance]]:
-    """Return the code, name and deadline counts of each office, most late documents first.
+    """List each office's deadline compliance, starting with the most late documents.
 
     Args:
         engine: the database.

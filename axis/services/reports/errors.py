@@ -6,6 +6,6 @@ from axis.errors import AxisError
 
 
 class InvalidScheduleError(AxisError):
-    """An entry of the report schedule in the settings is invalid."""
+    """A scheduled report is configured incorrectly."""
 
     code = "report.schedule-wrong"

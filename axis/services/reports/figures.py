@@ -52,7 +52,10 @@ class PeriodReportLine(msgspec.Struct, kw_only=True):
 
 
 class PeriodReport(msgspec.Struct, kw_only=True):
-    """A weekly or monthly report on all offices, which does not change once it is closed."""
+    """A weekly or monthly report on all offices.
+
+    It does not change once the period is closed.
+    """
 
     period: str
     as_of: datetime  #: the report includes only data known at this time
@@ -66,7 +69,7 @@ class PeriodReport(msgspec.Struct, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AggregatedReportRows:
-    """The aggregated rows of a period from the database."""
+    """The aggregated database rows from which a weekly or monthly report is built."""
 
     written: Iterable[SentDocumentCount]
     sent: Mapping[str, int]
@@ -90,7 +93,7 @@ def parse_signing_date(text: str) -> date | None:
 def list_delivery_deadlines(
     period: ReportingPeriod, days: WorkdayCalendar
 ) -> list[tuple[datetime, datetime]]:
-    """Return, for each day of a period, the end of the day and its delivery deadline."""
+    """Return the end time and the delivery deadline for each day in a period."""
     limits, day = [], period.first
     while day <= period.last:
         begin = datetime(day.year, day.month, day.day, tzinfo=VIETNAM_TIMEZONE)
@@ -102,7 +105,7 @@ def list_delivery_deadlines(
 def compute_sending_deadlines(
     period: ReportingPeriod, days: WorkdayCalendar
 ) -> dict[str, datetime]:
-    """Return the sending deadline for each signing date that can be on time in a period.
+    """Map each signing date that is relevant to a period to its sending deadline.
 
     The keys are dates in the format of DocumentId. Documents with an earlier date are late, and
     documents with a later date are not.
@@ -171,7 +174,7 @@ def build_period_report(
     now: datetime,
     days: WorkdayCalendar,
 ) -> PeriodReport:
-    """Return the report of a period from its aggregated rows."""
+    """Build a weekly or monthly report from aggregated database rows."""
     lineages: dict[str, set[str]] = {}
 
     def lineage_of(office_id: str) -> set[str]:

@@ -13,7 +13,7 @@ _FILE_MODE: Final = 0o640
 
 
 def write_report_file(path: Path, content: bytes) -> None:
-    """Write a temporary file and rename it, so that readers never see an incomplete file.
+    """Write a report file atomically, so that readers never see an incomplete file.
 
     Raises:
         AxisError: ``report.file-unwritable``: no disk space or no permission; an existing file is

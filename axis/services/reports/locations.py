@@ -47,7 +47,7 @@ class OfficeSnapshot(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def get_office_snapshot(directory: Directory, office_id: str, *, at: datetime) -> OfficeSnapshot:
-    """Return the details of an office at a given time, or its last known details before then.
+    """Return an office's most recent details as of a given time.
 
     For an unknown office, only the id is set.
     """
@@ -95,7 +95,7 @@ def get_office_snapshot(directory: Directory, office_id: str, *, at: datetime) -
 
 
 def find_lineage_ids(directory: Directory, office_id: str) -> set[str]:
-    """Return the ids of an office and all its successors, at any time."""
+    """Return the ids of an office and all its direct and indirect successors."""
     offices, new = set[str](), {office_id}
     while new:
         offices |= new
@@ -130,7 +130,7 @@ def _clamp_to_lifetime(record: OfficeRecord, t: int) -> int:
 
 
 def _find_latest_fact(facts: Iterable[FactT], t: int) -> FactT | None:
-    """Return the directory fact in force at a time, or else the last earlier fact.
+    """Return the directory entry that is valid at a given time, or else the latest earlier one.
 
     Status facts with the state "closed" are ignored.
     """

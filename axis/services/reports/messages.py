@@ -14,7 +14,7 @@ from axis.store.messages import UndeliveredMessage
 
 
 class AnswerStatus(StrEnum):
-    """The status of an office that must answer a request."""
+    """Whether an office's answer to a request is on time, late, pending or overdue."""
 
     IN_TIME = "in-time"
     LATE = "late"
@@ -32,7 +32,7 @@ _WAITING_CAUSE_TEXTS: Final = {
 def build_open_message_row(
     message: UndeliveredMessage, *, lang: Lang, name_of: Callable[[str], str]
 ) -> dict[str, object]:
-    """Return the table row of an open message, with its cause and the party that must act."""
+    """Build the report row that shows why a message is unfinished and who is responsible."""
     which = 1 if lang == "vi" else 0
     cause = DELIVERY_CAUSES.get(message.cause or "")
     if message.state == "refused":
@@ -62,7 +62,7 @@ def build_open_message_row(
 
 
 def get_answer_status(request: OfficeAssignment, *, now: datetime) -> AnswerStatus:
-    """Return the status of an office that must answer a request."""
+    """Return whether the answer to a request is on time, late, pending or overdue."""
     if request.answered_at is not None:
         late = request.due_at is not None and request.answered_at > request.due_at
         return AnswerStatus.LATE if late else AnswerStatus.IN_TIME

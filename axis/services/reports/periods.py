@@ -58,7 +58,7 @@ class ReportingPeriod:
 
     @property
     def begin(self) -> datetime:
-        """The start time of the period, which is 17:00 of the previous day for a daily report.
+        """The start of the period (17:00 on the previous day for a daily report).
 
         Every message thus belongs to exactly one day. Messages after 17:00 belong to the next day.
         """
@@ -68,15 +68,16 @@ class ReportingPeriod:
 
     @property
     def end(self) -> datetime:
-        """The start time of the next period, which is 17:00 for a daily report."""
+        """The exclusive end of the period (17:00 for a daily report)."""
         if self.kind is PeriodKind.DAILY:
             return datetime.combine(self.last, DAILY_CLOSING_TIME, VIETNAM_TIMEZONE)
         return datetime.combine(self.last + _ONE_DAY, time(), VIETNAM_TIMEZONE)
 
     def closes_at(self, days: WorkdayCalendar) -> datetime:
-        """Return the closing time of the period: 17:00 for a day, else noon of the next workday.
+        """Return the time at which the period's report becomes final.
 
-        By then, every normal delivery of the week or month has been confirmed in time, or is late.
+        A day closes at 17:00. A week or month closes at noon on the next workday, by which time
+        every normal delivery has either been confirmed on time or is late.
         """
         return self.end if self.kind is PeriodKind.DAILY else days.get_next_noon_deadline(self.last)
 

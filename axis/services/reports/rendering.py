@@ -35,7 +35,10 @@ def render_report(sheet: ReportSheet, form: ReportFormat) -> bytes:
 
 
 def sheet_to_dicts(sheet: ReportSheet) -> list[dict[str, Any]]:
-    """Return each report row, except the total, as a dictionary with stable keys."""
+    """Convert the data rows of a report to dictionaries with stable keys.
+
+    The total row is omitted.
+    """
     return [{**sheet.facts, **row.values, **row.facts} for row in sheet.rows]
 
 
@@ -55,7 +58,7 @@ def _render_csv(sheet: ReportSheet) -> bytes:
 
 
 def _render_xlsx(sheet: ReportSheet) -> bytes:
-    """Render a report as an XLSX workbook with a data sheet and a sheet of column meanings."""
+    """Render a report as an XLSX workbook with a data sheet and a column legend."""
     file = io.BytesIO()
     vi = sheet.lang == "vi"
     with create_workbook(file) as book:

@@ -29,7 +29,7 @@ _NAME_PATTERN: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,47}")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReportScheduleEntry:
-    """A validated entry of the report schedule."""
+    """The validated configuration of a scheduled report."""
 
     name: str
     kind: PeriodKind
@@ -44,7 +44,7 @@ class ReportScheduleEntry:
     mail_to: tuple[str, ...]
 
     def due_at(self, period: ReportingPeriod, days: WorkdayCalendar) -> datetime:
-        """Return when the report file of a period is due.
+        """Return the time at which a period's report file is due.
 
         That is after the period closes, and not before the configured time of day.
         """
@@ -58,7 +58,7 @@ class ReportScheduleEntry:
     def find_next_due(
         self, last: str | None, now: datetime, days: WorkdayCalendar
     ) -> ReportingPeriod | None:
-        """Return the oldest period whose file is due and not written yet.
+        """Return the oldest period whose report file is due but has not been written.
 
         A new entry begins with the most recent period. After an outage, all missed periods are
         returned in turn.

@@ -40,7 +40,7 @@ LineT = TypeVar("LineT", bound=OfficeReportLine)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReportScope:
-    """The offices included in a report; by default all."""
+    """The set of offices that a report covers (all offices by default)."""
 
     office_id: str = ""
     province_id: str = ""
@@ -115,7 +115,7 @@ def resolve_report_scope(
 
 
 def get_grouping_key(by: ReportGrouping) -> Callable[[OfficeSnapshot], tuple[str, ...]]:
-    """Return the key function for grouping offices, which also defines the order of the groups."""
+    """Return the key function used to group and sort the offices in a report."""
     if by is ReportGrouping.LEVEL:
         order = {level.value: str(number) for number, level in enumerate(OfficeLevel)}
         return lambda place: (order.get(place.level, "9"), place.level)
@@ -129,7 +129,10 @@ def get_grouping_key(by: ReportGrouping) -> Callable[[OfficeSnapshot], tuple[str
 def group_report_lines(
     lines: Iterable[LineT], scope: ReportScope, by: ReportGrouping
 ) -> list[tuple[OfficeSnapshot, list[LineT]]]:
-    """Group the report lines in a scope, and pair each group with its first office."""
+    """Filter report lines by scope and group them by the given attribute.
+
+    Each group is paired with its first office.
+    """
     key = get_grouping_key(by)
     groups: dict[tuple[str, ...], list[LineT]] = {}
     for line in lines:

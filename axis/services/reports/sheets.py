@@ -80,7 +80,7 @@ class ReportChart:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReportSheet:
-    """A report as tables, ready to be written to a file."""
+    """A report in tabular form, ready to be written to a file."""
 
     lang: Lang
     title: str
@@ -192,14 +192,14 @@ def build_daily_sheet(
 
 
 def _drop_not_due_column(part: ColumnGroup) -> ColumnGroup:
-    """Return a column group without the "not due yet" column, for a closed report."""
+    """Remove the "not due yet" column, which a closed report does not need."""
     return replace(
         part, columns=tuple(column for column in part.columns if column.key != "awaited")
     )
 
 
 def get_report_type_name(report: DailyReport, name: str, lang: Lang) -> str:
-    """Return the name that a message type had when the day was counted."""
+    """Return a message type's name as recorded in a daily report."""
     known = report.types.get(name)
     return _make_translator(lang)(known) if known else name
 
@@ -220,7 +220,7 @@ def _summarize_day(name: str, day: DailyTally, lang: Lang) -> str:
 
 
 def get_tally_values(tally: PeriodTally) -> dict[str, ReportCell]:
-    """Return the values of a tally by column key."""
+    """Return a tally's values, keyed by report column."""
     values: dict[str, ReportCell] = {
         column.key: None if part is DELIVERY_TIME_COLUMNS else getattr(tally, column.key)
         for part in COLUMN_GROUPS
@@ -261,7 +261,7 @@ def format_cell(column: ReportColumn, value: ReportCell, lang: Lang) -> str:
 def _build_subtitle_lines(
     report: PeriodReport | DailyReport, period: ReportingPeriod, scope: ReportScope, lang: Lang
 ) -> list[str]:
-    """Return the subtitle lines of a report: its dates, its scope and whether it is final."""
+    """Return the subtitle lines that state a report's dates, its scope and whether it is final."""
     translate = _make_translator(lang)
     lines = [_format_date_range(period, lang)]
     if scope.place is not None:
@@ -372,7 +372,7 @@ def _format_closure_remark(place: OfficeSnapshot, lang: Lang) -> str:
 
 
 def describe_open_cause(name: str, lang: Lang) -> str:
-    """Return the text that explains why a message is still open or was refused."""
+    """Return the text that explains why a message is unfinished or was refused."""
     translate = _make_translator(lang)
     known = DELIVERY_CAUSES.get(name)
     if known:

@@ -75,7 +75,10 @@ class PeriodTally(msgspec.Struct, kw_only=True):
         return total
 
     def get_percentile(self, lane: str, share: str) -> float | None:
-        """Return the ``p50``, ``p90`` or ``p99`` of a lane's delivery times, in seconds."""
+        """Return a delivery time percentile for a priority lane, in seconds.
+
+        ``share`` is ``p50``, ``p90`` or ``p99``.
+        """
         return estimate_percentile(self.times.get(lane, {}), REPORTED_PERCENTILES[share])
 
 

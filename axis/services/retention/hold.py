@@ -21,7 +21,7 @@ from axis.store.retention import find_legal_holds, insert_legal_hold, mark_legal
 def place_legal_hold(
     engine: sa.Engine, sealer: EntrySealer, name: str, *, who: str, why: str, now: datetime
 ) -> list[UUID]:
-    """Place a legal hold on all packages that match a name; return the newly held ids.
+    """Place a legal hold on the matching packages and return the ids of those newly held.
 
     Args:
         name: a package id, a DocumentId, or a number/notation.
@@ -44,7 +44,7 @@ def place_legal_hold(
 def lift_legal_hold(
     engine: sa.Engine, sealer: EntrySealer, name: str, *, who: str, why: str, now: datetime
 ) -> list[UUID]:
-    """Lift the legal holds on all packages that match a name; return the released ids.
+    """Lift the legal hold on the matching packages and return the ids of those released.
 
     Raises:
         AxisError: ``document.unknown``: there is no such package.
@@ -71,7 +71,7 @@ def _record_holds(
     why: str,
     now: datetime,
 ) -> None:
-    """Add a ledger entry about a hold for each package."""
+    """Record in the ledger that a legal hold was placed on or lifted from each package."""
     append_ledger_entries(
         connection,
         [

@@ -39,7 +39,7 @@ PURGE_CHUNK_SIZE: Final = 200
 
 @dataclass(slots=True)
 class PurgeResult:
-    """The numbers of bodies recorded, deleted and kept by a purge."""
+    """Counts of the package bodies that a purge marked as purged, deleted or kept."""
 
     recorded: int = 0
     removed: int = 0  #: deleted files
@@ -50,7 +50,7 @@ class PurgeResult:
 def count_expired_bodies(
     engine: sa.Engine, settings: RetentionSettings, *, now: datetime
 ) -> tuple[tuple[RetentionRule, ...], int, int]:
-    """Return the retention rules and the number and total size of the expired bodies.
+    """Return the retention rules, with the count and total size of expired package bodies.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -80,9 +80,10 @@ def purge_expired_bodies(
     wall: Callable[[], float] = time.time,
     progress: Callable[[PurgeResult], None] = lambda _done: None,
 ) -> PurgeResult:
-    """Complete any interrupted purge, then purge all bodies whose retention period has ended.
+    """Delete the package bodies whose retention period has ended.
 
-    ``progress`` is called after each chunk of at most ``PURGE_CHUNK_SIZE`` bodies.
+    An interrupted purge is completed first. ``progress`` is called after each chunk of at most
+    ``PURGE_CHUNK_SIZE`` bodies.
 
     Raises:
         DatabaseUnavailableError: finished chunks are kept; call it again for the rest.

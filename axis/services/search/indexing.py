@@ -30,7 +30,7 @@ MAX_INDEXED_OFFICES: Final = 20_000
 
 
 def has_new_documents(engine: sa.Engine, *, since: datetime) -> bool:
-    """Return whether any package validated since a given time is not indexed yet.
+    """Return whether any package validated since a given time still needs to be indexed.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -47,7 +47,9 @@ class SearchIndexer:
         self._last_scan_at: datetime | None = None
 
     def run_round(self, now: datetime, *, most: int = 20) -> int:
-        """Index up to ``most`` batches of new packages, and return the number of packages.
+        """Index new packages and return how many were indexed.
+
+        ``most`` is the maximum number of batches.
 
         Raises:
             DatabaseUnavailableError: the rest is indexed in the next round.

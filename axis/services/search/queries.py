@@ -49,7 +49,7 @@ _QUERY_CANCELED_SQLSTATE: Final = "57014"  # SQLSTATE query_canceled: the statem
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DocumentSearchResult:
-    """A document package with the number of its deliveries in each state."""
+    """A document found by a search, with its delivery counts by state."""
 
     package: Package
     states: Mapping[DeliveryState, int]

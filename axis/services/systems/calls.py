@@ -19,7 +19,7 @@ __all__ = ["DatabaseUnavailableError", "record_last_requests"]
 
 
 def record_last_requests(engine: sa.Engine, calls: Mapping[str, LastSystemActivity]) -> None:
-    """Record the last API request of each system, never replacing a newer record.
+    """Record each system's latest API request, unless a newer one is already stored.
 
     Args:
         engine: the database.

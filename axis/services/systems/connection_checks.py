@@ -22,7 +22,7 @@ _POLL_INTERVAL_S: Final = 1.0
 
 
 def send_due_checks(engine: sa.Engine, clock: SchedulerSettings, *, now: datetime) -> int:
-    """Send the connection checks that are due, and return their number.
+    """Send the connection checks that are due, and return how many were sent.
 
     At most :data:`MAX_CHECKS_PER_ROUND` checks are sent in one call.
     """
@@ -36,7 +36,7 @@ def send_due_checks(engine: sa.Engine, clock: SchedulerSettings, *, now: datetim
 
 
 def check_all_connections(engine: sa.Engine, *, now: datetime) -> int:
-    """Send a connection check to every system that supports it; return the number unanswered.
+    """Send connection checks to all systems that support them, and count the unanswered checks.
 
     A system that has not answered its last check is not sent another.
     """

@@ -50,7 +50,9 @@ class SystemCredentials(NamedTuple):
 def load_credentials(
     engine: sa.Engine, known: SystemCredentials | None, *, elapsed: float
 ) -> SystemCredentials:
-    """Return the credentials that are valid now; ``elapsed`` is the monotonic clock's time.
+    """Return a snapshot of the currently valid credentials of all systems.
+
+    ``elapsed`` is the current time on the monotonic clock.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached, and ``known`` is too old.
@@ -87,7 +89,7 @@ def issue_token(
     by: str,
     now: datetime,
 ) -> tuple[StoredToken, str]:
-    """Issue a bearer token and return it with its secret text, which is not stored.
+    """Issue a bearer token and return its record and its secret, which is never stored.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
@@ -112,13 +114,16 @@ def issue_token(
 
 
 def list_tokens(engine: sa.Engine, system_id: str | None) -> list[StoredToken]:
-    """Return the tokens of one or all systems, oldest first, including expired and revoked."""
+    """Return the tokens of one system or all systems, oldest first.
+
+    Expired and revoked tokens are included.
+    """
     with transaction(engine) as connection:
         return access.select_tokens(connection, system_id=system_id)
 
 
 def revoke_token(engine: sa.Engine, token_id: str, now: datetime) -> bool:
-    """Revoke a token immediately; return False if it was already revoked or expired.
+    """Revoke a token immediately and return whether it was still valid.
 
     If an agent has just renewed the token, the new token is revoked too, because anyone who holds
     one of them holds both.
@@ -175,13 +180,16 @@ def add_shared_secret(
 
 
 def list_secrets(engine: sa.Engine, system_id: str | None) -> list[SharedSecret]:
-    """Return the shared secrets of one or all systems, oldest first, including inactive ones."""
+    """Return the shared secrets of one system or all systems, oldest first.
+
+    Inactive secrets are included.
+    """
     with transaction(engine) as connection:
         return access.select_secrets(connection, system_id=system_id)
 
 
 def revoke_secret(engine: sa.Engine, secret_id: str, now: datetime) -> bool:
-    """Revoke a shared secret immediately; return False if it was already revoked or expired.
+    """Revoke a shared secret immediately and return whether it was still valid.
 
     Raises:
         AxisError: ``access.unknown``: there is no such secret.
@@ -200,9 +208,10 @@ def bind_client_certificate(
     by: str,
     now: datetime,
 ) -> tuple[bytes, bool]:
-    """Let a system authenticate with a registered certificate, given by a SHA-256 prefix.
+    """Allow a system to authenticate with a registered certificate.
 
-    Return the full SHA-256, and False if the certificate was already bound to the system.
+    ``digest`` is a prefix of the certificate's SHA-256. Return the full SHA-256, and False if the
+    certificate was already bound to the system.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
@@ -223,7 +232,10 @@ def bind_client_certificate(
 
 
 def list_client_certificates(engine: sa.Engine, system_id: str | None) -> list[ClientCertificate]:
-    """Return the client certificates of one or all systems, including inactive ones."""
+    """Return the client certificates of one system or all systems.
+
+    Inactive certificates are included.
+    """
     with transaction(engine) as connection:
         return access.select_client_certificates(connection, system_id=system_id)
 
@@ -231,7 +243,7 @@ def list_client_certificates(engine: sa.Engine, system_id: str | None) -> list[C
 def release_client_certificate(
     engine: sa.Engine, system_id: str, digest: str, now: datetime
 ) -> tuple[bytes, bool]:
-    """Stop a system from authenticating with a certificate; offices may still sign with it.
+    """Stop accepting a certificate for a system's authentication, without affecting signing.
 
     Return the full SHA-256, and False if the certificate was not bound to the system.
 

@@ -72,7 +72,7 @@ def set_signature_policy(
     reason: str,
     now: datetime,
 ) -> None:
-    """Allow a system to send weakly signed packages until a given time, or withdraw that.
+    """Grant or withdraw a system's temporary permission to send weakly signed packages.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.

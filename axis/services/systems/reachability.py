@@ -50,7 +50,7 @@ class OfficeReachability:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProvinceReachability:
-    """The numbers of a province's active offices by reachability."""
+    """The number of active offices in a province in each reachability state."""
 
     province: Office | None  #: None for the offices that belong to no province
     offices: Mapping[SystemReachability, int]
@@ -84,7 +84,7 @@ def list_office_reachability(
     system_id: str | None = None,
     reach: SystemReachability | None = None,
 ) -> list[OfficeReachability]:
-    """Return active offices with their reachability, silent ones first, then by location.
+    """List the active offices with their reachability, unresponsive offices first.
 
     Offices with the same reachability are ordered by province and code.
 
@@ -202,7 +202,10 @@ def _iter_active_offices(
 
 
 def _make_province_lookup(directory: Directory, t: int) -> Callable[[str], str]:
-    """Return a function that maps an office to its highest provincial ancestor or itself."""
+    """Return a function that maps an office id to the id of its province.
+
+    The province is the highest provincial-level office among the office and its ancestors.
+    """
     known: dict[str, str] = {}
 
     def province_of(office_id: str) -> str:

@@ -57,7 +57,7 @@ class SystemStatus:
 def list_systems(
     engine: sa.Engine, now: datetime, *, directory: Directory | None = None
 ) -> list[SystemStatus]:
-    """Return the status of all systems, loading the directory if none is given.
+    """Return the status of every registered system.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -69,7 +69,7 @@ def list_systems(
 
 
 def resolve_system_id(engine: sa.Engine, written: str) -> str:
-    """Return the id of a registered system, ignoring surrounding spaces and capital letters.
+    """Resolve user input to a registered system id, ignoring case and surrounding spaces.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
@@ -86,7 +86,7 @@ def resolve_system_id(engine: sa.Engine, written: str) -> str:
 def describe_system(
     engine: sa.Engine, system_id: str, now: datetime
 ) -> tuple[SystemStatus, list[Office]]:
-    """Return a system and the offices that it acts for now.
+    """Return a system's status and the offices that it currently acts for.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
@@ -111,7 +111,7 @@ def add_system(
     by: str,
     now: datetime,
 ) -> tuple[SystemChangePlan, int]:
-    """Add an eOffice system; adding an identical system again has no effect.
+    """Register an eOffice system, unless an identical one is already registered.
 
     Deliveries for a system that is not connected are held.
 
@@ -142,7 +142,7 @@ def update_system(
     by: str,
     now: datetime,
 ) -> tuple[SystemChangePlan, int]:
-    """Update the attributes of a system; None leaves an attribute unchanged.
+    """Update those attributes of a system that are not passed as None.
 
     Raises:
         AxisError: ``system.unknown``: there is no such system.
@@ -174,7 +174,7 @@ def assign_offices(
     by: str,
     now: datetime,
 ) -> tuple[SystemChangePlan, int]:
-    """Assign offices to a system from ``start`` on, ending their previous assignments.
+    """Assign offices to a system from ``start`` onward, replacing any previous assignment.
 
     Without ``start``, an office that never had a system is assigned without a start date, and an
     office that has another system is reassigned at ``now``. With ``below``, all offices under the

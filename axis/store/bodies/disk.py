@@ -41,7 +41,9 @@ class DiskBodyWriter(TemporaryFileWriter):
         self._store = store
 
     def commit(self) -> StoredBody:
-        """Store the body durably under its digest; identical content is stored only once.
+        """Store the body durably under its digest.
+
+        Identical content is stored only once.
 
         Raises:
             BodyStoreFullError: the bytes cannot be written to the disk; the body is not durable.
@@ -61,7 +63,10 @@ class DiskBodyStore:
     """A content-addressed body store in a local folder."""
 
     def __init__(self, root: Path, *, least_free: int = 0, create: bool = True) -> None:
-        """Open the store; without ``create``, treat an empty folder as an unmounted disk."""
+        """Open the store.
+
+        If ``create`` is false, an empty folder is treated as an unmounted disk.
+        """
         self.root = root
         self.room = DiskSpaceGuard(root, least_free)
         self._folders: set[str] = set()  #: folders that are known to be durable
@@ -76,7 +81,7 @@ class DiskBodyStore:
         return DiskUploadStore(self)
 
     def check_available(self) -> None:
-        """Check that files can be created and deleted in the store, leaving nothing behind.
+        """Check that the store is writable by creating and deleting a temporary file.
 
         Raises:
             BodyStoreFullError: files cannot be created or deleted.
@@ -126,7 +131,7 @@ class DiskBodyStore:
         return StoredBody(digest=digest, size_bytes=len(body))
 
     def read(self, digest: bytes) -> bytes:
-        """Return a body, checked against its digest.
+        """Read a body and verify it against its digest.
 
         Raises:
             BodyMissingError: the body is not in the store.
@@ -140,7 +145,7 @@ class DiskBodyStore:
         return body
 
     def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
-        """Read several bodies and return the bytes or the read error of each."""
+        """Read several bodies, returning either the content or the error for each."""
         results: list[bytes | AxisError] = []
         for digest in digests:
             try:
@@ -170,7 +175,7 @@ class DiskBodyStore:
             raise BodyCorruptError(digest=digest.hex(), got=hasher.hexdigest())
 
     def check(self, digest: bytes) -> int:
-        """Verify the digest of a body, in constant memory; return its size in bytes.
+        """Verify a body's digest without loading it into memory, and return its size in bytes.
 
         Raises:
             BodyMissingError: the body is not in the store.
@@ -228,7 +233,10 @@ class DiskBodyStore:
         yield path
 
     def adopt_file(self, file: str | Path, digest: bytes) -> None:
-        """Durably move a synced file on the same disk into the store under its digest."""
+        """Move a file into the store durably, under its digest.
+
+        The file must already be synced and on the same disk.
+        """
         root, name = str(self.root), digest.hex()
         parent = f"{root}/{name[:2]}"
         folder = f"{parent}/{name[2:4]}"
@@ -273,7 +281,7 @@ class DiskBodyStore:
             yield file
 
     def _build_missing_error(self, digest: bytes) -> AxisError:
-        """Return the error for a missing file, distinguishing a lost body from a missing store.
+        """Return the error for a missing file, which is either a lost body or an unmounted disk.
 
         Callers only read bodies that were stored, so an empty store means that its disk is not
         mounted.
@@ -307,7 +315,7 @@ class DiskBodyStore:
                 raise
 
     def get_path(self, digest: bytes) -> Path:
-        """Return the path of a body, whether it exists or not."""
+        """Return a body's file path, whether or not the file exists."""
         name = digest.hex()
         return self.root / f"{name[:2]}/{name[2:4]}/{name}"
 
@@ -334,7 +342,7 @@ UPLOADS_FOLDER: Final = "uploads"
 
 
 class DiskUploadStore:
-    """Resumable uploads on a local disk, kept as files that become bodies when complete.
+    """A store for resumable uploads on a local disk.
 
     Acknowledged bytes are synced. The size of the file is the offset of the upload; after a crash
     the sender asks for it and continues there.
@@ -393,7 +401,7 @@ class DiskUploadStore:
     def finish_upload(
         self, upload_id: UUID, *, also: Collection[str] = ()
     ) -> Iterator[tuple[StoredBody, Mapping[str, bytes]]]:
-        """Yield the size and digests of an upload, and store it as a body on exit.
+        """Yield an upload's size and digests, then move it into the body store on exit.
 
         If the block raises, the upload stays as it is.
 

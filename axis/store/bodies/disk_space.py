@@ -30,7 +30,7 @@ class DiskSpaceGuard:
         self._free = 0
 
     def require_space(self) -> None:
-        """Require that the disk has the minimum free space.
+        """Raise an error if the disk has less than the minimum free space.
 
         Raises:
             BodyStoreFullError: there is too little free space, or the disk cannot be read.
@@ -49,6 +49,6 @@ class DiskSpaceGuard:
 
 
 def get_free_bytes(folder: Path) -> int:
-    """Return the number of free bytes on a disk that the current account can use."""
+    """Return the free disk space available to the current user, in bytes."""
     facts = os.statvfs(folder)
     return facts.f_bavail * facts.f_frsize

@@ -18,7 +18,7 @@ class BodyCorruptError(AxisError):
 
 
 class BodyStoreFullError(AxisError):
-    """The store cannot write now: the disk is full, read-only or failing."""
+    """The body store cannot be written to because the disk is full, read-only or failing."""
 
     code = "body.store-unavailable"
 

@@ -33,7 +33,7 @@ _PROBE_PREFIX: Final = "probes"
 
 
 def open_configured_body_store(settings: Settings) -> BodyStore:
-    """Open the folder or S3 bucket that is configured as the body store in ``[bodies]``.
+    """Open the body store (a folder or an S3 bucket) configured in ``[bodies]``.
 
     Raises:
         AxisError: ``body.store-settings``: the settings are invalid.
@@ -81,7 +81,7 @@ def check_bucket_safety(settings: Settings) -> None:
 
 
 def _check_conditional_writes(store: S3BodyStore, url: str) -> None:
-    """Check that the bucket supports conditional writes and reads from an offset.
+    """Check that the bucket supports conditional writes and range reads.
 
     One object is written twice. The second write must be rejected, and the first must be readable.
     """
@@ -152,7 +152,10 @@ def _open_s3(settings: Settings, root: Path) -> S3BodyStore:
 
 
 def _read_aws_credentials(path: Path) -> dict[str, str]:
-    """Read an AWS credentials file: the section that AWS_PROFILE names, or ``default``."""
+    """Read the active profile from an AWS credentials file.
+
+    The profile is named by ``AWS_PROFILE`` and defaults to ``default``.
+    """
     parser = configparser.ConfigParser(interpolation=None)
     try:
         parser.read_string(_read_setting_file(path, "credentials"))

@@ -58,7 +58,9 @@ class S3BodyWriter(TemporaryFileWriter):
         self._store = store
 
     def commit(self) -> StoredBody:
-        """Store the body durably under its digest; identical content is stored only once.
+        """Store the body durably under its digest.
+
+        Identical content is stored only once.
 
         Raises:
             BodyStoreFullError: the store is unavailable; the body is not durable.
@@ -133,7 +135,7 @@ class S3BodyStore:
         return StoredBody(digest=digest, size_bytes=len(body))
 
     def read(self, digest: bytes) -> bytes:
-        """Return a body, checked against its digest.
+        """Read a body and verify it against its digest.
 
         Raises:
             BodyMissingError: the body is not in the store.
@@ -147,7 +149,7 @@ class S3BodyStore:
         return body
 
     def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
-        """Read several bodies in parallel and return the bytes or the read error of each."""
+        """Read several bodies in parallel, returning either the content or the error for each."""
         if len(digests) < 2:
             return [self._read_or_error(digest) for digest in digests]
         return list(self._readers.map(self._read_or_error, digests))
@@ -176,7 +178,7 @@ class S3BodyStore:
             raise BodyCorruptError(digest=digest.hex(), got=hasher.hexdigest())
 
     def check(self, digest: bytes) -> int:
-        """Verify the digest of a body, in constant memory; return its size in bytes.
+        """Verify a body's digest without loading it into memory, and return its size in bytes.
 
         Raises:
             BodyMissingError: the body is not in the store.
@@ -203,7 +205,7 @@ class S3BodyStore:
         return self._require_metadata(digest)["size"]
 
     def get_write_time(self, digest: bytes) -> float:
-        """Return when a body was last stored, in POSIX seconds of the service's clock.
+        """Return the POSIX time at which a body was last stored, according to the S3 service.
 
         Raises:
             BodyMissingError: the body is not in the store.
@@ -221,7 +223,7 @@ class S3BodyStore:
 
     @contextmanager
     def as_file(self, digest: bytes) -> Iterator[Path]:
-        """Yield a temporary copy of a body on this machine, which is deleted afterwards.
+        """Download a body to a temporary file, yield its path, and delete it afterwards.
 
         Raises:
             BodyMissingError: the body is not in the store.
@@ -260,7 +262,7 @@ class S3BodyStore:
     # --- Access by key instead of digest; uploads also use these methods ---
 
     def create(self, key: str, body: bytes) -> bool:
-        """Write an object unless the key exists; return whether it was written."""
+        """Write an object unless its key exists, and return whether it was written."""
         with translate_s3_errors():
             try:
                 obstore.put(self.store, key, body, mode="create")
@@ -269,7 +271,7 @@ class S3BodyStore:
             return True
 
     def head(self, key: str) -> ObjectMeta | None:
-        """Return the metadata of an object; None if it does not exist."""
+        """Return an object's metadata, or None if the object does not exist."""
         with translate_s3_errors():
             try:
                 return obstore.head(self.store, key)
@@ -304,7 +306,7 @@ class S3BodyStore:
                 raise _build_missing_error(missing, error) from error
 
     def _renew_object(self, digest: bytes, body: bytes, size_bytes: int) -> None:
-        """Rewrite an existing object to renew its modification time, unless it is recent."""
+        """Rewrite an object to refresh its modification time, unless it was written recently."""
         if not self._is_fresh(digest, size_bytes):
             with translate_s3_errors():
                 obstore.put(
@@ -343,7 +345,7 @@ class S3BodyStore:
 
 
 def _build_missing_error(digest: bytes, error: FileNotFoundError) -> AxisError:
-    """Return the error for a missing object, distinguishing a lost body from a lost bucket."""
+    """Return the error for a missing object, which is either a lost body or a missing bucket."""
     if "NoSuchBucket" in str(error):
         return BodyStoreFullError(reason="the bucket is not there")
     return BodyMissingError(digest=digest.hex())
@@ -357,7 +359,7 @@ def build_object_key(digest: bytes) -> str:
 
 @contextmanager
 def translate_s3_errors() -> Iterator[None]:
-    """Translate exceptions of the S3 library into :class:`BodyStoreFullError`."""
+    """Translate S3 library exceptions into :class:`BodyStoreFullError`."""
     try:
         yield
     except (BaseError, FileNotFoundError, OSError, ValueError) as error:
@@ -377,7 +379,7 @@ MAX_SEGMENT_BYTES: Final = 8 * 1024 * 1024
 
 
 class S3UploadStore:
-    """Resumable uploads in object storage, kept as segments named by their offsets.
+    """A store for resumable uploads that keeps each upload as a series of S3 objects.
 
     Each segment starts where the previous one ends, so the size of an upload is found without
     listing the bucket, which some services update late. A segment is written only if its key does
@@ -397,7 +399,7 @@ class S3UploadStore:
         self._bodies.create(_build_marker_key(upload_id), b"")
 
     def size(self, upload_id: UUID) -> int:
-        """Return the number of bytes of an upload that are durably stored.
+        """Return how many bytes of an upload have been stored durably.
 
         Raises:
             UploadGoneError: there is no such upload.
@@ -407,7 +409,7 @@ class S3UploadStore:
 
     @contextmanager
     def open_for_append(self, upload_id: UUID) -> Iterator[_S3UploadAppender]:
-        """Open an upload for appending; the written bytes are durable when the block ends.
+        """Open an upload for appending, and make the written bytes durable on exit.
 
         The bytes written so far are kept even if the block raises an exception.
 
@@ -427,7 +429,7 @@ class S3UploadStore:
     def finish_upload(
         self, upload_id: UUID, *, also: Collection[str] = ()
     ) -> Iterator[tuple[StoredBody, Mapping[str, bytes]]]:
-        """Yield the size and digests of an upload, and store it as a body on exit.
+        """Yield an upload's size and digests, then move it into the body store on exit.
 
         If the block raises, the upload stays as it is.
 

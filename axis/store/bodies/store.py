@@ -33,7 +33,10 @@ class StoredBody:
 
 
 class BodyWriter(Protocol):
-    """A context manager that writes a body in chunks; call :meth:`commit` inside the block."""
+    """A context manager that writes a body in chunks.
+
+    Call :meth:`commit` before leaving the block to store the body.
+    """
 
     size_bytes: int
 
@@ -54,14 +57,19 @@ class BodyWriter(Protocol):
         """
 
     def hash_only(self, chunk: bytes) -> None:
-        """Add bytes to the digest and size without storing them; do not commit afterwards."""
+        """Add bytes to the digest and size without storing them.
+
+        The body must not be committed afterwards.
+        """
 
     @property
     def digest(self) -> bytes:
         """The SHA-256 of all bytes written so far."""
 
     def commit(self) -> StoredBody:
-        """Store the body durably under its digest; identical content is stored only once.
+        """Store the body durably under its digest.
+
+        Identical content is stored only once.
 
         Raises:
             BodyStoreFullError: the bytes cannot be written; the body is not durable.
@@ -79,7 +87,7 @@ class UploadAppender(Protocol):
 
 
 class UploadStore(Protocol):
-    """A store for unfinished uploads, which become bodies when they are complete.
+    """A store that holds resumable uploads until they are complete.
 
     The database records which system owns each upload.
     """
@@ -92,14 +100,14 @@ class UploadStore(Protocol):
         """
 
     def size(self, upload_id: UUID) -> int:
-        """Return the number of bytes of an upload that are durably stored.
+        """Return how many bytes of an upload have been stored durably.
 
         Raises:
             UploadGoneError: there is no such upload.
         """
 
     def open_for_append(self, upload_id: UUID) -> AbstractContextManager[UploadAppender]:
-        """Open an upload for appending; the written bytes are durable when the block ends.
+        """Open an upload for appending, and make the written bytes durable on exit.
 
         The bytes written so far are kept even if the block raises an exception.
 
@@ -113,7 +121,7 @@ class UploadStore(Protocol):
     def finish_upload(
         self, upload_id: UUID, *, also: Collection[str] = ()
     ) -> AbstractContextManager[tuple[StoredBody, Mapping[str, bytes]]]:
-        """Yield the size and digests of an upload, and store it as a body on exit.
+        """Yield an upload's size and digests, then move it into the body store on exit.
 
         If the block raises, the upload stays as it is.
 
@@ -133,7 +141,7 @@ class UploadStore(Protocol):
 
 
 class BodyStore(Protocol):
-    """A store of package and attachment contents, addressed by their SHA-256."""
+    """A store for package and attachment contents, addressed by SHA-256 digest."""
 
     @property
     def root(self) -> Path:
@@ -167,7 +175,7 @@ class BodyStore(Protocol):
         """
 
     def read(self, digest: bytes) -> bytes:
-        """Return a body, checked against its digest.
+        """Read a body and verify it against its digest.
 
         Raises:
             BodyMissingError: the body is not in the store.
@@ -176,7 +184,10 @@ class BodyStore(Protocol):
         """
 
     def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
-        """Read several bodies like :meth:`read` and return the bytes or the error of each."""
+        """Read several bodies, returning either the content or the error for each.
+
+        Each body is verified as in :meth:`read`.
+        """
 
     def stream(self, digest: bytes, *, start: int = 0) -> Iterator[bytes]:
         """Yield a body in chunks of at most 256 KiB, starting at byte ``start``.
@@ -192,7 +203,7 @@ class BodyStore(Protocol):
         """
 
     def check(self, digest: bytes) -> int:
-        """Verify the digest of a body, in constant memory; return its size in bytes.
+        """Verify a body's digest without loading it into memory, and return its size in bytes.
 
         Raises:
             BodyMissingError: the body is not in the store.
@@ -211,7 +222,7 @@ class BodyStore(Protocol):
         """
 
     def get_write_time(self, digest: bytes) -> float:
-        """Return when a body was last stored, in POSIX seconds of the store's clock.
+        """Return the POSIX time at which a body was last stored, according to the store.
 
         Storing the same bytes again renews this time, so that a purge does not delete them.
 
@@ -237,9 +248,9 @@ class BodyStore(Protocol):
 
 
 def remove_unreferenced_body(bodies: BodyStore, digest: bytes, wall: Callable[[], float]) -> bool:
-    """Remove an unreferenced body; return False if it is too recent to be removed.
+    """Delete an unreferenced body unless it was written recently.
 
-    ``wall`` returns the time in seconds since 1970.
+    Return False if the body was kept. ``wall`` returns the time in seconds since 1970.
     """
     try:
         if wall() - bodies.get_write_time(digest) < MIN_REMOVAL_AGE_S:

@@ -30,7 +30,7 @@ _DEFERRED_INDEXES: Final[list[Callable[[], sa.Index]]] = []
 def add_index(
     table: sa.Table, name: str, *columns: str, where: str | None = None, **options: Any
 ) -> None:
-    """Define a partial or dialect-specific index, which is added to its table lazily.
+    """Define a partial or dialect-specific index to be added to its table later.
 
     SQLAlchemy loads both dialects to check the options, and only migrations need these indexes. The
     index is therefore added when ``METADATA`` is read from the package.

@@ -49,7 +49,7 @@ OFFICE = sa.Table(
 def _define_fact_table(
     name: str, *columns: sa.schema.SchemaItem, subject: str = "office_id"
 ) -> sa.Table:
-    """Define a table of directory facts, with the columns and indexes for versioning."""
+    """Define a directory table, adding the columns and indexes needed for versioning."""
     table = sa.Table(
         name,
         METADATA,

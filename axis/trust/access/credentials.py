@@ -90,5 +90,8 @@ class CredentialSnapshot:
         )
 
     def secrets_of(self, system_id: str, at: datetime) -> Sequence[SharedSecret]:
-        """Return the valid shared secrets of a system, of which there are two during a rotation."""
+        """Return the shared secrets of a system that are valid at a given time.
+
+        A system has two valid secrets during a rotation.
+        """
         return [secret for secret in self._secrets.get(system_id, ()) if secret.term.holds(at)]

@@ -45,7 +45,10 @@ def generate_token() -> GeneratedToken:
 
 
 def derive_token_id(digest: bytes) -> str:
-    """Derive a token's id from its digest, so that its creator needs to send only the digest."""
+    """Derive a token's ID from its digest.
+
+    The creator of a token therefore only needs to send the digest.
+    """
     return digest[:ID_BYTES].hex()
 
 

@@ -98,7 +98,7 @@ class StoredToken:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SharedSecret:
-    """An encrypted, stored shared secret for signing request headers."""
+    """A shared secret for signing request headers, stored in encrypted form."""
 
     id: str
     system_id: str
@@ -110,7 +110,7 @@ class SharedSecret:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClientCertificate:
-    """A client certificate of a system (mutual TLS)."""
+    """A client certificate that a system uses for mutual TLS."""
 
     sha256: bytes
     system_id: str

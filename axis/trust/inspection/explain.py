@@ -137,7 +137,7 @@ def explain_inspection(
 
 
 def report_oversized(error: AxisError) -> InspectionReport:
-    """Return the report on a package that was refused for its size before it was read."""
+    """Build the inspection report for a package that was too large to read."""
     failed = InspectionStep(
         name=INSPECTION_STEPS[0], outcome=InspectionOutcome.FAILED, refusal=error.refusal
     )

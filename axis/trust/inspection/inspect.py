@@ -31,7 +31,10 @@ from axis.trust.verify import verify_signature_in_steps
 
 
 class PackageInspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """A valid envelope with either its verified signature or the signature's error."""
+    """The result of inspecting a package that has a valid envelope.
+
+    It holds the envelope and either the verified signature or the verification error.
+    """
 
     envelope: Envelope
     signature: VerifiedSignature | AxisError
@@ -149,7 +152,7 @@ def _verify_weak_signature(body: bytes, package: ParsedPackage) -> VerifiedSigna
 
 
 def _choose_cause(strict: AxisError, legacy: AxisError) -> AxisError:
-    """Return the error that explains why a signature fails both the strict and the legacy rules."""
+    """Choose the error to report when both strict and legacy verification fail."""
     if isinstance(strict, UnsignedPackageError):  # the signature is in the edXML namespace
         return legacy
     is_legacy_form = strict.code in {"signature.canonicalization", "signature.algorithm"}

@@ -10,9 +10,10 @@ T = TypeVar("T")
 
 
 class PrioritySlotPool(Generic[T]):
-    """A thread-safe pool of slots; each slot is empty or holds an object.
+    """A thread-safe object pool that reserves some of its slots for urgent work.
 
-    Urgent work may use every slot, other work all but the reserved ones, so neither starves.
+    Each slot is either empty or holds an object. Urgent work may use any slot, while other work may
+    only use the unreserved slots, so neither starves.
     """
 
     def __init__(self, count: int, *, kept: int) -> None:
@@ -34,7 +35,10 @@ class PrioritySlotPool(Generic[T]):
             return self._free.pop()
 
     def give(self, held: T | None, *, urgent: bool) -> None:
-        """Release a slot with its object, making it the next slot to be acquired."""
+        """Return an object to the pool and free its slot.
+
+        That slot is the next one to be acquired.
+        """
         with self._condition:
             self._free.append(held)
             self._common += not urgent

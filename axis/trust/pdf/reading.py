@@ -71,7 +71,7 @@ class _SignatureDictionary:
 
 
 def read_pdf_signatures(data: bytes) -> PdfFacts:
-    """Return the signatures of a PDF file, and whether it was changed after they were made."""
+    """Read the signatures in a PDF file and detect changes made after signing."""
     # Word writes hybrid cross-reference tables, which pyHanko refuses in strict mode.
     end = data.rfind(_EOF) + len(_EOF)
     has_junk = bool(data[end:].strip(_PADDING))
@@ -110,7 +110,10 @@ def read_pdf_signatures(data: bytes) -> PdfFacts:
 
 
 def _scan_byte_ranges(data: bytes) -> set[tuple[int, ...]]:
-    """Scan raw PDF bytes for signature byte ranges, even of signatures without a form field."""
+    """Scan the raw bytes of a PDF file for signature byte ranges.
+
+    This also finds signatures that have no form field.
+    """
     ranges: set[tuple[int, ...]] = set()
     first = data.find(b"%PDF-")
     for match in islice(_BYTE_RANGE.finditer(data), 2 * MAX_SIGNATURES):
@@ -185,7 +188,10 @@ def _list_known_ranges(
 
 
 def _verify_signature(signature: _SignatureDictionary, data: bytes) -> None:
-    """Verify a PDF signature and record its integrity, problem and timestamps on it."""
+    """Verify a PDF signature and store the results on the signature object.
+
+    The results are its integrity, any problem found, and its timestamps.
+    """
     embedded = signature.embedded
     if not _is_valid_byte_range(signature.byte_range, data):
         signature.problem = SignatureReason.DESTROYED
@@ -281,7 +287,7 @@ def _compare_revisions(
     has_tail: bool,
     has_junk: bool,
 ) -> list[SignatureReason]:
-    """Return findings about changes between the signatures and after the last signature."""
+    """Report the changes made to a PDF file between signatures or after the last one."""
     first, *later = [(s.number, s.embedded) for s in found if s.embedded and not s.is_timestamp]
     if not later and not has_tail:
         return []
@@ -316,7 +322,7 @@ def _is_invisible(signature: _SignatureDictionary) -> bool:
 
 
 def _has_new_security_store(reader: PdfFileReader, last: EmbeddedPdfSignature) -> bool:
-    """Return whether the store of validation data was written after the last signature."""
+    """Return whether the PDF's Document Security Store changed after the last signature."""
     store = dict.get(reader.root, "/DSS")
     if isinstance(store, generic.IndirectObject):
         return bool(reader.xrefs.get_last_change(store.reference) > last.signed_revision)
@@ -342,9 +348,10 @@ def _build_signature_facts(
 
 
 def _read_claimed_time(embedded: EmbeddedPdfSignature) -> datetime | None:
-    """Return the time in ``/M``, else the ``signingTime`` attribute.
+    """Return the signing time that a PDF signature claims.
 
-    The Government's signing program writes Vietnam's time into the attribute and marks it as UTC.
+    The ``/M`` entry is preferred to the ``signingTime`` attribute, because the Government's signing
+    program writes Vietnam time into the attribute and marks it as UTC.
     """
     at = None
     with suppress(*_PARSE_ERRORS):
@@ -359,7 +366,10 @@ def _read_claimed_time(embedded: EmbeddedPdfSignature) -> datetime | None:
 def _collect_validation_data(
     reader: PdfFileReader, found: list[_SignatureDictionary]
 ) -> tuple[tuple[bytes, ...], ...]:
-    """Return the embedded certificates, CRLs and OCSP responses; none of them is trusted."""
+    """Return the certificates, CRLs and OCSP responses embedded in a PDF file.
+
+    None of them is trusted.
+    """
     kinds: dict[str, list[bytes]] = {"/Certs": [], "/CRLs": [], "/OCSPs": []}
     for embedded in (signature.embedded for signature in found if signature.embedded):
         with suppress(*_PARSE_ERRORS):

@@ -34,7 +34,7 @@ _REFERENCE: Final = re.compile(rb"(?<!\d)(\d{1,10})\s+(\d{1,10})\s+R")
 
 
 class VisibleContentTracker:
-    """A tracker of the displayed PDF objects, from one signed revision to later revisions."""
+    """A tracker that detects changes to a PDF's visible content after signing."""
 
     def __init__(self, reader: PdfFileReader, data: bytes, revision: int) -> None:
         self._reader = reader
@@ -47,7 +47,7 @@ class VisibleContentTracker:
         )
 
     def advance(self, revision: int, signatures: Collection[int]) -> bool:
-        """Move to a later revision, and return whether it displays the same content.
+        """Move to a later PDF revision, and return whether the visible content is unchanged.
 
         Args:
             revision: the later revision.
@@ -81,7 +81,10 @@ class VisibleContentTracker:
         return self._reader.get_historical_resolver(revision)
 
     def _follow_references(self, values: Iterable[Any], resolver: HistoricalResolver) -> None:
-        """Record all objects that the values refer to, including objects that do not exist yet."""
+        """Record all PDF objects that the given values refer to.
+
+        This includes objects that do not exist yet.
+        """
         pending = list(values)
         while pending:
             value = pending.pop()
@@ -98,7 +101,10 @@ class VisibleContentTracker:
                 pending += list.__iter__(value)
 
     def _load_references(self, resolver: HistoricalResolver, reference: generic.Reference) -> Any:
-        """Return a PDF object, or only its references if they can be read without parsing it."""
+        """Load enough of a PDF object to follow its references.
+
+        If the references can be read without parsing the object, only they are returned.
+        """
         offset = self._reader.xrefs.get_historical_ref(reference, resolver.revision)
         if isinstance(offset, int):
             stop = _OBJECT_END.search(self._data, offset)
@@ -111,7 +117,7 @@ class VisibleContentTracker:
 
 
 class _RevisionComparison:
-    """A comparison of PDF values in two revisions.
+    """A helper that compares values between two revisions of a PDF file.
 
     References to the same object count as equal.
     """
@@ -137,7 +143,7 @@ class _RevisionComparison:
         return bool(old == new)
 
     def has_same_annotations(self, old: Any, new: Any) -> bool:
-        """Return whether two lists of annotations differ only by widgets of new signatures."""
+        """Return whether two annotation lists are equal, ignoring new signature widgets."""
         old, new = (
             _resolve_reference(self._old, old) or [],
             _resolve_reference(self._new, new) or [],
@@ -207,7 +213,7 @@ def _resolve_reference(resolver: HistoricalResolver, value: Any) -> Any:
 
 
 def _load_object(resolver: HistoricalResolver, reference: generic.Reference) -> Any:
-    """Return an object of a PDF revision, or None if it does not exist in that revision."""
+    """Load an object from a PDF revision, or return None if it does not exist there."""
     try:
         value = resolver.get_object(reference)
     except PdfReadError:

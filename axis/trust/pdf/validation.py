@@ -57,7 +57,7 @@ _MAX_NAME_CHARS: Final = 200
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ValidatedPdf:
-    """A signature report with the data that it relies on."""
+    """A PDF signature report and the certificates and revocation data that support it."""
 
     report: SignatureReport
     evidence: dict[str, tuple[str, bytes]]  #: SHA-256 → file extension and DER
@@ -76,7 +76,10 @@ class PdfValidator:
         self._check_revocation = check_revocation
 
     def validate(self, facts: PdfFacts, *, now: datetime) -> ValidatedPdf:
-        """Return the signature report of a PDF file, with the status of its worst finding."""
+        """Validate the signatures in a PDF file and return a report.
+
+        The most serious finding determines the status of the report.
+        """
         embedded = self._load_embedded(facts)
         evidence: dict[str, tuple[str, bytes]] = {}
         signatures = tuple(
@@ -151,7 +154,7 @@ class PdfValidator:
         evidence: dict[str, tuple[str, bytes]],
         now: datetime,
     ) -> datetime | None:
-        """Return the time of the first time stamp whose authority is trusted and not revoked."""
+        """Return the time from the first timestamp issued by a trusted, unrevoked authority."""
         for stamp in facts.timestamps:
             with suppress(AxisError):
                 link = _read_path_certificate(stamp.certificate)
@@ -172,7 +175,7 @@ class PdfValidator:
         signed_at: datetime,
         now: datetime,
     ) -> SignatureReason | None:
-        """Check the revocation of every certificate of a path, and collect the data used."""
+        """Check each certificate in a path for revocation, and collect the evidence."""
         problems = []
         for issuer, link in pairwise(path.links):
             der = issuer.certificate.public_bytes(Encoding.DER)
@@ -204,7 +207,9 @@ class PdfValidator:
         signed_at: datetime,
         now: datetime,
     ) -> tuple[str, ...]:
-        """Return the sources that show that a certificate is not revoked, preferring current data.
+        """Check that a certificate is not revoked, and return the evidence sources.
+
+        Current revocation data is preferred to data from the time of signing.
 
         Raises:
             CertificateRevokedError: the certificate was revoked, possibly after the signing.
@@ -233,7 +238,10 @@ class PdfValidator:
     def _select_revocation_data(
         self, link: PathCertificate, sources: tuple[str, ...] | None
     ) -> dict[str, tuple[str, bytes]]:
-        """Return the revocation data with the given digests, or else all data for a certificate."""
+        """Return the CRLs and OCSP responses to keep as evidence for a certificate.
+
+        These are the ones with the given digests or, failing that, all data for the certificate.
+        """
         revocation = get_path_validator(self.material).revocation
         found = {
             digest: ("crl", crl.public_bytes(Encoding.DER))
@@ -247,7 +255,11 @@ class PdfValidator:
 
 
 def list_certificates(facts: PdfFacts) -> tuple[list[x509.Certificate], list[x509.Certificate]]:
-    """Return a PDF's signer and timestamp certificates, and its other embedded certificates."""
+    """Return the certificates in a PDF file as two lists.
+
+    The first list holds the signer and timestamp certificates. The second holds the other embedded
+    certificates.
+    """
     intact = [signature for signature in facts.signatures if signature.problem is None]
     stamps = [stamp.certificate for signature in intact for stamp in signature.timestamps]
     signers = dict.fromkeys([*(signature.certificate or b"" for signature in intact), *stamps])

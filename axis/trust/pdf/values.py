@@ -94,7 +94,10 @@ class SignatureFacts(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PdfFacts(msgspec.Struct, frozen=True, kw_only=True):
-    """The signatures of a PDF file in signing order, with findings and validation data."""
+    """The signatures, findings and validation data read from a PDF file.
+
+    The signatures are in signing order.
+    """
 
     signatures: tuple[SignatureFacts, ...] = ()
     reasons: tuple[SignatureReason, ...] = ()  #: findings about the file as a whole
@@ -105,7 +108,7 @@ class PdfFacts(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PdfSignature(msgspec.Struct, frozen=True, kw_only=True):
-    """The result for one signature of a PDF file."""
+    """The validation result for one signature in a PDF file."""
 
     status: str  #: ``valid``, ``invalid`` or ``indeterminate``
     reason: str  #: a code such as ``pdf.signature-broken``

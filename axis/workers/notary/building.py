@@ -40,14 +40,19 @@ class MerkleTreeBuilder:
         return self._tree.root
 
     def restore(self, size: int, root: bytes | None) -> None:
-        """Restore the tree at ``size`` from the tiles, or rebuild it unless they match ``root``."""
+        """Restore the Merkle tree of a given size from its stored tiles.
+
+        If the tiles do not match ``root``, the tree is rebuilt from the database.
+        """
         tree = self._load_tree_from_tiles(size, root)
         self._tree = IncrementalMerkleTree() if tree is None else tree
         if tree is None:
             self.grow(size)
 
     def grow(self, size: int) -> None:
-        """Extend the tree to ``size`` and write the missing tiles, which are durable on return.
+        """Extend the Merkle tree to ``size`` entries and write the missing tiles.
+
+        The tiles are durably stored when this method returns.
 
         Raises:
             AxisError: ``notary.rewritten``: the database does not have this many consecutive
@@ -65,7 +70,10 @@ class MerkleTreeBuilder:
             self._folder.write(self._tree.cut())
 
     def _load_tree_from_tiles(self, size: int, root: bytes | None) -> IncrementalMerkleTree | None:
-        """Restore the tree from the folder, if its tiles give the signed root."""
+        """Load the Merkle tree from its stored tiles.
+
+        The result is None unless the tiles produce the signed root hash.
+        """
         rows, level = [], 0
         try:
             while size >> TILE_HEIGHT * level:

@@ -12,7 +12,10 @@ CLOCK_JUMP_TOLERANCE: Final = timedelta(seconds=60)
 
 
 class ClockGuard:
-    """A guard that checks the clock against a monotonic timer and the last signed time."""
+    """A guard that detects jumps in the system clock.
+
+    It compares the clock with a monotonic timer and with the time of the last signature.
+    """
 
     def __init__(self, now: Callable[[], datetime], elapsed: Callable[[], float]) -> None:
         """Record the current clock and timer readings as the baseline.

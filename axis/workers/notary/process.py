@@ -44,7 +44,9 @@ def run_notary(
     now: Callable[[], datetime] = get_utc_now,
     elapsed: Callable[[], float] = time.monotonic,
 ) -> None:
-    """Run as the active notary, or as a standby while another one is active, until ``stop`` is set.
+    """Run the notary until ``stop`` is set.
+
+    The process runs as a standby while another notary is active.
 
     Raises:
         AxisError: with fault ``axis``: the database contradicts a signed checkpoint; retrying
@@ -76,7 +78,7 @@ def sequence_pending_entries(
     now: Callable[[], datetime] = get_utc_now,
     elapsed: Callable[[], float] = time.monotonic,
 ) -> int:
-    """Add all pending entries to the log, sign one checkpoint, and return the number added.
+    """Append all pending entries to the ledger, sign a checkpoint and return the count.
 
     Raises:
         NotaryBusyError: a notary is running, and does this itself.

@@ -42,7 +42,10 @@ class KnownCheckpoint(NamedTuple):
 
 
 class LogPublisher(MerkleTreeBuilder):
-    """A publisher that builds and signs one log during one notary epoch."""
+    """A publisher that builds one ledger log and signs its checkpoints.
+
+    An instance is used for a single notary epoch.
+    """
 
     def __init__(
         self,
@@ -170,7 +173,7 @@ class LogPublisher(MerkleTreeBuilder):
         )
 
     def _record_late(self, check_clock: Callable[[], datetime]) -> None:
-        """Record a checkpoint that was signed just before a crash."""
+        """Record a checkpoint that was signed before a crash but never saved to the database."""
         unrecorded = self._unrecorded
         if unrecorded is None:
             return
@@ -181,7 +184,7 @@ class LogPublisher(MerkleTreeBuilder):
         self._unrecorded, self._signed_at = None, now
 
     def _load_known_checkpoints(self, recorded: SignedCheckpoint | None) -> list[KnownCheckpoint]:
-        """Return every stored checkpoint, after verifying that our key signed it."""
+        """Load all stored checkpoints and verify that this notary's key signed them."""
         checkpoints = []
         memory = (
             self._memory.read_bytes().decode(errors="replace") if self._memory.exists() else None
@@ -209,7 +212,7 @@ class LogPublisher(MerkleTreeBuilder):
         return compute_root_hash(TileNodes(self._folder.read, self._tree.size), size)
 
     def _compare_records(self, start: int, stop: int) -> None:
-        """Check that the database matches the tiles from index ``start`` on."""
+        """Check that a range of ledger entries in the database matches the Merkle tiles."""
         nodes = TileNodes(self._folder.read, stop)
         index = start
         for leaf in list_leaves_in_range(

@@ -28,7 +28,7 @@ class StandbyNotary:
         self._builder: tuple[int, MerkleTreeBuilder] | None = None
 
     def run_round(self) -> int:
-        """Publish the entries signed since the last round, and return their number.
+        """Publish the newly signed ledger entries, and return how many there were.
 
         Raises:
             DatabaseUnavailableError: the next round catches up.

@@ -48,7 +48,10 @@ class ActiveNotary:
         now: Callable[[], datetime],
         elapsed: Callable[[], float],
     ) -> None:
-        """Take over as the active notary, after which the previous notary can no longer write."""
+        """Take over as the active notary.
+
+        From then on, the previous notary can no longer write.
+        """
         self._engine = engine
         self._settings = settings
         self._clock = ClockGuard(now, elapsed)

@@ -16,13 +16,16 @@ from axis.workers.relay.batches import ValidatedBatch
 
 
 class BatchQueue:
-    """A bounded queue of validated batches that wait to be recorded.
+    """A bounded queue of validated batches waiting to be recorded.
 
     The producer and the consumer run in the same event loop.
     """
 
     def __init__(self, most: int) -> None:
-        """Create a queue for at most ``most`` packages, or for one batch if that is larger."""
+        """Create a queue that holds a limited number of packages.
+
+        The limit is ``most``, but a single batch may exceed it.
+        """
         self._max_packages = most
         self._waiting: deque[ValidatedBatch] = deque()
         self._is_busy = False
@@ -47,9 +50,10 @@ class BatchQueue:
             await self._changed.wait_for(lambda: self.is_idle)
 
     async def take(self) -> ValidatedBatch | None:
-        """Return the waiting batches, merged if possible, or None once closed and empty.
+        """Wait for the next batch and return it.
 
-        The next call marks the previous batch as finished.
+        Waiting batches are merged if possible. The result is None once the queue is closed and
+        empty. Each call marks the previous batch as finished.
         """
         async with self._changed:
             self._is_busy = False

@@ -19,7 +19,10 @@ MAX_TRANSACTION_DELIVERIES: Final = 2000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SetAsidePackage:
-    """A package that the axis failed to process; the cause is an error code or exception name."""
+    """A package that was set aside because the server failed to process it.
+
+    The cause is an error code or an exception name.
+    """
 
     taken: ConsumedMessage
     notice: IntakeNotice
@@ -46,7 +49,10 @@ class BatchOutcome:
 
 @dataclass(slots=True, kw_only=True)
 class ValidatedBatch:
-    """A batch of validated packages, which may already be recorded if it is small."""
+    """A batch of validated packages.
+
+    A small batch may already have been recorded.
+    """
 
     batch: list[ConsumedMessage]
     judged: list[tuple[ConsumedMessage, ValidatedPackage]]
@@ -71,7 +77,9 @@ class ValidatedBatch:
         )
 
     def split(self, most: int = MAX_TRANSACTION_DELIVERIES) -> Iterator[ValidatedBatch]:
-        """Split the batch into parts for one transaction each, in order of arrival.
+        """Split the batch into parts that each fit into one transaction.
+
+        The parts keep the order of arrival.
 
         Args:
             most: maximum deliveries per part; a single package with more receivers is not split.

@@ -25,7 +25,7 @@ ResultT = TypeVar("ResultT")
 
 
 class PackageInspectors:
-    """A pool of processes that inspect packages, with the threads that feed them.
+    """A pool of processes and threads for inspecting packages in parallel.
 
     Args:
         processes: number of processes, in addition to one for urgent packages. With 0, packages are
@@ -79,7 +79,7 @@ class PackageInspectors:
         *,
         urgent: bool = False,
     ) -> list[PackageInspection | Refusal]:
-        """Inspect packages and return the content of each, or its refusal if it is unreadable.
+        """Inspect packages and return an inspection result or a refusal for each.
 
         Args:
             bodies: the packages.

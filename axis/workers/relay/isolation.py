@@ -52,7 +52,7 @@ class InspectionBudget:
 
 
 class InspectionProcessPool:
-    """A thread-safe pool with a fixed number of processes that inspect packages."""
+    """A thread-safe, fixed-size pool of processes that inspect packages."""
 
     def __init__(
         self,
@@ -63,7 +63,7 @@ class InspectionProcessPool:
         budget: InspectionBudget | None = None,
         kept: int = 0,
     ) -> None:
-        """Create an empty pool; each process is started when it is first needed.
+        """Create a pool whose processes are started on demand.
 
         Args:
             workers: number of processes.
@@ -136,9 +136,10 @@ class InspectionProcessPool:
     def _inspect(
         self, bodies: Sequence[bytes], types: MessageTypeReader, urgent: bool, *, anew: bool = False
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
-        """Inspect packages in a free process, or in a new process if ``anew`` is set.
+        """Inspect packages in an idle process from the pool.
 
-        A new process is needed when the free process may be dead.
+        If ``anew`` is true, a new process is started instead. This is needed when the idle process
+        may have died.
         """
         inspector = self._idle.take(urgent=urgent)
         try:
@@ -159,7 +160,7 @@ class InspectionProcessPool:
         return result
 
     def warm(self, types: MessageTypeReader = EDXML_ONLY_READER) -> None:
-        """Start a process for every free slot, so that no package waits for a process to start.
+        """Start the pool's processes in advance to avoid start-up delays.
 
         Raises:
             AxisError: ``examine.unavailable``: a process cannot be started now.
@@ -172,7 +173,10 @@ class InspectionProcessPool:
             return tuple(sorted(inspector.pid for inspector in self._all))
 
     def close(self) -> None:
-        """Stop all inspection processes; pending calls of :meth:`submit` raise an error."""
+        """Stop all inspection processes.
+
+        Pending calls to :meth:`submit` raise an error.
+        """
         with self._lock:
             self._closed = True
             inspectors = list(self._all)
@@ -265,7 +269,10 @@ class _InspectionProcess:
     def inspect_packages(
         self, bodies: Sequence[bytes]
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
-        """Return the inspection results of all packages, or the reason why the process died."""
+        """Inspect packages in the subprocess and return the results.
+
+        If the process dies, the reason is returned instead.
+        """
         self._left -= len(bodies)
         sender = None
         if sum(map(len, bodies)) > _PIPE_BUFFER_BYTES:
@@ -353,7 +360,10 @@ def _run_inspection_loop(
     budget: InspectionBudget,
     types: MessageTypeReader,
 ) -> None:
-    """Inspect packages from a pipe until it closes; the main loop of an inspection process."""
+    """Run the main loop of an inspection process.
+
+    The loop inspects the packages that arrive on the pipe until the pipe is closed.
+    """
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent process ends this one
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core dump would contain the package
     resource.setrlimit(resource.RLIMIT_AS, (budget.memory_bytes, budget.memory_bytes))
@@ -390,7 +400,7 @@ def _split_bodies(whole: bytes, sizes: Sequence[int]) -> Iterator[bytes]:
 
 
 class _CpuTimeLimiter:
-    """A manager of the CPU time limit of the current process.
+    """A helper that limits the CPU time of the current process.
 
     Setting the limit takes 0.1 ms or more, and it counts whole seconds. So it is raised only if the
     remainder is not sufficient for the next package.
@@ -400,7 +410,10 @@ class _CpuTimeLimiter:
         self._until = 0
 
     def give(self, seconds: int) -> None:
-        """Set the CPU limit so that the next package gets ``seconds``, plus at most two more."""
+        """Allow the next package to use a given number of CPU seconds.
+
+        The actual limit may be up to two seconds higher.
+        """
         spent = math.ceil(time.process_time())
         if not spent + seconds <= self._until <= spent + seconds + 1:
             self._until = spent + seconds + 1
@@ -409,7 +422,7 @@ class _CpuTimeLimiter:
 
 
 class _GarbageCollector:
-    """A trigger that runs garbage collection between packages instead of automatically.
+    """A helper that runs garbage collection only between packages.
 
     Automatic collection would scan the objects twice per package, which takes a tenth of the time.
     """

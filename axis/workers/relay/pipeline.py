@@ -69,7 +69,7 @@ OUTAGE_PAUSE_S = 1.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RelayPipeline:
-    """The validation, recording and publishing steps of the relay for one intake lane."""
+    """A pipeline that validates, records and publishes packages from one intake queue."""
 
     engine: sa.Engine
     bodies: BodyStore
@@ -111,7 +111,10 @@ class RelayPipeline:
         return await asyncio.to_thread(work)
 
     async def finish(self, examined: ValidatedBatch) -> BatchOutcome:
-        """Record, answer, publish and acknowledge a validated batch, and return its outcome.
+        """Complete the processing of a validated batch and return its outcome.
+
+        This records the batch, sends the verdicts, publishes the deliveries and acknowledges the
+        messages.
 
         Raises:
             BusUnavailableError: the channel is closed; unacknowledged notices are redelivered.
@@ -183,7 +186,7 @@ class RelayPipeline:
         reference: ReferenceData,
         stages: StageTimer,
     ) -> Sequence[ValidatedPackage | Exception]:
-        """Validate a group of packages, retrying them one by one if the group raises an error."""
+        """Validate a group of packages, falling back to one at a time after an error."""
         try:
             return self._validate_group([notice for _, notice in group], reference, stages)
         except Exception as error:
@@ -194,7 +197,7 @@ class RelayPipeline:
     def _validate_group(
         self, notices: Sequence[IntakeNotice], reference: ReferenceData, stages: StageTimer
     ) -> list[ValidatedPackage | Exception]:
-        """Read, inspect and validate a group of packages; return a verdict or error for each."""
+        """Validate a group of packages and return a verdict or an error for each."""
         bodies: dict[int, bytes] = {}
         results: dict[int, ValidatedPackage | Exception] = {}
         with stages.stage("read"):
@@ -234,7 +237,7 @@ class RelayPipeline:
     def _screen_attachments(
         self, judged: ValidatedPackage, body: bytes, policy: QuarantinePolicy
     ) -> ValidatedPackage | AxisError:
-        """Complete the screening of an admitted package's attachments."""
+        """Finish screening the attachments of a package that has passed validation."""
         if judged.admission is None:
             return judged
         try:
@@ -250,7 +253,11 @@ class RelayPipeline:
     def _handle_failure(
         self, taken: ConsumedMessage, notice: IntakeNotice, error: Exception, outcome: BatchOutcome
     ) -> None:
-        """Retry a package later if a service is unavailable; set it aside if the axis failed."""
+        """Handle a processing error by retrying the package later or setting it aside.
+
+        The package is retried if a service is unavailable. It is set aside if the server itself
+        failed.
+        """
         if isinstance(error, AxisError) and error.fault is FaultCategory.OUTAGE:
             log.warning("will be tried again", extra={"code": error.code})
             outcome.again.append(taken)
@@ -318,14 +325,19 @@ class RelayPipeline:
             )
 
     def _record_failures(self, aside: Sequence[SetAsidePackage]) -> None:
-        """Record packages that were set aside, so that their senders and the operator see them."""
+        """Record the packages that could not be processed.
+
+        This makes them visible to their senders and to the operator.
+        """
         with transaction(self.engine) as connection:
             mark_packages_set_aside(
                 connection, [(package.notice, package.cause) for package in aside], at=self.clock()
             )
 
     async def _defer_notices(self, again: Sequence[ConsumedMessage]) -> None:
-        """Publish notices to a delay queue; this does not count as a failed delivery in RabbitMQ.
+        """Publish intake notices to a delay queue so that they are retried later.
+
+        RabbitMQ does not count this as a failed delivery.
 
         Raises:
             BusUnavailableError: the publishing channel is gone.

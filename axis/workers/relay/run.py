@@ -26,7 +26,7 @@ THREAD_SWITCH_INTERVAL_S: Final = 0.0005
 def create_relay_worker(
     settings: Settings, *, told: Callable[[BatchOutcome], None] | None = None
 ) -> RelayWorker:
-    """Create a relay worker for the installation that the settings describe.
+    """Create a relay worker from the given settings.
 
     Raises:
         SchemaOutdatedError: the database schema is not that of this version.
@@ -59,7 +59,10 @@ def create_relay_worker(
 
 
 def _ignore_outcome(_outcome: BatchOutcome) -> None:
-    """Discard a batch outcome; the default callback of a relay worker."""
+    """Ignore the outcome of a batch.
+
+    This is the default callback of a relay worker.
+    """
 
 
 def run_relay_worker(settings: Settings) -> None:

@@ -11,14 +11,17 @@ from dataclasses import dataclass, field
 
 @dataclass(slots=True)
 class StageTimer:
-    """The CPU seconds spent in each processing stage, excluding time spent waiting."""
+    """A timer that accumulates the CPU time spent in each processing stage.
+
+    Times are in seconds and exclude time spent waiting.
+    """
 
     cpu_s: dict[str, float] = field(default_factory=dict)
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     @contextmanager
     def stage(self, name: str) -> Iterator[None]:
-        """Add the CPU time that the current thread spends in a block to a stage.
+        """Measure the CPU time of a ``with`` block and add it to the named stage.
 
         Stages must not be nested.
         """
@@ -29,7 +32,7 @@ class StageTimer:
             self.add({name: time.thread_time() - began})
 
     def add(self, cpu_s: Mapping[str, float]) -> None:
-        """Add CPU times by stage that were measured elsewhere."""
+        """Add externally measured CPU times to the stage totals."""
         with self._lock:
             for name, used in cpu_s.items():
                 self.cpu_s[name] = self.cpu_s.get(name, 0.0) + used

@@ -15,7 +15,10 @@ log = logging.getLogger(__name__)
 
 
 def report_batch_telemetry(outcome: BatchOutcome, judged: Sequence[ValidatedPackage]) -> None:
-    """Update the metrics for a batch; log each package at level INFO, and trace it if enabled."""
+    """Report metrics, logs and traces for a processed batch.
+
+    Each package is logged at level INFO, and is traced if tracing is enabled.
+    """
     observe_histogram("axis_batch_seconds", outcome.ended - outcome.began)
     for verdict, number in (
         ("accepted", outcome.accepted),

@@ -38,7 +38,10 @@ FLUSH_INTERVAL_S = 2.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RelayWorker:
-    """A relay worker and the resources that outlive its connection to RabbitMQ."""
+    """A worker that consumes the intake queues and relays packages.
+
+    It owns the resources that outlive its connection to RabbitMQ.
+    """
 
     settings: Settings
     engine: sa.Engine
@@ -111,7 +114,7 @@ class RelayWorker:
         have_queues: Callable[[frozenset[str]], Awaitable[None]],
         stop: asyncio.Event,
     ) -> None:
-        """Process one lane of the intake, batch by batch."""
+        """Process the intake queue for one priority lane, batch by batch."""
         relay = self.settings.relay
         consumer = BatchConsumer(
             await open_channel(consuming, confirms=False),
@@ -188,7 +191,10 @@ class RelayWorker:
 
 @asynccontextmanager
 async def _flush_periodically(pipeline: RelayPipeline) -> AsyncIterator[None]:
-    """Flush a pipeline periodically during the block, in case no further batch does so."""
+    """Flush a pipeline periodically while the ``async with`` block runs.
+
+    This is needed when no further batch arrives to trigger a flush.
+    """
 
     async def flush() -> None:
         while True:

@@ -30,7 +30,7 @@ class IndexingJob:
         self._counter = HourlyAggregator(self.engine)
 
     def run_round(self) -> None:
-        """Index and count the packages and deliveries recorded since the last round.
+        """Update the search index and statistics with new packages and deliveries.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.

@@ -45,7 +45,9 @@ class MaintenanceJob:
         self._retries: dict[bytes, tuple[float, datetime]] = {}
 
     def run_round(self) -> None:
-        """Run the hourly maintenance once; failed steps are retried in the next round.
+        """Run the hourly maintenance tasks once.
+
+        Failed steps are retried on the next run.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -55,7 +57,7 @@ class MaintenanceJob:
         self.remove_unused_attachments()
 
     def fetch_revocation_lists(self) -> int:
-        """Fetch the revocation lists named in the settings; return how many were stored."""
+        """Fetch the configured CRLs and return how many were stored."""
         if not self.settings.trust.crl_urls:
             return 0
         results = list(revocation.fetch_crls(self._trust, self.settings, now=self.clock()))
@@ -65,7 +67,7 @@ class MaintenanceJob:
         return sum(result.outcome == "taken" for result in results)
 
     def fetch_ocsp_responses(self) -> int:
-        """Fetch the OCSP responses that are due; return how many certificates were queried.
+        """Refresh the OCSP responses that are due, and return how many were requested.
 
         After a failure the delay for that certificate doubles, up to ``[trust] fetch_every_s``.
         """
@@ -104,7 +106,7 @@ class MaintenanceJob:
         return sum(result.outcome != "fresh" for result in results)
 
     def remove_unused_attachments(self) -> AttachmentCleanupResult:
-        """Remove attachments that no package refers to, and abandoned uploads."""
+        """Remove unreferenced attachments and abandoned uploads."""
         return clean_up_attachments(
             self.engine,
             open_configured_body_store(self.settings),

@@ -76,7 +76,10 @@ class SchedulerProcess:
         self._declared: frozenset[str] = frozenset()  #: systems whose queues were declared
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Run the scheduler until ``stop`` is set, standing by while another holds the lock."""
+        """Run the scheduler until ``stop`` is set.
+
+        The process stands by while another scheduler holds the lock.
+        """
         while not stop.is_set():
             try:
                 with hold_role_lock(self._engine, "clock") as lock:
@@ -162,7 +165,7 @@ class SchedulerProcess:
             await asyncio.to_thread(checker.close)
 
     async def run_round(self) -> None:
-        """Run once all scheduled work that is due now.
+        """Run all scheduled tasks that are currently due.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.
@@ -180,7 +183,7 @@ class SchedulerProcess:
             log.error("RabbitMQ is unsafe", extra={"facts": dict(error.facts)})
 
     async def notify(self) -> int:
-        """Publish the notices missing from the systems' queues, and return their number.
+        """Publish any missing delivery notifications and return how many were sent.
 
         This connects to RabbitMQ only if notices are due or queues may be missing. Queues are
         declared for a new system, and again every few rounds in case any were lost.
@@ -199,7 +202,7 @@ class SchedulerProcess:
             return await notifier.run_round(systems)
 
     def _load_queued_systems(self) -> tuple[frozenset[str], bool]:
-        """Return the systems that are notified through queues, and whether any notice is due."""
+        """Return the systems that use queues and whether any of them needs to be notified."""
         with transaction(self._engine) as connection:
             systems = list_queued_systems(connection)
             return systems, bool(
@@ -237,7 +240,10 @@ def run_scheduler(settings: Settings) -> None:
 async def _run_periodically(
     name: str, work: Callable[[], Awaitable[object]], *, every_s: float, first_s: float = 0.0
 ) -> None:
-    """Run a task at a fixed interval, starting after ``first_s`` seconds and logging failures."""
+    """Run a task at a fixed interval, logging any failures.
+
+    The first run starts after ``first_s`` seconds.
+    """
     await asyncio.sleep(first_s)
     while True:
         try:

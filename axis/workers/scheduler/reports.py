@@ -65,7 +65,7 @@ PERIOD_KEY_PATTERNS: Final = {
 
 @dataclass(kw_only=True)
 class ReportScheduler:
-    """A job that closes periods and writes and mails the scheduled reports.
+    """A job that closes reporting periods and generates and emails scheduled reports.
 
     The scheduler calls it regularly.
     """
@@ -80,12 +80,18 @@ class ReportScheduler:
     _mail_at: datetime = field(init=False, default=datetime.min.replace(tzinfo=UTC))
 
     def __post_init__(self) -> None:
-        """Read the schedule; invalid entries are skipped and raise an alarm."""
+        """Read the report schedule from the settings.
+
+        Invalid entries are skipped and raise an alarm.
+        """
         self.days = WorkdayCalendar.from_settings(self.settings.workdays)
         self._entries, self._wrong = read_report_schedule(self.settings)
 
     def run_round(self) -> int:
-        """Close one period of each kind, write one file per schedule entry, and mail one file.
+        """Perform the next reporting steps that are due.
+
+        Each call closes at most one period of each kind, writes one file per schedule entry and
+        format, and emails one file.
 
         Returns:
             The number of completed steps; 0: nothing is due.

@@ -37,7 +37,10 @@ MetricSample = tuple[str, tuple[str, ...], float]
 
 
 class AxisMetricsCollector(Collector):
-    """A Prometheus collector that caches its samples for ``records_s`` seconds."""
+    """A Prometheus collector for the server's metrics.
+
+    Samples are cached for ``[metrics] records_s`` seconds.
+    """
 
     def __init__(self, settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> None:
         self._settings = settings

@@ -67,10 +67,16 @@ def configure_logging(settings: LogSettings, process: str) -> None:
 
 
 class _AxisLogHandler(logging.StreamHandler[TextIO]):
-    """A log handler that is replaced on reconfiguration, unlike third-party handlers."""
+    """The application's own log handler.
+
+    Unlike third-party handlers, it is replaced when logging is reconfigured.
+    """
 
     def filter(self, record: logging.LogRecord) -> bool:
-        """Drop the libraries' messages about failed reconnections, which the axis logs itself."""
+        """Drop library log messages about failed reconnections.
+
+        The server logs these failures itself.
+        """
         is_duplicate = record.name.startswith("aiormq") and str(record.msg).startswith(
             _RECONNECT_ERROR_PREFIX
         )

@@ -37,7 +37,7 @@ _NEW_CONFIG_HEADER: Final = """\
 
 
 def prepare_installation(settings: Settings) -> None:
-    """Create the missing tables, folders and keys of an installation, replacing nothing.
+    """Create any tables, folders and keys that the installation is missing.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -66,10 +66,11 @@ def prepare_installation(settings: Settings) -> None:
 
 
 def write_running_settings(settings: Settings) -> Path:
-    """Write the settings that let other commands find a private RabbitMQ; return the path.
+    """Save the active settings so that other commands can find the private RabbitMQ server.
 
-    The path is for ``--config``. Users edit that file, so it is created if missing. Otherwise only
-    the lines that earlier releases wrote about their private RabbitMQ are removed.
+    The result is the configuration file path to pass to ``--config``. Users edit that file, so it
+    is created if missing. Otherwise only the lines that earlier releases wrote about their private
+    RabbitMQ are removed.
     """
     config = resolve_saved_path(settings.path("axis.toml"))
     if config.exists():

@@ -16,19 +16,25 @@ from axis.settings import Settings
 
 
 class AdapterProcesses(Protocol):
-    """The entry points of the protocol adapters, which the ``axis`` package must not import."""
+    """An interface to the entry points of the protocol adapters.
+
+    It exists because the ``axis`` package must not import the adapters.
+    """
 
     def serve_gateway(self, settings: Settings, listening: Event | None = None) -> None:
         """Run the HTTP APIs."""
 
     def check_gateway_address(self, settings: Settings) -> None:
-        """Raise ``gateway.address`` if the HTTP APIs cannot listen on their address."""
+        """Check that the HTTP APIs can listen on their configured address.
+
+        The error code on failure is ``gateway.address``.
+        """
 
     def serve_hub(self, settings: Settings) -> None:
         """Run the AMQP API."""
 
     def serve_peers(self, settings: Settings) -> None:
-        """Run the links to other axes."""
+        """Run the process that exchanges packages with peer servers."""
 
 
 def serve_notary(settings: Settings) -> None:
@@ -59,7 +65,7 @@ def serve_metrics(settings: Settings) -> None:
 def get_process_targets(
     settings: Settings, adapters: AdapterProcesses, *, listening: Event | None = None
 ) -> dict[str, Callable[[Settings], None]]:
-    """Return the entry points of all processes of an axis, by name.
+    """Return the entry points of the server processes, keyed by process name.
 
     The gateway sets ``listening`` when it is ready.
     """
@@ -83,7 +89,7 @@ def get_process_targets(
 def get_on_demand_targets(
     settings: Settings, adapters: AdapterProcesses, engine: Engine | None = None
 ) -> dict[str, Callable[[Settings], None]]:
-    """Return the optional processes for which the database has work now, by name.
+    """Return the entry points of the optional processes that are currently needed.
 
     The result is empty if the database cannot be reached. A frequent caller should pass an
     ``engine``, which keeps its connection open.

@@ -73,7 +73,7 @@ def initialize_process(
 
 
 async def check_queues(settings: Settings) -> None:
-    """Check that no queue of RabbitMQ could lose messages, and declare missing queues.
+    """Check that no RabbitMQ queue can lose messages, and declare any missing queues.
 
     Raises:
         UnsafeQueueError: a queue could lose messages.
@@ -129,7 +129,7 @@ def wait_for_database(
 
 
 def log_startup_error(process: str, refusal: Refusal) -> None:
-    """Log on one line why a process cannot start."""
+    """Log a one-line explanation of why a process cannot start."""
     _print_error_line(process, "does not start", refusal)
 
 

@@ -98,7 +98,7 @@ class ProcessSupervisor:
             self._start({name: wanted[name] for name in sorted(new)})
 
     def restart_exited(self) -> None:
-        """Check every process once, and restart exited processes whose back-off has elapsed."""
+        """Restart the processes that have exited and whose back-off delay has elapsed."""
         now = time.monotonic()
         for name, child in self._children.items():
             if child.due is None and not child.process.is_alive():
@@ -147,7 +147,10 @@ class ProcessSupervisor:
 
 
 def _get_no_targets(_settings: Settings) -> ProcessTargets:
-    """Return no on-demand processes; the default callback of a supervisor."""
+    """Return an empty set of on-demand processes.
+
+    This is the default callback of a supervisor.
+    """
     return {}
 
 
@@ -157,7 +160,7 @@ def _run_child_process(
     name: str,
     before: Callable[[Settings, str], None] | None,
 ) -> None:
-    """Run a supervised process, which stops as on SIGTERM if its supervisor dies.
+    """Run a supervised process that shuts down if its supervisor dies.
 
     Expected errors are logged on one line; only bugs show a traceback.
     """

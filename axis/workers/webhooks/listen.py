@@ -35,7 +35,7 @@ _BATCH_WAIT_S: Final = 0.02
 
 
 class WebhookQueueListener:
-    """A consumer of the delivery queues of systems that have a webhook."""
+    """A listener that consumes the delivery queues for systems with a webhook."""
 
     def __init__(
         self, settings: Settings, engine: sa.Engine, clock: Callable[[], datetime]
@@ -48,7 +48,7 @@ class WebhookQueueListener:
         self._recorded = asyncio.Event()
 
     def follow(self, systems: Collection[str]) -> None:
-        """Consume the queues of these systems from now on."""
+        """Set the systems whose queues are consumed."""
         if self._systems != frozenset(systems):
             self._systems = frozenset(systems)
             self._changed.set()
@@ -132,7 +132,7 @@ class WebhookQueueListener:
         return True
 
     def record_notifications(self, system_id: str, notices: Sequence[DeliveryNotice]) -> None:
-        """Record the deliveries that a system is to be notified of."""
+        """Queue webhook notifications for the given deliveries in the database."""
         with transaction(self._engine) as connection:
             ids = [notice.delivery_id for notice in notices]
             save_webhook_pushes(connection, system_id, ids, at=self._clock())

@@ -115,7 +115,9 @@ class WebhookSender:
             await self._client.close()
 
     async def run_round(self, *, wait: bool = False) -> None:
-        """Start sending the due notifications; with ``wait``, return once they have been sent.
+        """Start sending the webhook notifications that are due.
+
+        If ``wait`` is true, this method returns only after they have been sent.
 
         Raises:
             DatabaseUnavailableError: the next round does the rest.
@@ -133,7 +135,10 @@ class WebhookSender:
     def _load_due_work(
         self,
     ) -> tuple[dict[str, WebhookRecord], list[str], dict[str, NotificationHealth]]:
-        """Record deliveries that the queues missed; return webhooks, due systems and health."""
+        """Return the webhooks, the systems with due notifications and the health records.
+
+        Notifications are first queued for any deliveries that the queue listener missed.
+        """
         now = self._clock()
         with transaction(self._engine) as connection:
             webhooks = {webhook.system_id: webhook for webhook in list_webhooks(connection)}
@@ -183,7 +188,7 @@ class WebhookSender:
     async def push(
         self, webhook: WebhookRecord, claimed: Sequence[ListedDelivery], *, test: bool = False
     ) -> int:
-        """Send one webhook notification and return the HTTP status, which is always 2xx.
+        """Send one webhook notification and return the 2xx status code of the response.
 
         Raises:
             AxisError: ``webhook.failed``: the endpoint did not accept it.
@@ -200,7 +205,10 @@ class WebhookSender:
         return await self._client.push(sign_notification(notice, webhook.url, self._key, now=now))
 
     async def close(self) -> None:
-        """Close the HTTP connections; needed only if :meth:`run` is not used."""
+        """Close the HTTP connections.
+
+        This is only needed if :meth:`run` is not used.
+        """
         await self._client.close()
 
     def _claim(self, system_id: str, until: datetime, limit: int) -> Sequence[ListedDelivery]:
@@ -266,7 +274,7 @@ class WebhookSender:
 async def send_test_notification(
     engine: sa.Engine, settings: Settings, webhook: WebhookRecord
 ) -> int:
-    """Send a test notification to a webhook and return the HTTP status, which is always 2xx.
+    """Send a test notification to a webhook and return the 2xx response status.
 
     Raises:
         AxisError: see :meth:`WebhookSender.push`.

@@ -92,7 +92,10 @@ def http(
 
 
 def _parse_target(url: str, pid: int | None) -> BenchTarget:
-    """Return the comparison server, which must be local because it gets the full load."""
+    """Parse the URL of the server to compare against.
+
+    The server must be local, because it receives the full benchmark load.
+    """
     from urllib.parse import urlsplit
 
     from adapters.tools.bench.submissions import BenchTarget

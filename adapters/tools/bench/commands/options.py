@@ -28,7 +28,7 @@ _F = TypeVar("_F", bound=Callable[..., Any])
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BenchOutputOptions:
-    """The options that control how the results of a benchmark are shown."""
+    """The options that control how benchmark results are displayed."""
 
     bench: str
     form: str | None  #: ``json`` or ``table``; None: a table on a terminal, else JSON
@@ -38,7 +38,10 @@ class BenchOutputOptions:
 
 
 def add_output_options(bench: str) -> Callable[[_F], _F]:
-    """Add ``--json``, ``--table``, ``--html`` and ``--compare``, passed together as ``output``."""
+    """Add ``--json``, ``--table``, ``--html`` and ``--compare`` to a command.
+
+    The command receives them together in its ``output`` parameter.
+    """
 
     def give(function: _F) -> _F:
         @click.option("--json", "form", flag_value="json", help="Print JSON, on a terminal too.")
@@ -68,7 +71,10 @@ def add_output_options(bench: str) -> Callable[[_F], _F]:
 
 
 def _read_previous_results(compare: Path, bench: str) -> Mapping[str, Any]:
-    """Read the results of an earlier run for comparison, before the benchmark starts."""
+    """Read the results of an earlier benchmark run for comparison.
+
+    They are read before the new run starts.
+    """
     from adapters.tools.bench.differences import parse_results
 
     return parse_results(read_file(compare), bench=bench, source=str(compare))
@@ -81,7 +87,7 @@ def add_server_options(function: _F) -> _F:
 
 
 def parse_connection_counts(connections: str) -> list[int]:
-    """Parse the comma-separated numbers of the option ``--connections``."""
+    """Parse the comma-separated numbers in the ``--connections`` option."""
     try:
         return [int(word) for word in connections.split(",")]
     except ValueError as error:
@@ -102,7 +108,7 @@ def open_bench_folder(session: CommandSession) -> Iterator[Path]:
 
 @contextmanager
 def open_bench_database(home: Path, pg: str | None) -> Iterator[str]:
-    """Yield the URL of the given PostgreSQL, or of one that is started for this benchmark."""
+    """Yield the given PostgreSQL URL, or start a temporary server and yield its URL."""
     if pg is not None:
         yield pg
         return
@@ -136,7 +142,7 @@ def run_on_servers(
 def report_results(
     context: click.Context, results: Mapping[str, Any], output: BenchOutputOptions
 ) -> None:
-    """Print the results of a benchmark, and exit with status 1 if they are invalid.
+    """Print the benchmark results and exit with status 1 if they are invalid.
 
     The reasons why they are invalid are printed first.
     """

@@ -42,7 +42,7 @@ class InMemoryBroker:
     async def publish_all(
         self, notices: Iterable[OutgoingMessage]
     ) -> Sequence[PublishUnconfirmedError | None]:
-        """Publish notices and return the error of each, or None for success."""
+        """Publish notices and return an error, or None on success, for each one."""
         outgoing = list(notices)
         if not outgoing:
             return []
@@ -61,7 +61,10 @@ class InMemoryBroker:
         return [None for _ in outgoing]
 
     def publish_unconfirmed(self, notices: Iterable[OutgoingMessage]) -> None:
-        """Discard best-effort notices, whose receivers also poll the database."""
+        """Discard best-effort notices instead of publishing them.
+
+        Their receivers also poll the database.
+        """
 
     async def queue_declare(self, queue: str, *, passive: bool) -> SimpleNamespace:
         """Return the number of messages in a queue."""
@@ -71,7 +74,10 @@ class InMemoryBroker:
     # --- interface of the consumer ---
 
     def consume_batch(self, queue: str, *, most: int = 50) -> list[ConsumedMessage]:
-        """Deliver a batch of messages from a queue, and keep them until acknowledged."""
+        """Return a batch of messages from a queue.
+
+        The broker keeps the messages until they are acknowledged.
+        """
         waiting = self._queues[queue]
         messages = [waiting.popleft() for _ in range(min(most, len(waiting)))]
         self._taken |= {message.delivery_tag: (queue, message) for message in messages}
@@ -80,7 +86,10 @@ class InMemoryBroker:
     async def acknowledge(
         self, batch: Sequence[ConsumedMessage], *, failed: Iterable[ConsumedMessage] = ()
     ) -> None:
-        """Acknowledge a batch, except the ``failed`` messages, which are delivered again."""
+        """Acknowledge a batch of messages.
+
+        The messages in ``failed`` are redelivered instead.
+        """
         self._injector.count_step(InjectionPoint.ACKNOWLEDGE)
         again = {message.delivery_tag for message in failed}
         for message in batch:
@@ -99,7 +108,7 @@ class InMemoryBroker:
         self.parked.append(taken)
 
     def requeue_unacknowledged(self) -> None:
-        """Requeue all unacknowledged messages, as when their consumer is gone."""
+        """Requeue all unacknowledged messages, as if their consumer had disconnected."""
         for tag in sorted(self._taken, reverse=True):
             queue, message = self._taken.pop(tag)
             self._queues[queue].appendleft(
@@ -107,7 +116,7 @@ class InMemoryBroker:
             )
 
     def drop_all_messages(self) -> None:
-        """Drop all messages, as when RabbitMQ restarts on an empty disk."""
+        """Drop all messages, as if RabbitMQ had restarted with an empty disk."""
         self._queues.clear()
         self._taken.clear()
 

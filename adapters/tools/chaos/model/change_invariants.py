@@ -17,7 +17,10 @@ from axis.envelope.values import BusinessType, StatusEnvelope
 
 
 def a_change_concerns_what_was_meant(moment: EventSnapshot) -> Iterator[str]:
-    """Check that a change applies to one document only, and to none sent after it."""
+    """Check that a recall or update affects only one document.
+
+    It must not affect a document that was sent later.
+    """
     for axis, records in moment.after.items():
         known = set(moment.before[axis].requests)
         reached: dict[UUID, set[UUID]] = {}
@@ -50,7 +53,11 @@ def a_change_concerns_what_was_meant(moment: EventSnapshot) -> Iterator[str]:
 
 
 def who_has_it_can_be_asked_for_it(moment: EventSnapshot) -> Iterator[str]:
-    """Check that a recall stops unfetched deliveries and asks the offices that fetched theirs."""
+    """Check that a recall takes effect for every affected delivery.
+
+    Unfetched deliveries must be stopped. Offices that already fetched the document must receive a
+    recall request.
+    """
     records = moment.after[NATIONAL_AXIS]
     new = {package.id for package in moment.iter_newly_validated()}
     again = {package.id for package in moment.iter_validated()} - new
@@ -125,7 +132,7 @@ def who_has_it_can_be_asked_for_it(moment: EventSnapshot) -> Iterator[str]:
 
 
 def _find_recall_candidates(records: DatabaseSnapshot, documents: Iterable[Package]) -> set[UUID]:
-    """Return the ids of documents that have an update or a status, as recall candidates."""
+    """Return the ids of the given documents that have received an update or a status."""
     targets = {r.target_package_id for r in records.requests if r.kind is ChangeKind.UPDATE}
     targets |= {d.package_id for d in records.deliveries.values() if d.status_code is not None}
     return targets & {document.id for document in documents}
@@ -144,7 +151,10 @@ def _has_recall_request(records: DatabaseSnapshot, delivery: Delivery) -> bool:
 def _find_recalled_deliveries(
     moment: EventSnapshot, document: Package, receivers: Iterable[str]
 ) -> Iterator[Delivery]:
-    """Yield the deliveries that a recall to these receivers affects, as before the event."""
+    """Yield the deliveries that are affected by recalling a document from the given offices.
+
+    Each delivery is yielded in the state that it had before the event.
+    """
     before = moment.before[NATIONAL_AXIS].deliveries
     for now in moment.after[NATIONAL_AXIS].list_deliveries(document.id):
         delivery = before.get(now.id, now)
@@ -156,7 +166,7 @@ def _find_recalled_deliveries(
 
 
 def _get_receiver_codes(moment: EventSnapshot, axis: str, delivery: Delivery) -> set[str]:
-    """Return the office codes that refer to a delivery or to the deliveries it replaced."""
+    """Return the recipient office codes of a delivery and of any deliveries that it replaced."""
     records, origin = moment.after[axis], delivery
     names = {delivery.address, moment.get_receiver_code(delivery)}
     while origin.redirect_of is not None:
@@ -173,7 +183,7 @@ def _is_received(delivery: Delivery) -> bool:
 
 
 def who_has_it_is_heard(moment: EventSnapshot) -> Iterator[str]:
-    """Check that an office that has a document can send statuses and answer requests."""
+    """Check that an office holding a document can send statuses and answer change requests."""
     before = moment.before[NATIONAL_AXIS]
     for package in moment.iter_newly_validated():
         envelope = moment.get_envelope(package)
@@ -234,7 +244,7 @@ def who_has_it_is_heard(moment: EventSnapshot) -> Iterator[str]:
 
 
 def _is_ambiguous(refusal: str, records: DatabaseSnapshot, deliveries: Iterable[Delivery]) -> bool:
-    """Return whether a status was correctly refused for matching several documents."""
+    """Return whether a status was correctly refused because it matches several documents."""
     packages = [records.packages[delivery.package_id] for delivery in deliveries]
     documents = {package.id for package in packages if package.business_type == BusinessType.NEW}
     return refusal == "status.ambiguous" and len(documents) > 1
@@ -245,7 +255,7 @@ def _get_document_id(records: DatabaseSnapshot, package_id: UUID) -> str | None:
 
 
 def a_request_reaches_who_is_asked(moment: EventSnapshot) -> Iterator[str]:
-    """Check that an office that has to answer a recall request receives that request."""
+    """Check that a recall request reaches every office that must answer it."""
     records = moment.after[NATIONAL_AXIS]
     for request in records.requests:
         if (
@@ -266,7 +276,10 @@ def a_request_reaches_who_is_asked(moment: EventSnapshot) -> Iterator[str]:
 
 
 def an_update_reaches_whom_it_adds(moment: EventSnapshot) -> Iterator[str]:
-    """Check that each receiver added by an update, or its successor, gets the document."""
+    """Check that a document reaches every recipient that an update adds.
+
+    The document may go to the recipient's successor instead.
+    """
     records = moment.after[NATIONAL_AXIS]
     for package in moment.iter_newly_validated() if moment.is_clock_right else ():
         envelope = moment.get_envelope(package)

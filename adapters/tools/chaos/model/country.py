@@ -76,7 +76,7 @@ SYSTEM_BY_OFFICE: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SimulatedAxis:
-    """One of the two simulated axis instances in the model."""
+    """One of the model checker's two simulated installations."""
 
     name: str
     database: UndoableDatabase
@@ -88,20 +88,20 @@ class SimulatedAxis:
 
     @property
     def engine(self) -> sa.Engine:
-        """The engine for the product's transactions."""
+        """The database engine that the code under test uses."""
         return self.database.engine
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SimulatedCountry:
-    """The two simulated axis instances and the signers of their offices."""
+    """The two simulated installations and their offices' signers."""
 
     axes: Mapping[str, SimulatedAxis]
     signers: Mapping[str, Signer]
 
 
 def build_simulated_country(home: Path, injector: FaultInjector) -> SimulatedCountry:
-    """Create both simulated axis instances.
+    """Create both simulated installations.
 
     Bodies and certificates are written to ``home``, which the caller removes.
     """

@@ -17,7 +17,10 @@ from axis.store.tables import METADATA
 
 
 class _SavepointConnection(sqlite3.Connection):
-    """The single SQLite connection of the model, which SQLAlchemy reuses in one thread."""
+    """The single SQLite connection to a simulated database.
+
+    SQLAlchemy reuses it within one thread.
+    """
 
     injector: FaultInjector
     is_busy = False
@@ -43,11 +46,17 @@ class _SavepointConnection(sqlite3.Connection):
             self.execute("release work")
 
     def close(self) -> None:
-        """Do nothing, so the connection stays open when SQLAlchemy closes it after a crash."""
+        """Ignore the request to close the connection.
+
+        The connection must stay open when SQLAlchemy closes it after a simulated crash.
+        """
 
 
 class UndoableDatabase:
-    """An in-memory database with the current schema, whose commits can be undone."""
+    """An in-memory database whose commits can be undone.
+
+    It uses the current schema.
+    """
 
     def __init__(self, injector: FaultInjector) -> None:
         """Create the tables.
@@ -74,11 +83,14 @@ class UndoableDatabase:
             raise sa.exc.OperationalError("begin", None, error) from error
 
     def rollback_open_transaction(self) -> None:
-        """Roll back the open transaction of a process that died."""
+        """Roll back the transaction that a crashed process left open."""
         self._connection.rollback()
 
     def create_savepoint(self) -> None:
-        """Create a savepoint, to be undone in last-in, first-out order."""
+        """Create a savepoint.
+
+        Savepoints are undone in last-in, first-out order.
+        """
         self._connection.execute("savepoint mark")
 
     def undo(self) -> None:
@@ -88,7 +100,7 @@ class UndoableDatabase:
 
     @property
     def changes(self) -> int:
-        """The total number of rows ever written, which grows with every change."""
+        """The total number of row changes since the database was created."""
         return self._connection.total_changes
 
     def close(self) -> None:

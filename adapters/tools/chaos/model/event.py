@@ -11,7 +11,7 @@ from adapters.tools.chaos.model.world import ModelSimulation
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RefusedSystemRequest:
-    """A request of a system that the simulated axis refused."""
+    """A system's request that the simulated installation refused."""
 
     axis: str
     delivery_id: UUID
@@ -21,7 +21,7 @@ class RefusedSystemRequest:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EventEffects:
-    """The effects of a model event that cannot be read from the database."""
+    """The effects of a simulated event that are not recorded in the database."""
 
     judged: tuple[UUID, ...] = ()  #: packages that the relay of the ministry's axis processed
     sent_again: UUID | None = None  #: the package that its sender submitted once more
@@ -35,7 +35,7 @@ class EventEffects:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ModelEvent:
-    """An event that can happen in the model, with its precondition and action."""
+    """A simulated event, defined by a precondition and an action."""
 
     name: str
     do: Callable[[ModelSimulation], EventEffects]

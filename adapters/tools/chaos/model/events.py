@@ -55,7 +55,7 @@ BOOT_CLOCK_SKEW: Final = timedelta(days=365)
 
 
 def make_send_event(name: str) -> ModelEvent:
-    """Return an event that submits a package, which the relay validates at once."""
+    """Return an event that submits a package and runs the relay immediately."""
 
     def do(world: ModelSimulation) -> EventEffects:
         world.submit(world.packages[name])
@@ -121,7 +121,7 @@ def _list_system_deliveries(
 
 
 def make_fetch_event(system: str, axis: str = NATIONAL_AXIS) -> ModelEvent:
-    """Return an event in which a system fetches the pending deliveries that it lacks."""
+    """Return an event in which a system fetches the deliveries it has not yet received."""
 
     def missing(world: ModelSimulation) -> list[Delivery]:
         states = (DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED)
@@ -151,7 +151,10 @@ def make_fetch_event(system: str, axis: str = NATIONAL_AXIS) -> ModelEvent:
 
 
 def make_confirm_event(system: str, axis: str = NATIONAL_AXIS) -> ModelEvent:
-    """Return an event in which a system confirms its fetched deliveries, however late."""
+    """Return an event in which a system confirms the deliveries it has fetched.
+
+    The system confirms them no matter how much time has passed.
+    """
 
     def unconfirmed(world: ModelSimulation) -> list[UUID]:
         records = world.get_records(axis)
@@ -296,7 +299,7 @@ def _remove_town_from_group(world: ModelSimulation, axis: SimulatedAxis) -> None
 
 
 def make_time_event(days: int) -> ModelEvent:
-    """Return an event that advances time by some days and runs the scheduler."""
+    """Return an event that advances the clock by ``days`` days and runs the scheduler."""
 
     def do(world: ModelSimulation) -> EventEffects:
         world.advance_time(timedelta(days=days))
@@ -332,7 +335,7 @@ def _repeat_notices(world: ModelSimulation) -> EventEffects:
 
 
 def make_webhook_event(*, answers: bool) -> ModelEvent:
-    """Return an event that sends webhook notifications, which succeed or fail."""
+    """Return an event that sends webhook notifications to a working or failing endpoint."""
 
     def do(world: ModelSimulation) -> EventEffects:
         world.advance_time(timedelta(hours=2))

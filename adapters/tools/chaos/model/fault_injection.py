@@ -11,11 +11,14 @@ from typing import Final
 
 
 class SimulatedCrash(BaseException):
-    """A simulated process crash, which undoes uncommitted and unacknowledged work."""
+    """A simulated process crash.
+
+    Uncommitted and unacknowledged work is undone.
+    """
 
 
 class InjectionPoint(StrEnum):
-    """A step of the production code at which a fault can be injected."""
+    """A point in the production code at which a fault can be injected."""
 
     BEGIN = "begin"  #: a transaction begins
     COMMIT = "commit"  #: a transaction is about to be committed
@@ -27,7 +30,10 @@ class InjectionPoint(StrEnum):
 
 
 class ModelFaultKind(StrEnum):
-    """A kind of injected fault, whose value is its description in reports."""
+    """A kind of injected fault.
+
+    Each value is the description that appears in reports.
+    """
 
     DIES = "the process dies"
     AWAY = "the database is away"
@@ -54,7 +60,10 @@ _POINTS_BY_FAULT: Final = {
 
 @dataclass(frozen=True, slots=True)
 class InjectedFault:
-    """A fault that is scheduled for the n-th step at which it can happen."""
+    """A planned fault and the number of the step at which it occurs.
+
+    Only the steps at which this kind of fault is possible are counted.
+    """
 
     fault: ModelFaultKind
     at: int  #: number of the step, from 1
@@ -64,7 +73,7 @@ class InjectedFault:
 
 
 class FaultInjector:
-    """An injector that counts the steps of an event and triggers the planned fault once."""
+    """A fault injector that triggers a planned fault once, at a chosen step of an event."""
 
     def __init__(self) -> None:
         """Start without a planned fault."""
@@ -74,7 +83,7 @@ class FaultInjector:
 
     @contextmanager
     def plan_fault(self, injected: InjectedFault | None) -> Iterator[None]:
-        """Plan a fault for the steps within the block."""
+        """Schedule a fault to occur within the ``with`` block."""
         self._planned, self._passed = injected, 0
         try:
             yield
@@ -91,7 +100,7 @@ class FaultInjector:
             self._planned = planned
 
     def count_step(self, point: InjectionPoint) -> bool:
-        """Count a step and return whether the planned fault happens at it.
+        """Count an injection point and return whether the planned fault occurs there.
 
         Raises:
             ProcessDied: the fault is that the process is killed at this step.
@@ -108,7 +117,7 @@ class FaultInjector:
         return True
 
     def count_database_step(self, point: InjectionPoint) -> None:
-        """Count a database step, and raise an error if the planned fault happens at it.
+        """Count a database operation and raise an error if it is planned to fail.
 
         Raises:
             sqlite3.OperationalError: the fault is a lost connection, as the driver reports it.

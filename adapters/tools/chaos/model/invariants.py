@@ -119,7 +119,7 @@ def nothing_ends_on_weak_evidence(moment: EventSnapshot) -> Iterator[str]:
 
 
 def _has_ended_at_peer(moment: EventSnapshot, axis: str, delivery: Delivery) -> bool:
-    """Return whether a delivery to the peer axis has ended there or is too large for it."""
+    """Return whether a forwarded delivery has ended at the peer or is too large for the peer."""
     if delivery.system_id is None or delivery.system_id not in moment.after:
         return False
     package = moment.after[axis].packages[delivery.package_id]
@@ -149,7 +149,7 @@ def a_second_sending_is_not_in_vain(moment: EventSnapshot) -> Iterator[str]:
 
 
 def who_fetched_may_confirm(moment: EventSnapshot) -> Iterator[str]:
-    """Check that a system can fetch offered deliveries and always confirm fetched ones."""
+    """Check that offered deliveries can be fetched and fetched ones can be confirmed."""
     for refused in moment.effects.refused:
         if refused.step == "confirm":
             delivery = moment.after[refused.axis].deliveries[refused.delivery_id]
@@ -161,7 +161,7 @@ def who_fetched_may_confirm(moment: EventSnapshot) -> Iterator[str]:
 
 
 def what_is_offered_is_there(moment: EventSnapshot) -> Iterator[str]:
-    """Check that no body is purged while its delivery can still be fetched."""
+    """Check that no package body is purged while its delivery can still be fetched."""
     for records in moment.after.values():
         for delivery in records.deliveries.values():
             if delivery.state in FETCHABLE_STATES and delivery.package_id in records.purged:
@@ -214,7 +214,7 @@ def who_is_served_is_told(moment: EventSnapshot) -> Iterator[str]:
 
 
 def a_release_begins_anew(moment: EventSnapshot) -> Iterator[str]:
-    """Check that a released delivery is listed under the day of its release."""
+    """Check that releasing a held delivery resets its routing date."""
     for _, before, after in moment.iter_state_changes():
         is_released = before.state is DeliveryState.HELD and after.state in {
             DeliveryState.ROUTED,
@@ -225,7 +225,7 @@ def a_release_begins_anew(moment: EventSnapshot) -> Iterator[str]:
 
 
 def both_axes_agree(moment: EventSnapshot) -> Iterator[str]:
-    """Check that both peers agree on documents and delivery states after a link round."""
+    """Check that both peers agree on documents and delivery states after they synchronise."""
     if not moment.effects.link_worked or not moment.is_clock_right:
         return
     here, there = moment.after[NATIONAL_AXIS], moment.after[PROVINCIAL_AXIS]
@@ -248,7 +248,7 @@ def both_axes_agree(moment: EventSnapshot) -> Iterator[str]:
 
 
 def _targets_only_expired(moment: EventSnapshot, delivery: Delivery) -> bool:
-    """Return whether a change concerns only deliveries that expired without being fetched."""
+    """Return whether a change request targets only deliveries that expired unfetched."""
     records = moment.after[NATIONAL_AXIS]
     if delivery.address in moment.get_envelope(records.packages[delivery.package_id]).addresses:
         return False

@@ -22,7 +22,7 @@ SubmitFunction = Callable[[bytes, str | None], UUID]
 
 
 class SimulatedPeerClient:
-    """A fake HTTP client that connects a peer link to the other simulated axis."""
+    """A fake HTTP client that connects one simulated installation to its peer."""
 
     def __init__(
         self,
@@ -34,7 +34,7 @@ class SimulatedPeerClient:
         package_bytes: int,
         is_lost: bool,
     ) -> None:
-        """Connect to the other axis.
+        """Connect to the simulated peer.
 
         Args:
             take: submits a package there and returns its id.
@@ -65,7 +65,7 @@ class SimulatedPeerClient:
         return await self.run(flows.fetch_verdict(package_id, None))
 
     async def run(self, flow: Any) -> Any:
-        """Respond to all HTTP requests of a client flow and return its result."""
+        """Run a client operation against the simulated peer and return its result."""
         request = exchange.advance_flow(flow)
         while not isinstance(request, exchange.FlowResult):
             if request.source is not None:

@@ -9,7 +9,7 @@ from typing import Any
 
 
 class _SimulatedTimeSelector(selectors.DefaultSelector):
-    """A selector that adds up the time the loop would have slept, without sleeping."""
+    """An I/O selector that advances a simulated clock instead of sleeping."""
 
     slept_s: float = 0.0
 
@@ -36,7 +36,7 @@ class SimulatedLoop(asyncio.SelectorEventLoop):
     def run_in_executor(  # type: ignore[override]
         self, executor: object, func: Callable[..., Any], *args: Any
     ) -> asyncio.Future[Any]:
-        """Call the function at once, in this thread."""
+        """Call the function immediately in the current thread."""
         future = self.create_future()
         try:
             future.set_result(func(*args))

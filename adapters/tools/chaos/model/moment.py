@@ -28,7 +28,7 @@ UNFINISHED_STATES: Final = FETCHABLE_STATES | {DeliveryState.FETCHED}
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EventSnapshot:
-    """The records of both simulated axis instances before and after one event."""
+    """The database records of both simulated installations before and after an event."""
 
     before: Mapping[str, DatabaseSnapshot]
     after: Mapping[str, DatabaseSnapshot]
@@ -48,11 +48,14 @@ class EventSnapshot:
         return self.packages[package.digest].envelope
 
     def get_package_name(self, package: Package) -> str:
-        """Return the name of a package in reports."""
+        """Return the name that reports use for a package."""
         return self.packages[package.digest].name
 
     def get_receiver_code(self, delivery: Delivery) -> str:
-        """Return the code of a delivery's receiving office, or of that office's successor."""
+        """Return the code of the office that receives a delivery.
+
+        If the office has a successor, the successor's code is returned.
+        """
         code = self.offices[delivery.office_id]
         return self.successors.get(code, code)
 
@@ -67,7 +70,10 @@ class EventSnapshot:
         yield from (package for package in self.iter_validated() if package.id not in known)
 
     def iter_state_changes(self) -> Iterator[tuple[str, Delivery, Delivery]]:
-        """Yield the axis, the old and the new record of each delivery whose state changed."""
+        """Yield each delivery whose state changed during the event.
+
+        Each item contains the installation name, the old record and the new record.
+        """
         for axis, after in self.after.items():
             before = self.before[axis].deliveries
             for key, delivery in after.deliveries.items():
@@ -75,7 +81,7 @@ class EventSnapshot:
                     yield axis, before[key], delivery
 
     def find_reopened(self) -> set[tuple[str, UUID]]:
-        """Return the axis and id of each reopened delivery that must be fetched again.
+        """Return (installation, id) pairs for the deliveries that must be fetched again.
 
         These are documents that the office had returned, recalls that request them a second time,
         and deliveries that expired at one system and now go to another.

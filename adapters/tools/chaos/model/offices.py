@@ -18,7 +18,7 @@ from axis.store.directory_groups import save_office_group
 
 
 def merge_offices(axis: SimulatedAxis, old: str, new: str, *, now: datetime) -> None:
-    """Merge an office into another, effective now."""
+    """Merge one office into another with immediate effect."""
     _reorganise(axis, SuccessionKind.MERGE, old, (new,), now=now)
 
 
@@ -30,7 +30,7 @@ def split_office(
     document_types: Mapping[str, str],
     now: datetime,
 ) -> None:
-    """Split an office into several successors, effective now.
+    """Split an office into several successors with immediate effect.
 
     Documents are routed by ``document_types``, and all others go to the first new office.
     """
@@ -65,7 +65,10 @@ def _reorganise(
 
 
 def assign_system(axis: SimulatedAxis, system_id: str, code: str, *, now: datetime) -> None:
-    """Assign an office to a system from now on, adding the system if it is unknown."""
+    """Assign an office to a system with immediate effect.
+
+    An unknown system is registered first.
+    """
     update_directory(
         axis.engine,
         lambda directory: plan_add_system(
@@ -87,7 +90,7 @@ def assign_system(axis: SimulatedAxis, system_id: str, code: str, *, now: dateti
 def set_group_members(
     axis: SimulatedAxis, group: str, members: Sequence[str], *, now: datetime
 ) -> None:
-    """Set the members of a group, effective now."""
+    """Set the members of an office group with immediate effect."""
     save_office_group(
         axis.engine,
         group,
@@ -103,7 +106,7 @@ def set_group_members(
 def resolve_office(
     directory: Directory, address: str, envelope: Envelope, *, now: datetime
 ) -> str | None:
-    """Return the id of the office that now receives a package for an address, or None."""
+    """Return the id of the office that an address currently resolves to, or None."""
     document_type = getattr(getattr(envelope, "document_type", None), "type_name", None)
     receiver = directory.resolve(address, now, document_type=document_type)
     return None if isinstance(receiver, HeldAddress) else receiver.office_id
@@ -112,7 +115,7 @@ def resolve_office(
 def resolve_system(
     directory: Directory, address: str, envelope: Envelope, *, now: datetime
 ) -> str | None:
-    """Return the system that now receives a package for an address, or None."""
+    """Return the system that currently serves an address, or None."""
     office_id = resolve_office(directory, address, envelope, now=now)
     system = directory.get_office_system(office_id, now) if office_id is not None else None
     return system.system_id if system is not None and system.connected else None
@@ -121,7 +124,7 @@ def resolve_system(
 def is_served_by(
     directory: Directory, system_id: str | None, office_id: str, *, now: datetime
 ) -> bool:
-    """Return whether the office is active and the system receives its packages."""
+    """Return whether an office is active and is served by the given system."""
     office, system = (
         directory.get_office(office_id, now),
         directory.get_office_system(office_id, now),

@@ -40,7 +40,7 @@ AnyEnvelope = DocumentEnvelope | StatusEnvelope
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ModelPackage:
-    """A signed package of the model, with its name, sender system and envelope."""
+    """A signed test package with its name, sending system and envelope."""
 
     name: str  #: name used in reports
     axis: str  #: the axis of its sender
@@ -51,7 +51,7 @@ class ModelPackage:
 
     @property
     def id(self) -> UUID:
-        """The package id on the sender's axis."""
+        """The package's id in the sender's installation."""
         return derive_package_id(self.system, self.digest)
 
 
@@ -180,10 +180,13 @@ ENVELOPES: Final = _build_envelopes()
 
 
 class ModelPackageCache:
-    """The model's packages by name, each signed when it is first used."""
+    """A cache of test packages, indexed by name.
+
+    Each package is signed on first use.
+    """
 
     def __init__(self, country: SimulatedCountry) -> None:
-        """Create a cache that signs with the keys of ``country``.
+        """Create a cache that signs packages with the simulated offices' keys.
 
         Each package is stored in the body stores of both axis instances.
         """

@@ -13,7 +13,10 @@ from adapters.tools.chaos.model.world import ModelSimulation
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ModelScenario:
-    """A set of events that are tried in every order, each at most once."""
+    """A set of events that the model checker tries in every order.
+
+    Each event occurs at most once in a sequence.
+    """
 
     name: str
     events: tuple[str, ...]
@@ -30,7 +33,7 @@ class ModelCounterexample:
 
 @dataclass(slots=True)
 class ExplorationResult:
-    """The counters and invariant violations of an exhaustive search."""
+    """The statistics and invariant violations from an exhaustive search."""
 
     is_over: Callable[[ExplorationResult], bool]
     events: int = 0  #: events that happened
@@ -53,7 +56,7 @@ def explore_scenario(
     *,
     is_over: Callable[[ExplorationResult], bool] = lambda _walked: False,
 ) -> ExplorationResult:
-    """Try every order of a scenario's events, skipping states that were already visited.
+    """Run a scenario's events in every order, skipping states that were already visited.
 
     The search stops early when ``is_over`` returns True.
     """
@@ -70,7 +73,7 @@ def explore_scenario(
 
 
 def replay_events(world: ModelSimulation, history: Sequence[str]) -> Sequence[ModelViolation]:
-    """Replay a sequence of events to completion and return the first violations.
+    """Replay a sequence of events and return the first invariant violations found.
 
     Events that are not possible are skipped. At the end, time passes until all deliveries have
     ended.

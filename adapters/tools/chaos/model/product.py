@@ -62,7 +62,7 @@ def inspect_body(body: bytes) -> PackageInspection | Refusal:
 
 
 def create_reference_source(axis: SimulatedAxis) -> ReferenceDataCache:
-    """Return the source of directory and certificates for the relay of an axis."""
+    """Create the cache that supplies a relay with the directory and certificates."""
     return ReferenceDataCache(axis.engine, limits=PackageLimits(), trust=axis.trust)
 
 
@@ -88,7 +88,7 @@ def relay_batch(
 
 
 def record_offered(axis: SimulatedAxis, committed: RecordedBatch, *, now: datetime) -> None:
-    """Mark the deliveries whose notices are in the receivers' queues as offered."""
+    """Mark deliveries as offered if their notices have been queued for the receivers."""
     with transaction(axis.engine) as connection:
         queued = list_queued_systems(connection)
         notified = [
@@ -106,7 +106,7 @@ def submit_to_broker(
     *,
     now: datetime,
 ) -> None:
-    """Submit a package as an API does, by storing it and publishing an intake notice."""
+    """Store a package and publish its intake notice, as the APIs do."""
 
     async def pieces() -> AsyncIterator[bytes]:
         yield body
@@ -270,7 +270,7 @@ def purge_old_bodies(axis: SimulatedAxis, *, days: int, now: datetime) -> None:
 
 
 def run_scheduler_round(axis: SimulatedAxis, known: Directory, *, now: datetime) -> None:
-    """Run one round of the scheduler at the time ``now``.
+    """Run the scheduler once at the given time.
 
     ``known`` is the directory that it has cached, as in a scheduler that has run for long.
     """
@@ -284,7 +284,7 @@ def run_scheduler_round(axis: SimulatedAxis, known: Directory, *, now: datetime)
 
 
 def record_scheduler_round(axis: SimulatedAxis, *, now: datetime) -> None:
-    """Record that the scheduler has run until now."""
+    """Record the given time as the scheduler's most recent run."""
     with transaction(axis.engine) as connection:
         save_scheduler_run(connection, SchedulerRun(now))
 
@@ -292,7 +292,10 @@ def record_scheduler_round(axis: SimulatedAxis, *, now: datetime) -> None:
 def republish_notices(
     axis: SimulatedAxis, broker: InMemoryBroker, run: CoroutineRunner[int], *, now: datetime
 ) -> None:
-    """Run the scheduler's notifier to republish unqueued or unanswered notices."""
+    """Republish the delivery notices that were never queued or never answered.
+
+    This runs the scheduler's notifier.
+    """
     queues: Any = broker
     notifier = DeliveryNotifier(
         engine=axis.engine,
@@ -309,7 +312,7 @@ def republish_notices(
 
 
 class _InMemoryWebhookSender(WebhookSender):
-    """A webhook sender with in-memory endpoints, so that no request leaves the process."""
+    """A webhook sender that calls in-memory endpoints instead of using the network."""
 
     answers: bool = True
 
@@ -323,7 +326,10 @@ class _InMemoryWebhookSender(WebhookSender):
 def send_webhooks(
     axis: SimulatedAxis, run: CoroutineRunner[None], *, answers: bool, now: datetime
 ) -> None:
-    """Send the due webhook notifications to endpoints that either accept them or fail."""
+    """Send all due webhook notifications to simulated endpoints.
+
+    The endpoints accept them if ``answers`` is true, and fail otherwise.
+    """
     settings = axis.settings
 
     async def rounds() -> None:
@@ -341,7 +347,7 @@ _WEBHOOK_KEY: Final = Ed25519PrivateKey.from_private_bytes(b"k" * 32)
 def record_pending_webhooks(
     axis: SimulatedAxis, system_id: str, deliveries: Sequence[UUID], *, now: datetime
 ) -> None:
-    """Record the deliveries that a webhook system has to be notified of."""
+    """Record pending webhook notifications for a system's deliveries."""
     with transaction(axis.engine) as connection:
         webhooks.save_webhook_pushes(connection, system_id, deliveries, at=now)
 
@@ -352,7 +358,7 @@ def record_pending_webhooks(
 def run_link_round(
     axis: SimulatedAxis, client: object, run: CoroutineRunner[int], *, now: datetime
 ) -> None:
-    """Run one round of the peer link, with ``client`` in place of its HTTP client."""
+    """Synchronise once with the peer, using ``client`` instead of a real HTTP client."""
     links: Any = PeerLinkManager(axis.engine, axis.settings, axis.sealer, clock=lambda: now)
     links.create_client = lambda _peer: client
     with transaction(axis.engine) as connection:
@@ -364,7 +370,7 @@ def run_link_round(
 
 
 def sequence_ledger_entries(axis: SimulatedAxis, *, now: datetime) -> None:
-    """Run the notary to sequence all ledger entries, without signing a checkpoint."""
+    """Assign ledger positions to all pending entries without signing a checkpoint."""
     office = ActiveNotary(
         axis.engine, axis.settings, holder="model", now=lambda: now, elapsed=lambda: 0.0
     )
@@ -372,6 +378,6 @@ def sequence_ledger_entries(axis: SimulatedAxis, *, now: datetime) -> None:
 
 
 def list_inconsistencies(axis: SimulatedAxis) -> list[str]:
-    """Return the findings of the product's consistency check."""
+    """Run the built-in consistency check and return its findings."""
     findings = check_consistency(axis.engine, axis.bodies, axis.sealer)
     return [f"{finding.invariant} {finding.what}: {finding.name}" for finding in findings]

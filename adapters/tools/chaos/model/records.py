@@ -94,7 +94,7 @@ _SELECT_RELAYED: Final = sa.select(PEER_RELAY)
 
 
 def read_snapshot(axis: SimulatedAxis) -> DatabaseSnapshot:
-    """Read the current records of an axis."""
+    """Take a snapshot of a simulated installation's database records."""
     with transaction(axis.engine) as connection:
         return DatabaseSnapshot(
             packages={row.id: row_to_package(row) for row in connection.execute(_SELECT_PACKAGES)},

@@ -47,7 +47,7 @@ class ViolationReport:
 
 @dataclass(slots=True)
 class ModelCheckResult:
-    """The counters and invariant violations of a model checker run."""
+    """The statistics and invariant violations from a model checker run."""
 
     events: int = 0
     situations: int = 0
@@ -59,7 +59,7 @@ class ModelCheckResult:
 def run_model_checker(
     *, minutes: float, seed: int, length: int, say: ProgressCallback
 ) -> ModelCheckResult:
-    """Run the model until the time is up or an invariant is broken.
+    """Run the model checker until it reaches the time limit or finds a violation.
 
     Args:
         minutes: duration. The scenarios are always completed.
@@ -91,7 +91,7 @@ def run_model_checker(
 
 
 def repeat_random_walk(*, seed: int, length: int) -> ModelCheckResult:
-    """Repeat the random walk with the given seed."""
+    """Rerun the random event sequence that the given seed generates."""
     result = ModelCheckResult()
     with _suppress_logging(), QueuedSimulation() as world:
         _check_random_walk(world, seed, length, result)
@@ -100,7 +100,7 @@ def repeat_random_walk(*, seed: int, length: int) -> ModelCheckResult:
 
 @contextmanager
 def _suppress_logging() -> Iterator[None]:
-    """Disable logging, because the model causes thousands of errors on purpose."""
+    """Disable logging, because the simulation deliberately causes thousands of errors."""
     before = logging.root.manager.disable
     logging.disable(logging.CRITICAL)
     try:
@@ -151,7 +151,7 @@ def _is_past_deadline(until: float, _walked: ExplorationResult) -> bool:
 
 
 def _generate_scenario_pairs(seed: int) -> Iterator[ModelScenario]:
-    """Yield random combinations of two scenarios indefinitely."""
+    """Yield an endless series of scenarios that each combine two random scenarios."""
     rng = random.Random(seed)  # noqa: S311  must be repeatable
     while True:
         first_name, second_name = rng.sample(sorted(SCENARIOS), 2)

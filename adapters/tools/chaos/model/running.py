@@ -15,7 +15,7 @@ from axis.errors import AxisError, FaultCategory
 
 
 class QueuedSimulation(ModelSimulation):
-    """A model in which packages go through intake queues and the relay's real pipeline."""
+    """A simulation in which packages pass through intake queues and the real relay pipeline."""
 
     def reset(self) -> None:
         """Reset the queues and process state, but not the database."""
@@ -41,7 +41,7 @@ class QueuedSimulation(ModelSimulation):
             )
 
     def run_relay(self) -> list[UUID]:
-        """Run both relays and return the ids of the packages validated by the national axis."""
+        """Run both relays and return the package ids that the national relay validated."""
         validated: list[UUID] = []
         for name, axis in self.axes.items():
             broker = self.brokers[name]
@@ -73,7 +73,7 @@ class QueuedSimulation(ModelSimulation):
         self.update_state(intake=waits)
 
     def republish_notices(self) -> None:
-        """Run the scheduler's notifier to republish unqueued or unanswered notices."""
+        """Republish the delivery notices that were never queued or never answered."""
         product.republish_notices(self.home, self.brokers[NATIONAL_AXIS], self.run, now=self.now)
 
     def consume_webhook_notices(self) -> list[UUID]:
@@ -84,12 +84,12 @@ class QueuedSimulation(ModelSimulation):
         return [delivery_id for _, delivery_id in notices]
 
     def drop_all_messages(self) -> None:
-        """Delete all messages, as when RabbitMQ restarts on an empty disk."""
+        """Drop all messages, as if RabbitMQ had restarted with an empty disk."""
         for broker in self.brokers.values():
             broker.drop_all_messages()
 
     def process_city_queue(self) -> None:
-        """Consume the queue of the city's system, fetching and confirming each delivery."""
+        """Fetch and confirm every delivery that is queued for the simulated city."""
         system, broker = SYSTEM_BY_OFFICE[CITY_CODE][1], self.brokers[NATIONAL_AXIS]
         try:
             for taken, delivery_id in product.consume_notices(broker, system):

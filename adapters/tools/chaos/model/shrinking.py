@@ -9,7 +9,7 @@ T = TypeVar("T")
 
 
 def shrink_sequence(history: Sequence[T], breaks: Callable[[Sequence[T]], bool]) -> list[T]:
-    """Return a minimal subsequence for which ``breaks`` is still true (delta debugging).
+    """Reduce a failing sequence to a minimal one that still fails (delta debugging).
 
     Large pieces are left out first, then ever smaller ones, so that long histories need few trials.
     """

@@ -110,7 +110,10 @@ def _build_event_snapshot(
 
 
 def check_termination(world: ModelSimulation) -> Sequence[ModelViolation]:
-    """Advance time until every delivery must have ended, and return any violations."""
+    """Advance the clock and check that every delivery eventually ends.
+
+    Return any invariant violations.
+    """
     for name in FINAL_EVENTS:
         event = EVENTS_BY_NAME[name]
         if not any(
@@ -133,7 +136,7 @@ def check_termination(world: ModelSimulation) -> Sequence[ModelViolation]:
 
 
 def audit_consistency(world: ModelSimulation) -> Sequence[ModelViolation]:
-    """Return the findings of the product's own consistency check."""
+    """Run the built-in consistency check and return its findings as violations."""
     return [
         ModelViolation(promise=CONSISTENCY_INVARIANT, what=what)
         for axis in world.axes.values()

@@ -45,7 +45,7 @@ _MAX_FAULT_STEP: Final = 12
 
 @dataclass(frozen=True, slots=True)
 class RandomWalkStep:
-    """One event of a random walk, with the fault that is injected during it."""
+    """One event in a random event sequence, with an optional injected fault."""
 
     event: str
     injected: InjectedFault | None = None
@@ -56,7 +56,7 @@ class RandomWalkStep:
 
 @dataclass(slots=True)
 class RandomWalkResult:
-    """The steps, fault count and invariant violations of a random walk."""
+    """The steps, fault count and invariant violations from a random event sequence."""
 
     seed: int
     steps: list[RandomWalkStep] = field(default_factory=list)
@@ -130,7 +130,10 @@ _RECOVERY_EVENTS: Final = (
 
 
 def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> RandomWalkResult:
-    """Run random events with faults, then fault-free days, checking the invariants."""
+    """Run a random sequence of events and faults while checking the invariants.
+
+    The sequence is followed by a fault-free recovery period.
+    """
     rng = random.Random(seed)  # noqa: S311  must be repeatable
     names = rng.sample(sorted(ALL_EVENTS), rng.randint(10, 30))
     names += ["send the circular", _RELAY_EVENT, _CONSUME_EVENT, _SCHEDULER_EVENT]
@@ -154,7 +157,7 @@ def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> Rando
 def replay_walk(
     world: QueuedSimulation, steps: Sequence[RandomWalkStep]
 ) -> Sequence[ModelViolation]:
-    """Replay the steps of a random walk and return the invariant violations.
+    """Replay a random event sequence and return the invariant violations.
 
     Steps that are not possible are skipped.
     """
@@ -195,7 +198,10 @@ def _run_steps(
 
 
 def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
-    """Simulate fault-free days and report packages that lack a verdict or did not arrive."""
+    """Simulate a fault-free recovery period and return any invariant violations.
+
+    Afterwards, a package that has no verdict or has not arrived counts as a violation.
+    """
     if world.situation.is_lost:
         world.update_state(is_lost=False)
     for _ in range(4):
@@ -228,7 +234,7 @@ def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
 def shrink_walk(
     world: QueuedSimulation, steps: Sequence[RandomWalkStep], promise: str
 ) -> list[RandomWalkStep]:
-    """Return a minimal list of steps that still breaks the invariant."""
+    """Reduce an event sequence to a minimal one that still violates the invariant."""
 
     def breaks(steps_left: Sequence[RandomWalkStep]) -> bool:
         return any(failure.promise == promise for failure in replay_walk(world, steps_left))

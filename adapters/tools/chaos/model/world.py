@@ -52,7 +52,10 @@ FetchedDeliveryKey = tuple[str, UUID, str]  #: axis, delivery, system that has f
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SimulationState:
-    """The immutable state of the model outside the databases."""
+    """The part of the simulation state that is not stored in the databases.
+
+    Instances are immutable.
+    """
 
     now: datetime = START_TIME
     directory_changes: tuple[
@@ -74,10 +77,13 @@ class SimulationState:
 
 
 class ModelSimulation:
-    """An in-memory simulation of two linked axis instances, used as a context manager."""
+    """An in-memory simulation of two linked installations.
+
+    Use it as a context manager.
+    """
 
     def __init__(self) -> None:
-        """Create both simulated axis instances."""
+        """Create both simulated installations."""
         self._folder = tempfile.TemporaryDirectory(prefix="axis-model-")
         self._loop = SimulatedLoop()
         self.injector = FaultInjector()
@@ -112,12 +118,12 @@ class ModelSimulation:
 
     @property
     def home(self) -> SimulatedAxis:
-        """The national axis, to which the ministry is connected."""
+        """The simulated national installation, which serves the ministry."""
         return self.axes[NATIONAL_AXIS]
 
     @property
     def now(self) -> datetime:
-        """The time that the processes see, including the clock error."""
+        """The current simulated time, including any clock skew."""
         return self.situation.now + self.skew
 
     def update_state(self, **words: Any) -> None:
@@ -143,7 +149,10 @@ class ModelSimulation:
             self._read[name] = axis.database.changes, records[name]
 
     def get_records(self, axis: str = NATIONAL_AXIS) -> DatabaseSnapshot:
-        """Return a snapshot of an axis's records, cached until its database changes."""
+        """Return a snapshot of an installation's database records.
+
+        The snapshot is cached until the database changes.
+        """
         changes = self.axes[axis].database.changes
         known = self._read.get(axis)
         if known is None or known[0] != changes:
@@ -153,7 +162,10 @@ class ModelSimulation:
         return known[1]
 
     def get_state_key(self) -> object:
-        """Return a key that is equal for states with the same future behaviour."""
+        """Return a key for detecting equivalent simulation states.
+
+        States with equal keys have the same future behaviour.
+        """
         situation = self.situation
         return (
             tuple(name for name, _ in situation.directory_changes),
@@ -167,7 +179,7 @@ class ModelSimulation:
         )
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Run a coroutine of the product to its end."""
+        """Run a coroutine to completion on the simulated event loop."""
         return self._loop.run_until_complete(work)
 
     # --- the relay ---
@@ -177,7 +189,7 @@ class ModelSimulation:
         self.update_state(intake=(*self.situation.intake, (package.name, self.now)))
 
     def run_relay(self) -> list[UUID]:
-        """Validate all pending packages in one batch per lane, express first.
+        """Validate all pending packages in batches, starting with the express ones.
 
         Returns:
             ids of the packages that the ministry's axis validated.
@@ -198,7 +210,10 @@ class ModelSimulation:
         return validated
 
     def republish_notices(self) -> None:
-        """Republish notices to empty queues, and keep those for the webhook sender."""
+        """Republish delivery notices as if all queues were empty.
+
+        Only the notices for the webhook sender are kept.
+        """
         broker = self.brokers[NATIONAL_AXIS]
         product.republish_notices(self.home, broker, self.run, now=self.now)
         notified = {
@@ -217,7 +232,7 @@ class ModelSimulation:
         return delivery_ids
 
     def validate_batch(self, name: str, batch: Sequence[IntakeNotice]) -> None:
-        """Validate and record a batch of packages with the relay of an axis."""
+        """Validate and record a batch of packages in the named installation."""
         axis = self.axes[name]
         committed = product.relay_batch(
             axis,
@@ -236,7 +251,7 @@ class ModelSimulation:
         return self._examined[digest]
 
     def get_reference_data(self, name: str = NATIONAL_AXIS) -> ReferenceData:
-        """Return the current directory, certificates and types for the relay of an axis."""
+        """Return an installation's current directory, certificates and message types."""
         key = name, self.situation.directory_changes
         if key not in self._references:
             self._references[key] = product.create_reference_source(self.axes[name]).get_current()
@@ -247,14 +262,17 @@ class ModelSimulation:
     def apply_directory_change(
         self, name: str, act: Callable[[SimulatedAxis], None], *, axis: str = NATIONAL_AXIS
     ) -> None:
-        """Apply a directory change to an axis and record it under ``name``."""
+        """Apply a named directory change to an installation and record it."""
         act(self.axes[axis])
         self.update_state(directory_changes=(*self.situation.directory_changes, (name, self.now)))
 
     # --- the link ---
 
     def run_peer_links(self) -> None:
-        """Run the peer link in both directions to forward packages and poll their states."""
+        """Synchronise the two peers in both directions.
+
+        Each peer forwards its packages and polls their states.
+        """
         self._run_peer_link(NATIONAL_AXIS, PROVINCIAL_AXIS)
         self._run_peer_link(PROVINCIAL_AXIS, NATIONAL_AXIS)
 

@@ -19,7 +19,10 @@ TIMEOUT_S: Final = 90.0
 
 
 class OfficeClients:
-    """The clients of all offices, each connected to the axis that serves the office."""
+    """The API clients for all demo offices.
+
+    Each client is connected to the installation that serves its office.
+    """
 
     def __init__(self, clients: Mapping[str, AsyncClient], signers: Mapping[str, Signer]) -> None:
         self._clients = clients
@@ -27,7 +30,7 @@ class OfficeClients:
         self.taken: list[tuple[str, str]] = []  #: address and SHA-256 of each received delivery
 
     def get_client(self, office: str) -> AsyncClient:
-        """Return the client of an office's system."""
+        """Return the API client for an office's system."""
         return self._clients[get_office_system(office).system_id]
 
     def get_office_name(self, office: str) -> str:
@@ -35,7 +38,7 @@ class OfficeClients:
         return get_office_name(office)
 
     def sign(self, office: str, package: bytes) -> bytes:
-        """Return the package signed with the office's key."""
+        """Sign a package with an office's key."""
         return sign_package(package, self._signers[office])
 
     async def receive_packages(self, office: str, count: int) -> list[Received]:
@@ -63,7 +66,7 @@ class OfficeClients:
     async def wait_for_receipts(
         self, office: str, of: Submission | Received, body: bytes | None
     ) -> Sequence[Receipt]:
-        """Wait until the notary has signed the receipts, and return them verified.
+        """Wait until the receipts are signed, then verify and return them.
 
         Raises:
             TimeoutError: the receipts were not signed in time.
@@ -79,7 +82,7 @@ class OfficeClients:
 
 @asynccontextmanager
 async def open_office_clients(*sides: PeeredDemoAxis) -> AsyncIterator[OfficeClients]:
-    """Connect the clients of all offices for the duration of a block."""
+    """Open API clients for all offices for the duration of the block."""
     async with AsyncExitStack() as stack:
         clients = {
             system.system_id: await stack.enter_async_context(side.create_client(system))

@@ -30,7 +30,7 @@ PROVINCIAL_SYSTEMS: Final = tuple(
 def run_two_axes_demo(
     home: Path, samples: Path | None, *, lang: Lang, echo: Callable[[str], None]
 ) -> list[str]:
-    """Run the two-axis demo in the new folder ``home`` and return the failed checks.
+    """Run the two-installation demo in a new folder and return the failed checks.
 
     Raises:
         NoRabbitMQError: there is no RabbitMQ on this machine.

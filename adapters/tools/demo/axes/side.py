@@ -34,7 +34,10 @@ MAX_RETRY_DELAY_S: Final = 2.0
 
 
 class PeeredDemoAxis(DemoAxis):
-    """One of two linked demo installations, with its own keys and certificate authority."""
+    """One of two linked demo installations.
+
+    Each has its own keys and certificate authority.
+    """
 
     def __init__(
         self,
@@ -62,7 +65,7 @@ class PeeredDemoAxis(DemoAxis):
         self.system_id = system_id
 
     def is_link_down(self) -> bool:
-        """Return whether this axis has detected that the link to its peer is down."""
+        """Return whether this installation has detected that its peer link is down."""
         return list_peer_links(self.engine)[0][0].failed_at is not None
 
     def is_link_idle(self) -> bool:
@@ -71,7 +74,10 @@ class PeeredDemoAxis(DemoAxis):
         return peer.failed_at is None and not left.waiting and not left.under_way
 
     def create_client(self, system: ConnectedSystem) -> AbstractAsyncContextManager[AsyncClient]:
-        """Return a verifying API client for a system of this axis."""
+        """Create an API client for a registered system.
+
+        The client verifies package signatures and receipts.
+        """
         return AsyncClient(
             self.url,
             token=self.tokens[system.system_id],
@@ -81,7 +87,7 @@ class PeeredDemoAxis(DemoAxis):
         )
 
     def register_peer(self, other: PeeredDemoAxis) -> None:
-        """Register the peer axis as a system, together with its offices' certificates.
+        """Register the peer as a system, together with its offices' certificates.
 
         This and :meth:`link_to_peer` are the steps of docs/integrate/peer.md; the other axis does
         the same.
@@ -102,7 +108,10 @@ class PeeredDemoAxis(DemoAxis):
         )
 
     def link_to_peer(self, other: PeeredDemoAxis, url: str) -> None:
-        """Record the URL of the peer axis and the token that the peer issues to this axis."""
+        """Configure the link to the peer.
+
+        This records the peer's URL and an API token that the peer issues.
+        """
         given = issue_tokens(other.engine, other.settings, [self.system_id])
         token = self.settings.path(f"{other.system_id}.token")
         token.touch(mode=0o600)

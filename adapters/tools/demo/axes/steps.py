@@ -39,13 +39,13 @@ class SentDemoDocument:
 
     @property
     def digest(self) -> str:
-        """SHA-256 of the exact bytes, in hex."""
+        """The SHA-256 digest of the package, in hex."""
         return hashlib.sha256(self.package).hexdigest()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TwoAxesDemo:
-    """The steps of the two-axis demo and their shared state."""
+    """The demo in which two linked installations exchange documents."""
 
     nation: PeeredDemoAxis
     province: PeeredDemoAxis
@@ -216,7 +216,7 @@ class TwoAxesDemo:
         return SentDemoDocument(package=package, sign=sign, submission=submission)
 
     async def _receive_and_check(self, office: str, *sent: SentDemoDocument) -> list[Received]:
-        """Receive the packages sent to an office, and verify them with its client."""
+        """Receive and verify the packages that were sent to an office."""
         received = await self.clients.receive_packages(office, len(sent))
         wanted = {document.digest for document in sent}
         found = {hashlib.sha256(package.body).hexdigest() for package in received}

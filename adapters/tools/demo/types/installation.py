@@ -40,7 +40,10 @@ PROGRAMS: Final = {
 
 
 class MessageTypesDemoAxis(DemoAxis):
-    """A demo installation with the message types and a folder for each example system."""
+    """An installation for the message types demo.
+
+    It has the demo's message types and a folder for each example system.
+    """
 
     def __init__(self, home: Path, amqp_url: str) -> None:
         super().__init__(
@@ -75,7 +78,10 @@ class MessageTypesDemoAxis(DemoAxis):
         )
 
     def _add_type(self, name: str) -> None:
-        """Add and activate a shipped type, and record that all systems accept it."""
+        """Install and activate a bundled message type.
+
+        All systems are recorded as accepting it.
+        """
         now, files = get_current_time(), read_type_files(get_bundled_type_folder(name, "1"))
         add_message_type(self.engine, self.settings, files, name=name, version="1", now=now)
         type_id = change_type_state(self.engine, f"{name}/1", TypeVersionState.ACTIVE, now=now).id
@@ -85,7 +91,7 @@ class MessageTypesDemoAxis(DemoAxis):
             )
 
     def _configure_example(self, program: str, system_id: str, code: str) -> None:
-        """Write the token and the settings of an example system."""
+        """Write the token and settings files for an example system."""
         token = self.home / f"{program}.token"
         token.touch(mode=0o600)
         token.write_text(self.tokens[system_id], encoding="ascii")

@@ -55,7 +55,7 @@ class _ProgramFailedError(Exception):
 def run_message_types_demo(
     home: Path, *, lang: Lang, echo: Callable[[str], None], broker_url: str | None = None
 ) -> list[str]:
-    """Run the demo in a new folder ``home`` and return the failed checks.
+    """Run the message types demo in a new folder and return the failed checks.
 
     Raises:
         NoRabbitMQError: there is no RabbitMQ on this machine.
@@ -82,7 +82,7 @@ def run_message_types_demo(
 
 
 def choose_reporting_day(now: datetime) -> ReportingPeriod:
-    """Return the first daily period that has enough time left for the demo."""
+    """Return the first daily reporting period with enough time left to run the demo."""
     day = get_period_containing(PeriodKind.DAILY, now.astimezone(VIETNAM_TIMEZONE).date())
     return day if now + _MIN_TIME_LEFT <= day.end else day.next()
 
@@ -202,7 +202,7 @@ class _MessageTypesDemo:
         )
 
     def _check_open_messages(self, expected: Mapping[str, int]) -> None:
-        """Print the live list of unsynchronised messages, and check it against expected counts."""
+        """Print the unsynchronised dossier messages and check them against expected counts."""
         now = get_current_time()
         found, _ = list_open_messages(
             self._place.engine, "dossier", refused_since=now - timedelta(days=1), now=now

@@ -30,7 +30,7 @@ class ClamdScanner:
         self._failure: tuple[float, str] | None = None
 
     def read_version(self) -> str:
-        """Return the versions of the daemon and of its signatures.
+        """Return the versions of the ClamAV daemon and its virus database.
 
         Raises:
             AxisError: ``attachment.scanner-unavailable``: the daemon does not answer.
@@ -92,7 +92,7 @@ class ClamdScanner:
 
 
 def _stream_file(connection: socket.socket, pieces: Iterable[bytes]) -> str:
-    """Send a file to the ClamAV daemon and return its reply, or an empty string."""
+    """Send a file to the ClamAV daemon and return its reply, which may be empty."""
     try:
         try:
             connection.sendall(b"zINSTREAM\0")

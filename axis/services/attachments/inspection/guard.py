@@ -20,7 +20,7 @@ from axis.services.attachments.inspection.signatures import SignatureChecker
 
 
 class AttachmentGuard:
-    """The attachment screening steps that need the body store or a malware scanner."""
+    """An inspector for attachment checks that need stored content or a malware scanner."""
 
     def __init__(self, checker: SignatureChecker) -> None:
         self._checker = checker
@@ -31,14 +31,14 @@ class AttachmentGuard:
             self._scanner = ClamdScanner(settings.clamd, timeout_s=settings.clamd_timeout_s)
 
     def choose_policy(self, blocked: frozenset[bytes], *, is_upgraded: bool) -> QuarantinePolicy:
-        """Return the configured quarantine policy, with the currently blocked files."""
+        """Build the quarantine policy from the settings and the list of blocked files."""
         quarantines = self._settings.quarantines_executables(is_upgraded=is_upgraded)
         return QuarantinePolicy(quarantines_executables=quarantines, blocked=blocked)
 
     def inspect(
         self, admission: AdmissionResult, body: bytes, system_id: str, policy: QuarantinePolicy
     ) -> AdmissionResult:
-        """Screen all attachments of an admitted package and return the updated admission.
+        """Inspect an accepted package's attachments and return the updated admission result.
 
         Raises:
             AxisError: ``attachment.signature-rejected``: the settings refuse one of its PDF files.
@@ -61,7 +61,7 @@ class AttachmentGuard:
         return replace(admission, attachments=screened_all)
 
     def _needs_inspection(self, admission: AdmissionResult, policy: QuarantinePolicy) -> bool:
-        """Return whether a package's attachments need further screening, which is rare."""
+        """Return whether a package's attachments need further inspection."""
         if admission.parts or self._scanner is not None or self._settings.reject:
             return True
         return any(policy.apply(item) is not item for item in admission.attachments)

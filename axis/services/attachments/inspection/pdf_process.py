@@ -34,7 +34,10 @@ _LENGTH_PREFIX: Final = struct.Struct(">Q")
 
 
 class PdfReaderProcess:
-    """A child process that reads PDF files one at a time and is started on first use."""
+    """A child process that parses PDF files one at a time.
+
+    The process is started on first use.
+    """
 
     def __init__(self, *, cpu_s: float = CPU_LIMIT_S) -> None:
         self._cpu_s = cpu_s
@@ -48,7 +51,7 @@ class PdfReaderProcess:
         self.close()
 
     def read(self, data: bytes) -> PdfFacts:
-        """Return the signature data of a PDF file, or of a PDF file wrapped in a ZIP file.
+        """Extract the signature data from a PDF file, which may be inside a ZIP archive.
 
         Raises:
             AxisError: ``attachment.checker-unavailable``: the child cannot be started.
@@ -163,7 +166,10 @@ def _limit_process() -> None:
 
 
 def _limit_cpu(seconds: float) -> None:
-    """Limit this process to the given additional CPU seconds, or remove the limit if 0."""
+    """Allow this process to use at most ``seconds`` more CPU time.
+
+    A value of 0 removes the limit.
+    """
     if sys.platform != "win32":
         signal.setitimer(signal.ITIMER_PROF, seconds)
 

@@ -29,7 +29,7 @@ _RELAY_DELAY: Final = timedelta(minutes=10)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FileRecipient:
-    """A delivery of a package that contains a given file."""
+    """An office that was sent a given file, with the package and delivery concerned."""
 
     package: Package
     delivery: Delivery
@@ -45,7 +45,7 @@ def quarantine_deliveries(
     who: str | None = None,
     why: str | None = None,
 ) -> set[UUID]:
-    """Park the given deliveries if their packages are quarantined, and return their ids.
+    """Suspend the deliveries whose packages are quarantined and return their ids.
 
     Every transaction that creates or reopens deliveries calls this before it commits.
     """
@@ -96,7 +96,7 @@ def list_file_recipients(engine: sa.Engine, sha256: bytes, *, now: datetime) -> 
 def block_file(
     engine: sa.Engine, sealer: EntrySealer, sha256: bytes, *, who: str, why: str, now: datetime
 ) -> set[UUID]:
-    """Block a file, quarantine its open deliveries, and return their ids.
+    """Block a file and return the ids of the open deliveries quarantined as a result.
 
     All future deliveries of the file are quarantined too.
 
@@ -130,7 +130,7 @@ def unblock_file(engine: sa.Engine, sha256: bytes) -> None:
 
 
 def list_blocked_files(engine: sa.Engine) -> Sequence[attachments.FileBlock]:
-    """Return the blocked files, the oldest block first.
+    """Return the blocked files in the order in which they were blocked.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -140,7 +140,7 @@ def list_blocked_files(engine: sa.Engine) -> Sequence[attachments.FileBlock]:
 
 
 def apply_recent_blocks(engine: sa.Engine, sealer: EntrySealer, *, now: datetime) -> None:
-    """Quarantine packages that a relay recorded at the moment when their file was blocked.
+    """Quarantine packages that were accepted while one of their files was being blocked.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 def list_attachment_reports(
     engine: sa.Engine, package_ids: Collection[UUID]
 ) -> Mapping[UUID, Sequence[AttachmentReport]]:
-    """Return the current attachment reports of each package that has attachments.
+    """Return the current attachment inspection reports, keyed by package id.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -41,7 +41,7 @@ def list_attachment_reports(
 def check_local_file(
     path: Path, reader: PdfReaderProcess, validator: PdfValidator, *, now: datetime
 ) -> AttachmentReport:
-    """Verify the signatures of a local file and screen it like an attachment.
+    """Inspect a local file and verify its signatures as if it were an attachment.
 
     Raises:
         OSError: the file cannot be read.

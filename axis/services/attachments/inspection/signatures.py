@@ -40,7 +40,7 @@ _CHECK_LEASE: Final = timedelta(minutes=1)
 
 @dataclass(slots=True, kw_only=True)
 class SignatureChecker:
-    """A checker for the signatures of PDF attachments.
+    """A service that verifies the signatures in PDF attachments.
 
     It owns a child process, so call :meth:`close` after use.
     """
@@ -53,11 +53,11 @@ class SignatureChecker:
     _reader: PdfReaderProcess = field(default_factory=PdfReaderProcess)
 
     def close(self) -> None:
-        """End the child process."""
+        """Stop the PDF reader process."""
         self._reader.close()
 
     def check_next(self, sealer: EntrySealer) -> bool:
-        """Check the attachment that has been due longest, and return False if none is due.
+        """Verify the next attachment that is due, returning False if there is none.
 
         Raises:
             AxisError: the database, the body store or the child process is unavailable.
@@ -83,7 +83,7 @@ class SignatureChecker:
     def obtain_report(
         self, sha256: bytes, size_bytes: int, read: Callable[[], Iterator[bytes]]
     ) -> attachments.StoredSignatureReport:
-        """Return a file's signature report, checking the file unless a final one is stored.
+        """Return a file's signature report, reusing a stored final report if there is one.
 
         Raises:
             AxisError: the database, the body store or the child process is unavailable.
@@ -145,7 +145,7 @@ class SignatureChecker:
 
 
 def _add_signer_offices(connection: sa.Connection, report: SignatureReport) -> SignatureReport:
-    """Add to a signature report the office to which each signer's certificate belongs."""
+    """Annotate each signature in a report with the office that owns its certificate."""
     signatures = []
     for signature in report.signatures:
         office = None

@@ -35,7 +35,7 @@ _MEDIA_TYPES: Final = {
 
 
 def get_media_type(name: str) -> str:
-    """Return the media type of a file in the container, by its extension."""
+    """Return the media type for a file name, based on its extension."""
     return _MEDIA_TYPES.get(name.rsplit(".", 1)[-1], "text/plain")
 
 
@@ -52,7 +52,7 @@ def write_container(files: Mapping[str, bytes], signatures: bytes, at: datetime)
 
 
 def load_container(path: Path) -> bytes:
-    """Read a container file from disk, rejecting files that are not ZIP archives.
+    """Read an ASiC-E container from disk, rejecting files that are not ZIP archives.
 
     Raises:
         AxisError: it is too large, or not a ZIP file.
@@ -64,7 +64,7 @@ def load_container(path: Path) -> bytes:
 
 
 def read_container(content: bytes) -> dict[str, bytes]:
-    """Return the files of a container, except ``mimetype``.
+    """Extract all files except ``mimetype`` from an ASiC-E container.
 
     Raises:
         AxisError: ``evidence.container-malformed``: it is not such a container, or exceeds the size
@@ -102,7 +102,7 @@ def _add_zip_entry(
 
 
 def _build_manifest(files: Mapping[str, bytes]) -> bytes:
-    """Return the manifest in the OpenDocument format, which ASiC requires with XAdES."""
+    """Build the OpenDocument manifest that an ASiC container with XAdES requires."""
     lines = [
         '<?xml version="1.0" encoding="UTF-8"?>',
         f'<manifest:manifest xmlns:manifest="{_ODF_NAMESPACE}" manifest:version="1.2">',

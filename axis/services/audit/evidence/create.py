@@ -47,7 +47,7 @@ MAX_ATTACHMENT_BYTES: Final = 128 * 1024 * 1024
 def create_evidence_package(
     engine: sa.Engine, settings: Settings, document: str, *, now: Callable[[], datetime]
 ) -> bytes:
-    """Return the evidence package for a DocumentId, a number/notation or a package id.
+    """Build the evidence package for a document given by DocumentId, number or package id.
 
     Raises:
         AxisError: ``document.unknown``: no document has this id or number.
@@ -88,7 +88,7 @@ def create_evidence_package(
 
 
 def load_evidence_signer(settings: Settings) -> Signer:
-    """Return the signer of evidence packages.
+    """Load the key and certificate that are used to sign evidence packages.
 
     Raises:
         AxisError: ``evidence.no-seal``: no seal certificate is configured.
@@ -106,10 +106,10 @@ def load_evidence_signer(settings: Settings) -> Signer:
 
 
 def _collect_attachments(bodies: BodyStore, history: DocumentHistory) -> dict[str, bytes]:
-    """Return an index of the detached attachments, and the files that fit the size limit.
+    """Collect a document's separately uploaded attachments and build an index of them.
 
-    Larger attachments must be handed over separately. Their digests are in the index, in the
-    receipt and in the package that the sender signed.
+    Attachments that exceed the size limit must be handed over separately. Their digests are in the
+    index, in the receipt and in the package that the sender signed.
     """
     files: dict[str, bytes] = {}
     listed = []
@@ -139,7 +139,10 @@ def _collect_attachments(bodies: BodyStore, history: DocumentHistory) -> dict[st
 
 
 def _collect_signature_reports(engine: sa.Engine, history: DocumentHistory) -> dict[str, bytes]:
-    """Return the reports that the ledger refers to, with their certificates and revocation data."""
+    """Collect the PDF signature reports that a document's ledger entries refer to.
+
+    The certificates and revocation data behind each report are included.
+    """
     if not history.attachments:
         return {}
     leaves = (parse_leaf(entry.leaf) for entry in history.entries)
@@ -214,7 +217,7 @@ def _collect_trust_material(
 
 
 def _try_timestamp(settings: Settings, data: bytes) -> bytes | None:
-    """Return a timestamp token for the seal, or None if the authority is unavailable."""
+    """Request a timestamp token, returning None if no timestamp authority is available."""
     if not settings.notary.tsa_url:
         return None
     try:

@@ -30,7 +30,7 @@ from axis.trust.extensions import strip_malformed_extensions
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EvidenceVerification:
-    """A completely verified evidence package."""
+    """The result of successfully verifying an evidence package."""
 
     seal_sha256: str  #: fingerprint of the certificate that sealed it
     seal_subject: str
@@ -47,7 +47,7 @@ def verify_evidence(
     seal_sha256: str | None = None,
     tsa_roots: Iterable[x509.Certificate] = (),
 ) -> EvidenceVerification:
-    """Verify the seal, receipts and contents of an evidence package.
+    """Verify an evidence package's signature, receipts and contents.
 
     Args:
         content: the file.

@@ -35,7 +35,7 @@ _CONTRADICTION_TABLE = sa.Table(
 
 
 class WitnessedLog(NamedTuple):
-    """A log that a witness follows, with the size and time of its last cosignature."""
+    """A log that a witness monitors, with its last cosigned size and time."""
 
     origin: str
     size: int
@@ -58,7 +58,7 @@ def open_witness_database(path: str) -> sa.Engine:
 
 
 def get_last_cosigned_note(connection: sa.Connection, origin: str) -> str | None:
-    """Return the last checkpoint that was cosigned for a log, as its signed note."""
+    """Return the signed text of a log's last cosigned checkpoint, or None."""
     note: str | None = connection.scalar(
         sa.select(_LAST_CHECKPOINT_TABLE.c.note).where(_LAST_CHECKPOINT_TABLE.c.origin == origin)
     )

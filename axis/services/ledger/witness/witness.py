@@ -24,7 +24,7 @@ from axis.store.engine import transaction
 
 
 class CheckpointWitness:
-    """A witness that cosigns the checkpoints of the logs that it follows."""
+    """A witness that verifies and cosigns checkpoints for a configured set of logs."""
 
     def __init__(
         self,
@@ -33,7 +33,10 @@ class CheckpointWitness:
         logs: Iterable[VerifierKey],
         now: Callable[[], datetime],
     ) -> None:
-        """Follow the logs with the given verifier keys, whose names are the logs' origins."""
+        """Initialise the witness with the verifier keys of the logs that it monitors.
+
+        Each key's name is the origin of its log.
+        """
         self._records = records
         self._signer = signer
         self._logs = {key.name: key for key in logs}

@@ -39,7 +39,7 @@ def truncate_to_hour(at: datetime) -> datetime:
 
 
 def is_recount_due(hour: datetime, counted_at: datetime, now: datetime) -> bool:
-    """Return whether a counted hour is due for recounting."""
+    """Return whether the statistics for an hour are due to be recomputed."""
     age = counted_at - (hour + HOUR)
     if age >= MAX_RECOUNT_AGE:
         return False
@@ -53,7 +53,7 @@ class HourlyAggregator:
         self._engine = engine
 
     def run_round(self, now: datetime, *, most: int = 12) -> int:
-        """Aggregate the due hours, record the current backlog, and return the number of hours.
+        """Update the hourly statistics and backlog, and return the number of hours processed.
 
         At most ``most`` hours are aggregated in one call.
 

@@ -31,7 +31,10 @@ HOUR: Final = timedelta(hours=1)
 
 
 class StatisticsGrouping(StrEnum):
-    """The attribute that groups rows of the statistics feed, besides hour and message type."""
+    """Whether the statistics feed is grouped by office or by administrative level.
+
+    Rows are always grouped by hour and message type as well.
+    """
 
     OFFICE = "office"
     LEVEL = "level"
@@ -116,7 +119,7 @@ def load_hourly_statistics(
 def _split_by_directory_changes(
     directory: Directory, since: datetime, until: datetime
 ) -> list[TimeSpan]:
-    """Split the hours into spans without changes in the directory."""
+    """Split a time range into spans during which the office directory did not change."""
     hours = int((until - since) / HOUR)
     periods = [directory.get_period_index(since + HOUR * (n + 1)) for n in range(hours)]
     spans, begin = [], 0
@@ -130,7 +133,10 @@ def _split_by_directory_changes(
 def build_statistics_rows(
     counts: Iterable[HourlyCount], directory: Directory, *, by: StatisticsGrouping
 ) -> list[Row]:
-    """Convert counts to rows, with the code, name and level that each office had in that hour."""
+    """Convert hourly counts to rows of the statistics feed.
+
+    Each row shows the code, name and level that the office had in that hour.
+    """
     sums: dict[tuple[str, str, str, str, str], dict[str, int]] = {}
     offices: dict[tuple[str, int], Office | None] = {}  # cached while the directory does not change
     hours: dict[datetime, tuple[str, int]] = {}
@@ -172,7 +178,7 @@ def format_statistics_csv(rows: Iterable[Row]) -> bytes:
 
 
 def extend_to_whole_hours(since: datetime, until: datetime) -> tuple[datetime, datetime]:
-    """Extend a period to whole hours."""
+    """Round a time range outward to whole hours."""
     begin = since.replace(minute=0, second=0, microsecond=0)
     end = until.replace(minute=0, second=0, microsecond=0)
     return begin, end if end == until and end > begin else end + timedelta(hours=1)

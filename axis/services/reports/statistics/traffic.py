@@ -38,7 +38,7 @@ from axis.store.statistics import (
 
 @dataclass(slots=True)
 class TrafficTotals:
-    """The document and delivery totals of one level and lane in a period."""
+    """Document and delivery totals for one administrative level and priority lane."""
 
     documents: int = 0
     deliveries: int = 0
@@ -58,7 +58,7 @@ class TrafficTotals:
 
     @property
     def percentiles(self) -> tuple[float | None, ...]:
-        """Seconds within which 50, 90 and 99 % of deliveries were confirmed."""
+        """The 50th, 90th and 99th percentiles of the time to confirm a delivery, in seconds."""
         return tuple(estimate_percentile(self.buckets, share) for share in (0.5, 0.9, 0.99))
 
 
@@ -73,7 +73,7 @@ _MIN_COMPARISON_DAYS: Final = 2
 
 @dataclass(slots=True, kw_only=True)
 class HourlyComparison:
-    """The traffic in one hour of today, compared with the median of earlier days.
+    """Today's traffic in one hour, compared with the median for that hour on earlier days.
 
     Values are None for hours that have not begun or were not counted.
     """
@@ -184,9 +184,10 @@ def compare_hourly_traffic(
 def load_period_traffic(
     engine: sa.Engine, since: datetime, until: datetime, *, offices: int
 ) -> tuple[list[TrafficCount], dict[str, dict[int, int]], list[BacklogSample]]:
-    """Return the daily traffic, peak backlog by office and hourly total backlog of a period.
+    """Load the daily traffic and backlog statistics for a period.
 
-    The peak backlog is the maximum over the last 14 days for each hour of the day. It covers the
+    The result is the daily traffic, the peak backlog by office and the hourly total backlog. The
+    peak backlog is the maximum over the last 14 days for each hour of the day. It covers the
     offices with the largest backlog.
     """
     recent = max(since, until - COMPARISON_WINDOW)

@@ -30,7 +30,7 @@ DEFAULT_FIELD_LABELS: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MessageField:
-    """A field of a message, with label and value."""
+    """A message field with its label and value."""
 
     key: str  #: its key in the rules of the type
     label: str
@@ -69,7 +69,7 @@ def list_message_fields(
     answers: tuple[str, ...] = (),
     stories: tuple[tuple[str, str], ...] = (),
 ) -> list[MessageField]:
-    """Return the fields of a message that its type defines, in the order of the rule file.
+    """Return a message's fields in the order that its message type defines.
 
     Args:
         package: the package of the message.
@@ -93,7 +93,7 @@ def list_message_fields(
 
 
 def find_message_rules(message: MessageRecord, types: TypeRegistry) -> MessageTypeRules | None:
-    """Return the rules of a message's type version; None if they are not available."""
+    """Return the rules for a message's type and version, or None if they are unknown."""
     try:
         return types.rules(message.type, message.version)
     except TypeUnknownError:

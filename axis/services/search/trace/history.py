@@ -50,7 +50,10 @@ MAX_LISTED_CANDIDATES: Final = 20
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DocumentHistory:
-    """Packages about one document, oldest first, with their deliveries and ledger entries."""
+    """The packages, deliveries and ledger entries that relate to one document.
+
+    The packages are ordered oldest first.
+    """
 
     packages: tuple[Package, ...]
     deliveries: tuple[Delivery, ...]
@@ -73,7 +76,7 @@ class DocumentHistory:
 def load_document_history(
     engine: sa.Engine, name: str, *, party: str | None = None, stories: bool = False
 ) -> DocumentHistory:
-    """Return the history of a document by package id, DocumentId or number/notation.
+    """Look up a document's history by package id, DocumentId or document number.
 
     With ``party``, a number refers first to a document that this office sent or received. With
     ``stories``, all messages of the same case (a dossier, reporting period or task) are included,
@@ -114,7 +117,7 @@ def load_document_history(
 def load_unambiguous_history(
     engine: sa.Engine, name: str, *, party: str | None = None
 ) -> DocumentHistory:
-    """Return the history of the single document that ``name`` identifies, for use as evidence.
+    """Return a document's history, or raise an error if ``name`` matches several documents.
 
     Args:
         engine: the database.
@@ -135,7 +138,7 @@ def load_unambiguous_history(
 def load_package_history(
     engine: sa.Engine, package: Package, deliveries: Sequence[Delivery]
 ) -> DocumentHistory:
-    """Return the history of one package as its sender may see it, without related packages.
+    """Return the sender's view of a single package's history.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -150,7 +153,7 @@ def load_package_history(
 
 
 def find_failure_reasons(engine: sa.Engine, deliveries: Sequence[Delivery]) -> dict[UUID, str]:
-    """Return the reasons that systems gave for refusing deliveries, and operators for ending them.
+    """Return the reasons given by systems or operators for refusing or ending deliveries.
 
     The ledger is read only if one of the deliveries has ended in such a way.
 
@@ -222,7 +225,7 @@ def filter_history_for_office(
 def load_office_names(
     engine: sa.Engine, codes: Collection[str], *, at: datetime
 ) -> Mapping[str, str]:
-    """Return the names of offices at the time ``at``, by code, omitting unknown codes.
+    """Map each known office code to the office's name at a given time.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -240,7 +243,7 @@ def build_ambiguity_error(name: str, matches: Sequence[Package]) -> AxisError:
 def find_candidate_documents(
     engine: sa.Engine, name: str, *, party: str | None = None, stories: bool = False
 ) -> list[Package]:
-    """Return the accepted documents that match a number/notation.
+    """Return the accepted documents that match a document number.
 
     Documents that replace or change one another count as one. A DocumentId or package id is never
     ambiguous, so the result for it is empty. See :func:`load_unambiguous_history` for ``party`` and
@@ -264,7 +267,7 @@ def find_candidate_documents(
 
 
 def list_history_packages(connection: sa.Connection, name: str) -> list[Package]:
-    """Return all packages in the history of a document, including its business cases.
+    """Return all packages that relate to a document or to its business cases.
 
     These are the packages that :func:`load_document_history` shows for the name. The list is empty
     if the name is unknown.
@@ -277,7 +280,7 @@ def list_history_packages(connection: sa.Connection, name: str) -> list[Package]
 def _load_related_packages(
     connection: sa.Connection, named: Iterable[Package], *, stories: bool = False
 ) -> dict[UUID, Package]:
-    """Return all packages of the given documents and of documents linked to them by changes."""
+    """Return all packages for the given documents and for documents linked by change requests."""
     family: dict[UUID, Package] = {}
     known_documents: set[str] = set()
     known_cases: set[tuple[str, str]] = set()
@@ -314,7 +317,10 @@ def _load_related_packages(
 def _load_case_packages(
     connection: sa.Connection, key: str, named: Iterable[Package]
 ) -> list[Package]:
-    """Return the packages of the cases with a given key, except those already found by name."""
+    """Return the packages in the business cases with a given key.
+
+    Packages that are already in ``named`` are omitted.
+    """
     ids = set(
         list_case_packages(
             connection, find_cases_by_key(connection, key), limit=MAX_HISTORY_PACKAGES
@@ -326,7 +332,7 @@ def _load_case_packages(
 def find_packages_by_id_or_name(
     connection: sa.Connection, name: str, party: str | None = None
 ) -> list[Package]:
-    """Return the packages that match a package id, DocumentId or number/notation."""
+    """Return the packages that match a package id, DocumentId or document number."""
     try:
         package = find_package(connection, UUID(name))
     except ValueError:

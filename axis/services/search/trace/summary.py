@@ -55,7 +55,7 @@ def has_many_receivers(chapter: PackageTimeline) -> bool:
 def summarize_deliveries(
     chapter: PackageTimeline, *, lang: Lang, name_of: Callable[[str], str]
 ) -> Iterator[str]:
-    """Yield lines with the number of deliveries in each state, then the unconfirmed receivers."""
+    """Yield text lines that count deliveries by state and list the unconfirmed receivers."""
     lang_index = 1 if lang == "vi" else 0
     total = len(chapter.deliveries)
     counts = Counter(delivery.state for delivery in chapter.deliveries)

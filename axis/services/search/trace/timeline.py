@@ -241,7 +241,10 @@ def _get_request_kind_label(leaf: LedgerLeaf, lang_index: int) -> str:
 
 
 def _describe_manual_action(values: Mapping[str, str]) -> str:
-    """Return a text naming the actor and reason of a manual event, or an empty string."""
+    """Describe who performed a manual action and why.
+
+    Return an empty string for any other event.
+    """
     if "why" not in values:
         return ""
     who = values.get("who", values.get("system", "–"))

@@ -31,7 +31,10 @@ class DeliveryLateness:
 def compute_lateness(
     deliveries: Iterable[Delivery], settings: Settings, *, now: datetime
 ) -> DeliveryLateness | None:
-    """Return the overdue count and earliest deadline of open deliveries, or None if none exist."""
+    """Count the overdue deliveries and find the earliest confirmation deadline.
+
+    Return None if no delivery is unfinished.
+    """
     express = timedelta(minutes=settings.clock.late_express_minutes)
     days = WorkdayCalendar.from_settings(settings.workdays)
     due = [
@@ -45,7 +48,7 @@ def compute_lateness(
 def explain_unconfirmed_deliveries(
     engine: sa.Engine, deliveries: Sequence[Delivery], *, now: datetime, lang: Lang
 ) -> Mapping[UUID, DeliveryExplanation]:
-    """Return the reason for each unconfirmed delivery, by delivery id.
+    """Explain why each delivery is still unconfirmed, keyed by delivery id.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.

@@ -40,7 +40,7 @@ def explain_delivery(
     now: datetime,
     lang: Lang,
 ) -> DeliveryExplanation | None:
-    """Return why a receiver has not confirmed a document; None if it has.
+    """Explain why a delivery is unconfirmed, or return None if it has been confirmed.
 
     Args:
         delivery: the delivery.
@@ -150,7 +150,7 @@ def _select_template(
 
 
 def _explain_peer_refusal(refused: PeerRefusalRecord, name: str, lang: Lang) -> DeliveryExplanation:
-    """Explain that a peer axis refused a package, which it may accept after a correction."""
+    """Explain that a peer has refused a package but may accept it after a correction."""
     reason = f"{refused.title} ({refused.code})"
     if lang == "vi":
         return DeliveryExplanation(

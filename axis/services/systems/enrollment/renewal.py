@@ -135,7 +135,7 @@ def _renew_certificate(
     *,
     now: datetime,
 ) -> Certificate:
-    """Return the longest-valid certificate for an office's key, issuing a new one if needed."""
+    """Return the certificate for an office's key that expires last, issuing one if needed."""
     first = parse_der_certificate(enrollment.certificate_der or b"")
     office_id = enrollment.office_id or _find_office_id(connection, enrollment.office_code, now)
     known = [

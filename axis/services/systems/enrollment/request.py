@@ -72,13 +72,16 @@ def parse_enrollment_code(text: str) -> PresentedToken:
 
 
 def compute_key_fingerprint(spki: bytes) -> str:
-    """Return a key fingerprint of 20 SHA-256 hex digits, for comparison over the telephone."""
+    """Return a short key fingerprint that can be compared over the telephone.
+
+    It consists of the first 20 hex digits of the key's SHA-256 digest.
+    """
     digits = hashlib.sha256(spki).hexdigest()[:20]
     return "-".join(digits[at : at + 4] for at in range(0, 20, 4))
 
 
 def build_proof_payload(code: str, at: str, token_sha256: str = "") -> bytes:
-    """Return the bytes that the proof in an enrollment request signs.
+    """Return the bytes that an enrolling office signs to prove that it holds its private key.
 
     Without a token digest, the format is that of older agents.
     """

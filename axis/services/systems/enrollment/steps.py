@@ -62,7 +62,7 @@ def offer_enrollment(
     now: datetime,
     days: int,
 ) -> GeneratedToken:
-    """Create a one-time enrollment code for an office, valid for a number of days.
+    """Create a time-limited, single-use enrollment code for an office.
 
     Raises:
         OfficeUnknownError: there is no such office now.
@@ -203,7 +203,7 @@ def approve_enrollment(
     by: str,
     now: datetime,
 ) -> EnrollmentRecord:
-    """Approve an enrollment, register and bind the office's certificate, and connect its system.
+    """Approve an enrollment, which registers the office's certificate and connects its system.
 
     ``fingerprint`` is the key fingerprint that the office has read out. ``certify`` issues a
     certificate if the office has none.
@@ -322,7 +322,10 @@ def list_other_active_enrollments(
 
 
 def _get_code_expiry(enrollment: EnrollmentRecord) -> datetime:
-    """Return when an enrollment code expires; an approval restarts its validity period."""
+    """Return the time at which an enrollment code expires.
+
+    Approving the enrollment restarts the code's validity period.
+    """
     if enrollment.state not in {"approved", "collected"} or enrollment.decided_at is None:
         return enrollment.expires_at
     lifetime = enrollment.expires_at - enrollment.created_at

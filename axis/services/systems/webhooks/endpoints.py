@@ -49,7 +49,7 @@ def set_webhook(engine: sa.Engine, system_id: str, url: str, *, by: str, now: da
 
 
 def find_webhook(engine: sa.Engine, system_id: str) -> WebhookRecord:
-    """Return the webhook of a system.
+    """Return a system's webhook.
 
     Raises:
         AxisError: ``webhook.unknown``: the system has no webhook.
@@ -62,7 +62,7 @@ def find_webhook(engine: sa.Engine, system_id: str) -> WebhookRecord:
 def get_webhook_status(
     engine: sa.Engine, system_id: str
 ) -> tuple[WebhookRecord, WebhookPushSummary, NotificationHealth | None]:
-    """Return the webhook of a system, its notifications, and its health after a failure.
+    """Return a system's webhook with its notification summary and health record.
 
     Raises:
         AxisError: ``webhook.unknown``: the system has no webhook.
@@ -84,7 +84,7 @@ def repeat_notifications(
     delivery_ids: Collection[UUID] = (),
     now: datetime,
 ) -> int:
-    """Notify a system again of the deliveries that it has not confirmed; return how many.
+    """Requeue the notifications for a system's unconfirmed deliveries and return the count.
 
     ``since`` selects the deliveries routed from that time on, and ``delivery_ids`` selects
     individual deliveries.
@@ -104,7 +104,9 @@ def repeat_notifications(
 
 
 def remove_webhook(engine: sa.Engine, system_id: str) -> bool:
-    """Remove the webhook of a system, leaving its deliveries pending; return whether it existed.
+    """Remove a system's webhook and return whether it existed.
+
+    The system's deliveries remain pending.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.

@@ -48,5 +48,5 @@ def read_webhook_key(path: Path) -> Ed25519PrivateKey:
 
 
 def encode_public_key_pem(key: Ed25519PublicKey) -> str:
-    """Return a public key as PEM, with which receivers verify webhook notifications."""
+    """Encode the public key that verifies webhook notifications as PEM."""
     return key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()

@@ -46,7 +46,10 @@ class WebhookDeliverySummary(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class WebhookNotification(msgspec.Struct, frozen=True, kw_only=True):
-    """The body of a webhook request; notifications may be repeated and arrive in any order."""
+    """The body of a webhook request.
+
+    Notifications may be repeated and may arrive in any order.
+    """
 
     notice_id: UUID
     type: str  #: ``deliveries.waiting``, or ``test``
@@ -66,7 +69,10 @@ class SignedWebhookRequest:
 
 
 def compute_webhook_key_id(public: bytes) -> str:
-    """Return the key id for signatures: 16 hex digits of the SHA-256 of the 32-byte public key."""
+    """Return the key id used in webhook signatures.
+
+    It is the first 16 hex digits of the SHA-256 digest of the 32-byte public key.
+    """
     return hashlib.sha256(public).hexdigest()[:16]
 
 
@@ -89,7 +95,7 @@ def build_delivery_summary(waiting: ListedDelivery) -> WebhookDeliverySummary:
 def sign_notification(
     notice: WebhookNotification, url: str, key: Ed25519PrivateKey, *, now: datetime
 ) -> SignedWebhookRequest:
-    """Return the HTTP request that sends a webhook notification, signed at ``now``."""
+    """Build the signed HTTP request for a webhook notification."""
     return sign_webhook_request(
         msgspec.json.encode(notice), url, key, now=now, nonce=notice.notice_id
     )
@@ -104,7 +110,10 @@ def sign_webhook_request(
     nonce: UUID,
     tag: str = WEBHOOK_SIGNATURE_TAG,
 ) -> SignedWebhookRequest:
-    """Return a signed request that posts JSON to an endpoint; ``tag`` names the payload type."""
+    """Build a signed HTTP request that posts JSON to an endpoint.
+
+    ``tag`` names the payload type.
+    """
     request = SignedWebhookRequest(url=url, body=body)
     request.headers = {"Content-Type": MEDIA_TYPE, "User-Agent": "axis-courier"}
     key_id = compute_webhook_key_id(key.public_key().public_bytes_raw())

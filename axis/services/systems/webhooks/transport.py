@@ -66,7 +66,7 @@ _NAT64_NETWORK: Final = ipaddress.ip_network("64:ff9b::/96")
 
 
 def parse_networks(words: Iterable[str]) -> Sequence[IPNetwork]:
-    """Parse the networks in the settings.
+    """Parse the IP networks listed in the settings.
 
     Raises:
         ValueError: an entry is not a valid network.
@@ -131,7 +131,7 @@ class _RestrictedNetworkBackend(httpcore.AsyncNetworkBackend):
 
 
 class WebhookClient:
-    """An HTTPS client that sends signed requests to webhook endpoints over a connection pool."""
+    """A pooled HTTPS client that sends signed requests to webhook endpoints."""
 
     def __init__(self, *, allow: Iterable[str], timeout_s: float, ca: Path | None = None) -> None:
         """Create the connection pool.
