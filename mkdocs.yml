@@ -86,6 +86,7 @@ nav:
       - edxml.md
       - project/certificates.md
       - conformance.md
+      - compatibility.md
       - glossary.md
       - project/changelog.md
   - Giải thích · Explanation:

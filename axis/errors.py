@@ -138,7 +138,8 @@ class AxisError(Exception):
         self.place = place
         self.facts = facts
         if self.code != type(self).code:
-            self.__class__ = _add_code_class(type(self), self.code)
+            declared: type = type(self)
+            self.__class__ = _add_code_class(declared, self.code)
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()

@@ -41,7 +41,7 @@ class SystemChangePlan:
         return self.facts
 
 
-def plan_add_system(
+def plan_system_registration(
     directory: Directory, system_id: str, *, name: str, receives_by: ReceiveMethod, connected: bool
 ) -> SystemChangePlan:
     """Return the directory change that registers a system.
@@ -67,7 +67,7 @@ def plan_add_system(
     return SystemChangePlan(change=DirectoryChange(added=(fact,)), facts={"system_id": system_id})
 
 
-def plan_update_system(
+def plan_system_update(
     directory: Directory,
     system_id: str,
     *,
@@ -96,7 +96,7 @@ def plan_update_system(
     return SystemChangePlan(change=change, facts={"system_id": system_id})
 
 
-def plan_assign_offices(
+def plan_office_assignment(
     directory: Directory,
     system_id: str,
     codes: Iterable[str],

@@ -14,7 +14,7 @@ from axis.delivery.reach import LastSystemActivity
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
 from axis.directory.records import build_system_from_fact
-from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import (
     QUEUED_RECEIVE_METHODS,
     OfficeState,
@@ -62,7 +62,7 @@ def insert_connected_system(
     """
     update_directory(
         engine,
-        lambda directory: plan_add_system(
+        lambda directory: plan_system_registration(
             directory, system_id, name=name, receives_by=receives_by, connected=True
         ),
         kind="system",
@@ -71,7 +71,7 @@ def insert_connected_system(
     )
     update_directory(
         engine,
-        lambda directory: plan_assign_offices(directory, system_id, codes, start=None, now=at),
+        lambda directory: plan_office_assignment(directory, system_id, codes, start=None, now=at),
         kind="system",
         by=by,
         at=at,

@@ -79,7 +79,8 @@ channels:
           durable: true
   request-fetch:
     address: request.fetch
-    description: Asks for the bytes of a delivery; a large one is asked for piece by piece.
+    description: "A request for a delivery's content.\n\n    Large content is requested one chunk\
+      \ at a time."
     messages:
       Fetch:
         $ref: '#/components/messages/Fetch'
@@ -92,7 +93,7 @@ channels:
           durable: true
   request-confirm:
     address: request.confirm
-    description: Says that the system keeps what it fetched.
+    description: A confirmation that the receiving system has stored a fetched delivery.
     messages:
       Confirm:
         $ref: '#/components/messages/Confirm'
@@ -105,7 +106,8 @@ channels:
           durable: true
   request-refuse:
     address: request.refuse
-    description: Says that the system cannot take a delivery; what a clerk refuses is status 02 instead.
+    description: "A report that the receiving system cannot accept a delivery.\n\n    If a clerk rejects\
+      \ the document, send status 02 instead."
     messages:
       Refuse:
         $ref: '#/components/messages/Refuse'
@@ -118,7 +120,7 @@ channels:
           durable: true
   request-receipt:
     address: request.receipt
-    description: Asks for the receipt of a package that the system sent.
+    description: A request for the receipt of a sent package.
     messages:
       Receipt:
         $ref: '#/components/messages/Receipt'
@@ -170,7 +172,8 @@ operations:
     action: send
     channel:
       $ref: '#/channels/request-fetch'
-    summary: Asks for the bytes of a delivery; a large one is asked for piece by piece.
+    summary: "A request for a delivery's content.\n\n    Large content is requested one chunk at a\
+      \ time."
     reply:
       address:
         location: $message.header#/reply_to
@@ -183,7 +186,7 @@ operations:
     action: send
     channel:
       $ref: '#/channels/request-confirm'
-    summary: Says that the system keeps what it fetched.
+    summary: A confirmation that the receiving system has stored a fetched delivery.
     reply:
       address:
         location: $message.header#/reply_to
@@ -196,7 +199,8 @@ operations:
     action: send
     channel:
       $ref: '#/channels/request-refuse'
-    summary: Says that the system cannot take a delivery; what a clerk refuses is status 02 instead.
+    summary: "A report that the receiving system cannot accept a delivery.\n\n    If a clerk rejects\
+      \ the document, send status 02 instead."
     reply:
       address:
         location: $message.header#/reply_to
@@ -209,7 +213,7 @@ operations:
     action: send
     channel:
       $ref: '#/channels/request-receipt'
-    summary: Asks for the receipt of a package that the system sent.
+    summary: A request for the receipt of a sent package.
     reply:
       address:
         location: $message.header#/reply_to
@@ -281,7 +285,7 @@ components:
         amqp:
           messageType: piece
     Reference:
-      summary: A submission whose bytes the system brought before, as a part through the HTTP door.
+      summary: A submission that refers to a package already uploaded over HTTP as a part.
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Reference'
@@ -299,7 +303,8 @@ components:
         content_encoding:
           description: 'Empty: nothing is decompressed'
     Fetch:
-      summary: Asks for the bytes of a delivery; a large one is asked for piece by piece.
+      summary: "A request for a delivery's content.\n\n    Large content is requested one chunk at\
+        \ a time."
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Fetch'
@@ -317,7 +322,7 @@ components:
         content_encoding:
           description: 'Empty: nothing is decompressed'
     Confirm:
-      summary: Says that the system keeps what it fetched.
+      summary: A confirmation that the receiving system has stored a fetched delivery.
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Confirm'
@@ -335,7 +340,8 @@ components:
         content_encoding:
           description: 'Empty: nothing is decompressed'
     Refuse:
-      summary: Says that the system cannot take a delivery; what a clerk refuses is status 02 instead.
+      summary: "A report that the receiving system cannot accept a delivery.\n\n    If a clerk rejects\
+        \ the document, send status 02 instead."
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Refuse'
@@ -353,7 +359,7 @@ components:
         content_encoding:
           description: 'Empty: nothing is decompressed'
     Receipt:
-      summary: Asks for the receipt of a package that the system sent.
+      summary: A request for the receipt of a sent package.
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Receipt'
@@ -371,7 +377,8 @@ components:
         content_encoding:
           description: 'Empty: nothing is decompressed'
     Delivery:
-      summary: A package waits for an office of the system; ``request.fetch`` gives its bytes.
+      summary: "A notice that a package is waiting for one of the receiving system's offices.\n\n\
+        \    To download the package, send ``request.fetch``."
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Delivery'
@@ -381,7 +388,7 @@ components:
         amqp:
           messageType: delivery
     Accepted:
-      summary: The axis has taken a package; from here it answers for it.
+      summary: A notice that the server has accepted a package and is now responsible for it.
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Accepted'
@@ -391,7 +398,8 @@ components:
         amqp:
           messageType: accepted
     Refused:
-      summary: A submission was not taken. ``package_id`` is null where the door itself said no.
+      summary: "A notice that a submission was refused.\n\n    ``package_id`` is null if the AMQP\
+        \ gateway itself refused the submission."
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Refused'
@@ -401,7 +409,7 @@ components:
         amqp:
           messageType: refused
     RequestRefused:
-      summary: A request could not be met; ``correlation_id`` says which.
+      summary: "A notice that a request was refused.\n\n    ``correlation_id`` identifies the request."
       contentType: application/json
       payload:
         $ref: '#/components/schemas/RequestRefused'
@@ -411,7 +419,8 @@ components:
         amqp:
           messageType: request-refused
     Done:
-      summary: A confirmation or refusal of a delivery is on record; the same again is no news.
+      summary: "An acknowledgement that a delivery was recorded as confirmed or refused.\n\n    Repeating\
+        \ the request has no further effect."
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Done'
@@ -421,7 +430,8 @@ components:
         amqp:
           messageType: done
     Proof:
-      summary: The receipt of a package, or null where the notary has not signed for it yet.
+      summary: "The response to a receipt request.\n\n    ``receipt`` is null if the notary has not\
+        \ signed the receipt yet."
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Proof'
@@ -433,8 +443,7 @@ components:
   schemas:
     Reference:
       title: Reference
-      description: A submission whose bytes the system brought before, as a part through the HTTP
-        door.
+      description: A submission that refers to a package already uploaded over HTTP as a part.
       type: object
       properties:
         sha256:
@@ -450,7 +459,8 @@ components:
       additionalProperties: false
     Fetch:
       title: Fetch
-      description: Asks for the bytes of a delivery; a large one is asked for piece by piece.
+      description: "A request for a delivery's content.\n\n    Large content is requested one chunk\
+        \ at a time."
       type: object
       properties:
         delivery_id:
@@ -472,7 +482,7 @@ components:
       additionalProperties: false
     Confirm:
       title: Confirm
-      description: Says that the system keeps what it fetched.
+      description: A confirmation that the receiving system has stored a fetched delivery.
       type: object
       properties:
         delivery_id:
@@ -483,8 +493,8 @@ components:
       additionalProperties: false
     Refuse:
       title: Refuse
-      description: Says that the system cannot take a delivery; what a clerk refuses is status 02
-        instead.
+      description: "A report that the receiving system cannot accept a delivery.\n\n    If a clerk\
+        \ rejects the document, send status 02 instead."
       type: object
       properties:
         delivery_id:
@@ -500,7 +510,7 @@ components:
       additionalProperties: false
     Receipt:
       title: Receipt
-      description: Asks for the receipt of a package that the system sent.
+      description: A request for the receipt of a sent package.
       type: object
       properties:
         package_id:
@@ -511,7 +521,8 @@ components:
       additionalProperties: false
     Delivery:
       title: Delivery
-      description: A package waits for an office of the system; ``request.fetch`` gives its bytes.
+      description: "A notice that a package is waiting for one of the receiving system's offices.\n\
+        \n    To download the package, send ``request.fetch``."
       type: object
       properties:
         type:
@@ -581,8 +592,8 @@ components:
       - routed_at
     Part:
       title: Part
-      description: An attachment that came apart from the package; request.fetch gives its bytes by
-        ``part``.
+      description: "An attachment that is transferred separately from its package.\n\n    To download\
+        \ it, send ``request.fetch`` with the ``part`` field."
       type: object
       properties:
         content_id:
@@ -610,7 +621,7 @@ components:
       - size_bytes
     Accepted:
       title: Accepted
-      description: The axis has taken a package; from here it answers for it.
+      description: A notice that the server has accepted a package and is now responsible for it.
       type: object
       properties:
         type:
@@ -658,7 +669,8 @@ components:
       - decided_at
     Refused:
       title: Refused
-      description: A submission was not taken. ``package_id`` is null where the door itself said no.
+      description: "A notice that a submission was refused.\n\n    ``package_id`` is null if the AMQP\
+        \ gateway itself refused the submission."
       type: object
       properties:
         type:
@@ -694,7 +706,7 @@ components:
       - why
     Why:
       title: Why
-      description: 'A refusal: the code is for programs, the texts are for people.'
+      description: The reason for a refusal, with an error code and human-readable messages.
       type: object
       properties:
         code:
@@ -721,7 +733,7 @@ components:
       - hint
     Text:
       title: Text
-      description: A sentence in both languages.
+      description: A message in English and Vietnamese.
       type: object
       properties:
         en:
@@ -733,7 +745,7 @@ components:
       - vi
     Place:
       title: Place
-      description: Where in the package the trouble stands.
+      description: The location of an error in a package.
       type: object
       properties:
         xpath:
@@ -754,7 +766,8 @@ components:
       required: []
     RequestRefused:
       title: RequestRefused
-      description: A request could not be met; ``correlation_id`` says which.
+      description: "A notice that a request was refused.\n\n    ``correlation_id`` identifies the\
+        \ request."
       type: object
       properties:
         type:
@@ -770,7 +783,8 @@ components:
       - why
     Done:
       title: Done
-      description: A confirmation or refusal of a delivery is on record; the same again is no news.
+      description: "An acknowledgement that a delivery was recorded as confirmed or refused.\n\n \
+        \   Repeating the request has no further effect."
       type: object
       properties:
         type:
@@ -787,7 +801,8 @@ components:
       - state
     Proof:
       title: Proof
-      description: The receipt of a package, or null where the notary has not signed for it yet.
+      description: "The response to a receipt request.\n\n    ``receipt`` is null if the notary has\
+        \ not signed the receipt yet."
       type: object
       properties:
         type:

@@ -24,6 +24,7 @@ def files(tmp_path: Path) -> None:
     (tmp_path / "small.edxml").write_bytes(package(document()))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("line", "code"),
     [

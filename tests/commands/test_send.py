@@ -5,11 +5,15 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
 from axis.workers.relay.run import run_relay_worker
 from axis.workers.serve.supervise import ProcessSupervisor
 from tests.support.commands import axis_command
 from tests.support.documents import G22, H14, document, package
 from tests.support.installation import Installation
+
+pytestmark = pytest.mark.system
 
 
 def test_packages_are_sent_received_and_traced_on_the_command_line(

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.store.delivery_search import DeliveryFilter, select_deliveries
@@ -31,7 +31,7 @@ def test_deliveries_held_for_an_unconnected_system_are_listed(axis: Installation
     for name in ("not-yet", "another"):
         update_directory(
             axis.engine,
-            lambda directory, name=name: plan_add_system(
+            lambda directory, name=name: plan_system_registration(
                 directory, name, name=name, receives_by=ReceiveMethod.POLL, connected=False
             ),
             kind="system",
@@ -40,7 +40,9 @@ def test_deliveries_held_for_an_unconnected_system_are_listed(axis: Installation
         )
     update_directory(
         axis.engine,
-        lambda directory: plan_assign_offices(directory, "not-yet", [COMMUNE], start=None, now=now),
+        lambda directory: plan_office_assignment(
+            directory, "not-yet", [COMMUNE], start=None, now=now
+        ),
         kind="system",
         by="test",
         at=now,
@@ -135,7 +137,7 @@ def test_stuck_deliveries_are_counted_by_cause_system_office_and_province(
 
     update_directory(
         axis.engine,
-        lambda directory: plan_add_system(
+        lambda directory: plan_system_registration(
             directory, "not-yet", name="", receives_by=ReceiveMethod.POLL, connected=False
         ),
         kind="system",
@@ -144,7 +146,9 @@ def test_stuck_deliveries_are_counted_by_cause_system_office_and_province(
     )
     update_directory(
         axis.engine,
-        lambda directory: plan_assign_offices(directory, "not-yet", [COMMUNE], start=None, now=now),
+        lambda directory: plan_office_assignment(
+            directory, "not-yet", [COMMUNE], start=None, now=now
+        ),
         kind="system",
         by="test",
         at=now,

@@ -28,6 +28,8 @@ from axis.store.directory import load_directory
 from axis.store.directory_source import export_vn2025_files, import_vn2025_files
 from axis.store.engine import transaction
 
+pytestmark = pytest.mark.system
+
 SECOND_OF_JULY = datetime(2025, 7, 2, 3, tzinfo=UTC)
 LAST_OF_JUNE = datetime(2025, 6, 30, 3, tzinfo=UTC)
 TODAY = datetime(2026, 8, 1, tzinfo=UTC)

@@ -19,6 +19,8 @@ from tests.envelope.measure import peak_in_a_fresh_process
 from tests.support.cpu_time import least_cpu_s
 from tests.support.edxml import document, document_bytes
 
+pytestmark = pytest.mark.system
+
 
 @pytest.mark.skipif(not Path("/proc/self/status").exists(), reason="needs Linux's /proc")
 def test_a_package_of_50_mb_takes_less_than_four_times_its_size(tmp_path: Path):

@@ -143,6 +143,7 @@ def tampered(
     raise AssertionError
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("seed", range(10))
 def test_10000_acts_of_tampering_are_found_and_every_row_is_named(seed: int) -> None:
     chosen = random.Random(seed)

@@ -71,7 +71,7 @@ def test_a_command_that_lists_rows_gives_them_as_table_json_and_csv():
     lacking = []
     for words, command in ALL.items():
         assert command.callback is not None
-        if "show_rows(" in inspect.getsource(inspect.unwrap(command.callback)):
+        if "print_rows(" in inspect.getsource(inspect.unwrap(command.callback)):
             missing = {"--json", "--csv", "--table", "--no-pager"} - _options(words)
             if missing and words not in SEVERAL_TABLES:
                 lacking.append((words, missing))

@@ -16,6 +16,8 @@ import pytest
 from tests.support.paths import CHECKOUT
 from tests.support.running_axis import free_port
 
+pytestmark = pytest.mark.system
+
 
 @pytest.fixture
 def checkout(tmp_path: Path, amqp_url: str) -> Iterator[Path]:

@@ -66,7 +66,7 @@ def stored(request, shared, tmp_path):
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # absent in 3.11.2
         archive.extractall(tmp_path)
     folder = tmp_path / name
-    url = f"sqlite:///{folder}/home/axis.db"
+    url = f"sqlite:///{folder / 'home' / 'axis.db'}"
     if name == "postgresql":
         url = request.getfixturevalue("postgresql_url")
         psql = shutil.which("psql", path=find_postgresql())

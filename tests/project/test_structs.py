@@ -54,7 +54,7 @@ def _into(call: ast.Call) -> ast.expr | None:
     return None
 
 
-def test_whatever_is_read_into_goes_through_ready() -> None:
+def test_every_decoded_type_is_prepared_first() -> None:
     found, bare = 0, []
     for folder in ("axis", "adapters"):
         for path in sorted((CHECKOUT / folder).rglob("*.py")):
@@ -66,7 +66,7 @@ def test_whatever_is_read_into_goes_through_ready() -> None:
                     continue
                 found += 1
                 names = {name.id for name in ast.walk(kind) if isinstance(name, ast.Name)}
-                if "ready" not in names and not names <= PLAIN:
+                if "prepare_struct_type" not in names and not names <= PLAIN:
                     bare.append(f"{path.relative_to(CHECKOUT)}:{node.lineno} {ast.unparse(kind)}")
     assert found > 30
     assert bare == []

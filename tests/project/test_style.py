@@ -43,7 +43,7 @@ def test_only_the_boundaries_catch_everything():
 
 
 def test_commands_print_text_from_outside_by_the_functions_for_it():
-    """``show_line``, ``say`` and ``tell`` keep it from commanding a terminal."""
+    """The functions of ``support.output`` remove terminal control characters."""
     names = [name for name in _code() if name not in ("cli.py", "axis/commands/support/output.py")]
     assert [name for name in names if 'click.echo(f"' in (CHECKOUT / name).read_text()] == []
 

@@ -8,7 +8,11 @@ import sqlalchemy as sa
 from axis.directory.change import DirectoryChange
 from axis.directory.importing import plan_office_import
 from axis.directory.snapshot import Directory
-from axis.directory.systems import plan_add_system, plan_assign_offices, plan_update_system
+from axis.directory.systems import (
+    plan_office_assignment,
+    plan_system_registration,
+    plan_system_update,
+)
 from axis.directory.values import ReceiveMethod
 from axis.store.directory import load_directory, refresh_directory, select_directory_version
 from axis.store.directory_changes import insert_directory_change, update_directory
@@ -39,7 +43,7 @@ def load(engine: sa.Engine) -> Directory:
 def add_system(engine, at, system_id="vpubnd-h44", receives_by=ReceiveMethod.POLL):
     return update_directory(
         engine,
-        lambda directory: plan_add_system(
+        lambda directory: plan_system_registration(
             directory, system_id, name="eOffice", receives_by=receives_by, connected=True
         ),
         kind="system-add",
@@ -51,7 +55,7 @@ def add_system(engine, at, system_id="vpubnd-h44", receives_by=ReceiveMethod.POL
 def assign(engine, at, *codes, system_id="vpubnd-h44", start=None, below=False):
     return update_directory(
         engine,
-        lambda directory: plan_assign_offices(
+        lambda directory: plan_office_assignment(
             directory, system_id, codes, start=start, now=at, below=below
         ),
         kind="system-assign",
@@ -141,7 +145,7 @@ def test_a_suspended_system_may_not_act(filled, before):
 
     update_directory(
         filled,
-        lambda d: plan_update_system(d, "vpubnd-h44", state=SystemState.SUSPENDED, connected=False),
+        lambda d: plan_system_update(d, "vpubnd-h44", state=SystemState.SUSPENDED, connected=False),
         kind="system-set",
         by="test",
         at=before,

@@ -31,7 +31,7 @@ from adapters.gateway.calls import SystemActivityRecorder
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.topology import get_amqp_account_name
 from axis.delivery.lanes import PriorityLane
-from axis.directory.systems import plan_update_system
+from axis.directory.systems import plan_system_update
 from axis.directory.values import ReceiveMethod
 from axis.services.ledger.receipts import ReceiptSource
 from axis.store.directory_changes import update_directory
@@ -174,7 +174,7 @@ def add_account(door: Door, system_id: str) -> None:
     """Let a system receive by AMQP and create its account, as ``axis system provision`` does."""
     update_directory(
         door.axis.engine,
-        lambda directory: plan_update_system(directory, system_id, receives_by=ReceiveMethod.AMQP),
+        lambda directory: plan_system_update(directory, system_id, receives_by=ReceiveMethod.AMQP),
         kind="system",
         by="test",
         at=datetime.now(UTC),

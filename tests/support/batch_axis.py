@@ -19,7 +19,7 @@ from axis.delivery.ids import derive_package_id
 from axis.delivery.values import Delivery, ListedDelivery, Package
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
-from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import ReceiveMethod, SuccessionKind, to_micros
 from axis.envelope.values import (
     BusinessInfo,
@@ -219,12 +219,16 @@ class World:
 
     def connect(self, system: str, *codes: str, by: ReceiveMethod = ReceiveMethod.POLL) -> None:
         """Add a system, and let it act for offices from now on."""
-        self.change(lambda d: plan_add_system(d, system, name="", receives_by=by, connected=True))
+        self.change(
+            lambda d: plan_system_registration(d, system, name="", receives_by=by, connected=True)
+        )
         self.assign(system, *codes)
 
     def assign(self, system: str, *codes: str) -> None:
         """Let a system act for offices from now on."""
-        self.change(lambda d: plan_assign_offices(d, system, list(codes), start=None, now=self.now))
+        self.change(
+            lambda d: plan_office_assignment(d, system, list(codes), start=None, now=self.now)
+        )
         self.now += timedelta(seconds=1)
 
     def order(self, act: OperatorAction, *deliveries: Delivery, to: str | None = None) -> None:

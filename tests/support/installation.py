@@ -22,7 +22,7 @@ from axis.delivery.admission.policy import parse_policy
 from axis.delivery.values import Package
 from axis.directory.importing import plan_office_import
 from axis.directory.snapshot import Directory
-from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import ReceiveMethod
 from axis.envelope.limits import PackageLimits
 from axis.ledger.entry import EntrySealer
@@ -265,7 +265,7 @@ def _add_system(
     _change(
         engine,
         now,
-        lambda d: plan_add_system(
+        lambda d: plan_system_registration(
             d, system_id, name=system_id, receives_by=receives_by, connected=True
         ),
         kind="system",
@@ -273,7 +273,7 @@ def _add_system(
     _change(
         engine,
         now,
-        lambda d: plan_assign_offices(d, system_id, codes, start=None, now=now),
+        lambda d: plan_office_assignment(d, system_id, codes, start=None, now=now),
         kind="system",
     )
 

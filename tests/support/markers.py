@@ -12,6 +12,7 @@ _FIXTURE_MARKERS = {
     "own_rabbitmq": ("rabbitmq", "system"),
     "postgresql": ("postgresql",),
     "rabbitmq": ("rabbitmq",),
+    "swift": ("s3",),
 }
 _SYSTEM_FOLDERS = [
     CHECKOUT / "tests" / name for name in ("adapters/tools", "system/faults", "system/manual")
@@ -21,9 +22,9 @@ _SYSTEM_FOLDERS = [
 def mark_test(item: pytest.Function) -> None:
     """Add the markers that follow from the fixtures, parameters and folder of a test."""
     markers = {name for fixture in item.fixturenames for name in _FIXTURE_MARKERS.get(fixture, ())}
-    # A fixture that runs a test on both databases requests the server only at run time.
-    if hasattr(item, "callspec") and "postgresql" in item.callspec.id.replace("_", "-").split("-"):
-        markers.add("postgresql")
+    # A fixture that runs a test on each database or storage requests its server at run time.
+    if hasattr(item, "callspec"):
+        markers |= {"postgresql", "s3"} & set(item.callspec.id.replace("_", "-").split("-"))
     if any(item.path.is_relative_to(folder) for folder in _SYSTEM_FOLDERS):
         markers.add("system")
     for name in markers:

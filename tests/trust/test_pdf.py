@@ -411,6 +411,7 @@ def test_the_command_fails_for_an_executable(authority, tmp_path):
     assert result["finding"] == "attachment.executable"
 
 
+@pytest.mark.system
 def test_a_file_that_exceeds_the_cpu_limit_does_not_affect_the_next_one(unsigned):
     root = PdfFileReader(io.BytesIO(unsigned)).trailer.raw_get("/Root").idnum
     catalog = b"%d 0 obj <</Long [%s]>> endobj\n" % (root, b"1 " * 5_000_000)

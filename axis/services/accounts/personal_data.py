@@ -12,7 +12,7 @@ from axis.errors import Lang
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import has_searched
 from axis.settings import RetentionSettings
-from axis.store import personal_data
+from axis.store import personal_data as personal_data_store
 from axis.store.access_log import list_access_log_entries
 from axis.store.engine import transaction
 from axis.store.search import count_documents_with_words, extract_search_words
@@ -98,18 +98,20 @@ def summarize_personal_data(
     with transaction(engine) as connection:
         if words:
             found["subjects"] = count_documents_with_words(connection, words)
-            found["certificates"] = personal_data.count_certificates_by_name(connection, words)
+            found["certificates"] = personal_data_store.count_certificates_by_name(
+                connection, words
+            )
             found["searches"] = sum(
                 has_searched(sealer, record, words)
                 for record in list_access_log_entries(connection, only_searches=True)
                 if record.action != PERSONAL_DATA_ACTION  # exclude this query itself
             )
         if email:
-            found["contacts"] = personal_data.count_email_references(connection, email)
+            found["contacts"] = personal_data_store.count_email_references(connection, email)
         if account:
-            found["account"] = personal_data.count_account_rows(connection, account)
-            found["acts"] = personal_data.count_account_actions(connection, account)
-            found["readings"] = personal_data.count_account_accesses(connection, account)
+            found["account"] = personal_data_store.count_account_rows(connection, account)
+            found["acts"] = personal_data_store.count_account_actions(connection, account)
+            found["readings"] = personal_data_store.count_account_accesses(connection, account)
     language_index = lang == "vi"
     days = retention.readings_days
     limited = (f"{days} days", f"{days} ngày") if days else _UNLIMITED_RETENTION

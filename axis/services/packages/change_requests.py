@@ -137,7 +137,7 @@ def add_holder_routes(
     return replace(admission, routes=tuple(routes.values())), request_offices
 
 
-def build_routes_to_removed(
+def build_routes_to_removed_receivers(
     admission: AdmissionResult,
     concerned: Iterable[tuple[ChangeKind, Delivery]],
     reached: Collection[str],

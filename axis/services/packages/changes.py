@@ -32,7 +32,7 @@ from axis.services.packages.change_requests import (
     ChangeResult,
     add_holder_routes,
     build_additional_delivery,
-    build_routes_to_removed,
+    build_routes_to_removed_receivers,
     request_change,
 )
 from axis.services.packages.records import build_accepted_records, build_refused_records
@@ -136,7 +136,7 @@ def build_change_records(
     # The sender's axis cannot know that a removed office has not fetched the document, and waits
     # for a delivery of the update to it. That delivery is recorded, and stopped below.
     withheld = (
-        build_routes_to_removed(admission, concerned, request_offices)
+        build_routes_to_removed_receivers(admission, concerned, request_offices)
         if admission.from_peer
         else {}
     )

@@ -10,7 +10,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.directory.systems import plan_add_system
+from axis.directory.systems import plan_system_registration
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.store.directory_changes import update_directory
@@ -51,7 +51,7 @@ def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None
     if receives_by is None:
         update_directory(
             engine,
-            lambda directory: plan_add_system(
+            lambda directory: plan_system_registration(
                 directory, peer.system_id, name=name, receives_by=ReceiveMethod.PEER, connected=True
             ),
             kind="system-add",

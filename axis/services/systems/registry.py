@@ -20,9 +20,9 @@ from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory
 from axis.directory.systems import (
     SystemChangePlan,
-    plan_add_system,
-    plan_assign_offices,
-    plan_update_system,
+    plan_office_assignment,
+    plan_system_registration,
+    plan_system_update,
 )
 from axis.directory.values import Office, ReceiveMethod, System, SystemState, to_micros
 from axis.errors import AxisError
@@ -122,7 +122,7 @@ def add_system(
     """
     return update_directory(
         engine,
-        lambda directory: plan_add_system(
+        lambda directory: plan_system_registration(
             directory, system_id, name=name, receives_by=receives_by, connected=connected
         ),
         kind="system-add",
@@ -150,7 +150,7 @@ def update_system(
     """
     return update_directory(
         engine,
-        lambda directory: plan_update_system(
+        lambda directory: plan_system_update(
             directory,
             system_id,
             name=name,
@@ -190,7 +190,7 @@ def assign_offices(
     since = None if start is None else to_micros(start)
     return update_directory(
         engine,
-        lambda directory: plan_assign_offices(
+        lambda directory: plan_office_assignment(
             directory, system_id, codes, start=since, now=now, below=below
         ),
         kind="system-assign",

@@ -13,6 +13,8 @@ from tests.adapters.agent.crashing import SENDING, TAKING
 from tests.support.agent import FORM, Office, is_done, jobs
 from tests.support.forks import Fork
 
+pytestmark = pytest.mark.system
+
 
 def kill_at(point: str, home: Path) -> None:
     assert Fork("tests.adapters.agent.crashing", point, str(home)).wait() == -signal.SIGKILL

@@ -25,6 +25,8 @@ from tests.support.documents import G22, document, package
 from tests.support.paths import CHECKOUT
 from tests.support.running_axis import Running
 
+pytestmark = pytest.mark.system
+
 __all__ = ["config"]
 
 PAGE = (CHECKOUT / "docs/integrate/agent.md").read_text(encoding="utf-8")

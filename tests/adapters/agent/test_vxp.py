@@ -24,7 +24,7 @@ from adapters.agent.spool import SendJob, SpooledDelivery
 from adapters.agent.vxp_endpoint import resolve_listen_address
 from adapters.agent.vxp_spooled import SpoolVxpBackend
 from adapters.gateway.limits import GatewayRateLimiter
-from axis.directory.systems import plan_assign_offices
+from axis.directory.systems import plan_office_assignment
 from axis.envelope.package import parse_package
 from axis.envelope.values import SignatureKind, StatusCode
 from axis.errors import AxisError
@@ -37,6 +37,8 @@ from tests.support.documents import G22, H41, document, package, status
 from tests.support.installation import build
 from tests.support.running_axis import Running, free_port, gateway, running
 from tests.support.vxp_client import JavaClient, captures, exchange
+
+pytestmark = pytest.mark.system
 
 __all__ = ["captures"]
 
@@ -84,7 +86,7 @@ def assign(world: Running, system: str, code: str) -> None:
     now = datetime.now(UTC)
     update_directory(
         world.axis.engine,
-        lambda directory: plan_assign_offices(directory, system, [code], start=None, now=now),
+        lambda directory: plan_office_assignment(directory, system, [code], start=None, now=now),
         kind="system",
         by="test",
         at=now,

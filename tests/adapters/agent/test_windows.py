@@ -7,6 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 from msgspec import structs
 
 from axis.envelope.values import ManifestReference
@@ -24,6 +25,8 @@ from tests.support.agent import FORM
 from tests.support.documents import G22, document
 from tests.support.paths import CHECKOUT
 from tests.support.running_axis import Running
+
+pytestmark = pytest.mark.system
 
 __all__ = ["config"]
 

@@ -21,7 +21,7 @@ from adapters.amqp.names import build_vhost_url
 from adapters.amqp.provision import BrokerAccountSpec, apply_steps, plan_account
 from adapters.amqp.topology import declare_account_topology
 from axis.broker.connection import open_channel, open_connection
-from axis.directory.systems import plan_update_system
+from axis.directory.systems import plan_system_update
 from axis.directory.values import ReceiveMethod
 from axis.operations.embedded.errors import NoRabbitMQError
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ, TlsFiles
@@ -31,6 +31,8 @@ from tests.adapters.amqp.authority import Authority
 from tests.support.amqp import Door, System
 from tests.support.documents import G22, document, package
 from tests.support.installation import build
+
+pytestmark = pytest.mark.system
 
 GONE = (aiormq.exceptions.AMQPError, ConnectionError, ssl.SSLError, OSError)
 
@@ -70,7 +72,7 @@ def door(tmp_path: Path, sqlite_engine: sa.Engine, broker: PrivateRabbitMQ) -> I
         for system_id in ("vpcp", "khac"):
             update_directory(
                 axis.engine,
-                lambda d, name=system_id: plan_update_system(
+                lambda d, name=system_id: plan_system_update(
                     d, name, receives_by=ReceiveMethod.AMQP
                 ),
                 kind="system",

@@ -36,6 +36,8 @@ from tests.support.paths import CHECKOUT
 from tests.support.ports import REFUSING
 from tests.support.running_axis import Running, running, write_key_of
 
+pytestmark = pytest.mark.system
+
 A80 = "000.00.00.A80"
 PROGRAMS = Path(__file__).parent / "programs"
 MIB = 1024 * 1024

@@ -15,6 +15,8 @@ from tests.adapters.contract.conftest import PACKAGE_BYTES
 from tests.adapters.contract.interface import Door, DoorError, Outcome
 from tests.support.documents import document, package
 
+pytestmark = pytest.mark.system
+
 
 def _signed(door: Door, number: int = 7816, content: bytes = b"%PDF-1.4 content") -> bytes:
     paper = document(number, sender=door.sender_office, to=(door.receiver_office,))

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from adapters.client.values import Submission
-from axis.directory.systems import plan_assign_offices
+from axis.directory.systems import plan_office_assignment
 from axis.envelope.values import BusinessInfo, BusinessType, DocumentEnvelope
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
@@ -43,7 +43,7 @@ def assign(axis: Axis, system: str, code: str) -> None:
     now = datetime.now(UTC)
     update_directory(
         axis.installation.engine,
-        lambda directory: plan_assign_offices(directory, system, [code], start=None, now=now),
+        lambda directory: plan_office_assignment(directory, system, [code], start=None, now=now),
         kind="system",
         by="test",
         at=now,

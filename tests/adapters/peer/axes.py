@@ -18,7 +18,7 @@ from msgspec import structs
 from adapters.client.values import Submission
 from adapters.peer.process import PeerLinkManager
 from axis.delivery.values import Delivery
-from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import ReceiveMethod
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
@@ -106,12 +106,12 @@ def join(here: Axis, there: Axis, *, now: datetime) -> None:
     _change(
         own,
         now,
-        lambda d: plan_add_system(
+        lambda d: plan_system_registration(
             d, there.name, name="", receives_by=ReceiveMethod.PEER, connected=True
         ),
     )
     codes = [code for system in HOMES[there.name] for code in SYSTEMS[system][1]]
-    _change(own, now, lambda d: plan_assign_offices(d, there.name, codes, start=None, now=now))
+    _change(own, now, lambda d: plan_office_assignment(d, there.name, codes, start=None, now=now))
     for folder in ("anchors", "intermediates", "crls"):
         for file in other.settings.path(f"certs/{folder}").glob("*"):
             target = own.settings.path(f"certs/{folder}") / f"{there.name}-{file.name}"

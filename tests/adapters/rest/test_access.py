@@ -20,7 +20,7 @@ from limits.storage import MemoryStorage
 from msgspec import structs
 
 from adapters.rest.app import build_operation_table
-from axis.directory.systems import plan_update_system
+from axis.directory.systems import plan_system_update
 from axis.directory.values import SystemState
 from axis.errors import AxisError
 from axis.settings import GatewaySettings
@@ -174,7 +174,7 @@ async def test_a_revoked_token_and_a_suspended_system_are_known_within_a_second(
     assert (await client.get("/v1/me")).json()["scopes"] == sorted(AccessScope)
     update_directory(
         quiet.axis.engine,
-        lambda directory: plan_update_system(directory, "vpcp", state=SystemState.SUSPENDED),
+        lambda directory: plan_system_update(directory, "vpcp", state=SystemState.SUSPENDED),
         kind="system-set",
         by="test",
         at=datetime.now(UTC),

@@ -23,6 +23,8 @@ from axis.services.installation.key_files import create_notary_key
 from tests.support.gateway import gateway_of
 from tests.support.installation import Installation
 
+pytestmark = pytest.mark.system
+
 #: Examples for each operation; run a longer search by hand.
 EXAMPLES = 8
 

@@ -106,7 +106,7 @@ async def test_who_sends_all_before_reading_gets_the_refusal(
 
 
 @pytest.mark.parametrize(
-    ("bound", "value"), [("LINGER_BYTES", 10 * len(PIECE)), ("LINGER_MOST_S", 0.3)]
+    ("bound", "value"), [("MAX_LINGER_BYTES", 10 * len(PIECE)), ("MAX_LINGER_S", 0.3)]
 )
 async def test_what_comes_after_a_refusal_is_read_within_bounds(
     url: str, monkeypatch: pytest.MonkeyPatch, bound: str, value: float

@@ -307,7 +307,7 @@ async def test_a_bug_of_ours_says_nothing_of_itself(quiet: Gateway, monkeypatch,
     def broken(*_args, **_kwargs):
         raise RuntimeError("secret of the machine")
 
-    monkeypatch.setattr(quiet.installation.offices, "get_value", broken)
+    monkeypatch.setattr(quiet.installation.offices, "current", broken)
     answer = await quiet.of("vpcp").get("/v1/offices/search?q=a")
     assert answer.status_code == 500
     assert answer.json()["code"] == "axis.error"

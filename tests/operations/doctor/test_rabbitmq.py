@@ -37,6 +37,8 @@ from axis.store.engine import open_engine
 from tests.operations.doctor.conftest import answer_of, codes, now
 from tests.support.ports import REFUSING
 
+pytestmark = pytest.mark.system
+
 
 async def test_faults_of_queues_policies_consumers_and_parked_messages_are_found(
     settings: Settings, rabbitmq: PrivateRabbitMQ

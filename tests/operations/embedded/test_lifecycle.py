@@ -24,6 +24,8 @@ from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError, 
 from axis.operations.embedded.lease import is_keeper_running, wait_for_keeper_exit
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ, find_rabbitmq
 
+pytestmark = pytest.mark.system
+
 HOLDER = """
 import signal, sys, time
 from pathlib import Path

@@ -6,6 +6,7 @@ import hashlib
 import json
 from pathlib import Path
 
+import pytest
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from axis.envelope.filenames import make_safe_filename
@@ -17,6 +18,8 @@ from axis.workers.serve.supervise import ProcessSupervisor
 from tests.support.commands import axis_command
 from tests.support.documents import G22, H14, document, package
 from tests.support.installation import Installation, _now
+
+pytestmark = pytest.mark.system
 
 CONTENT = b"%PDF-1.4 " + bytes(range(256)) * 500
 

@@ -36,6 +36,8 @@ from tests.support.paths import CHECKOUT
 from tests.support.time_stamp_authority import DevelopmentTsa
 from tests.support.witness import SIGNER, Served
 
+pytestmark = pytest.mark.system
+
 PAGE = CHECKOUT / "docs" / "audit.md"
 
 

@@ -13,7 +13,7 @@ from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
-from axis.directory.systems import plan_assign_offices
+from axis.directory.systems import plan_office_assignment
 from axis.directory.values import SuccessionKind, to_micros
 from axis.errors import FaultCategory, Refusal
 from axis.ledger.events import LedgerEvent
@@ -63,7 +63,7 @@ def test_a_held_delivery_goes_by_itself_when_its_office_connects(axis: Installat
     _change(
         axis.engine,
         start,
-        lambda d: plan_assign_offices(d, "khac", [AWAY], start=None, now=start),
+        lambda d: plan_office_assignment(d, "khac", [AWAY], start=None, now=start),
         kind="system",
     )
     due.run_round()

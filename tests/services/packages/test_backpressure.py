@@ -16,6 +16,8 @@ from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.errors import IntakeBusyError
 from axis.settings import IntakeSettings
 
+pytestmark = pytest.mark.system
+
 
 class Elapsed:
     def __init__(self) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+import pytest
 import sqlalchemy as sa
 
 from axis.delivery.lanes import PriorityLane
@@ -12,6 +13,8 @@ from axis.store.deliveries import lock_overdue_deliveries
 from axis.store.engine import transaction
 from axis.store.reminders import lock_deliveries_to_remind
 from axis.store.retention import list_pending_removals, list_purgeable_bodies
+
+pytestmark = pytest.mark.system
 
 NOW = datetime(2026, 11, 22, tzinfo=UTC)
 

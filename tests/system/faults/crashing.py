@@ -27,7 +27,12 @@ from axis.store.engine import open_engine
 
 #: Point → (what runs, module and attribute of a function, killed before or after its call).
 POINTS = {
-    "fetch: bytes read": ("fetch", "axis.services.deliveries.mailbox_batch", "move", "before"),
+    "fetch: bytes read": (
+        "fetch",
+        "axis.services.deliveries.mailbox_batch",
+        "apply_event",
+        "before",
+    ),
     "fetch: written, not committed": (
         "fetch",
         "axis.services.deliveries.mailbox_batch",
@@ -37,7 +42,7 @@ POINTS = {
     "fetch: committed, not answered": (
         "fetch",
         "axis.services.deliveries.mailbox",
-        "fetch",
+        "fetch_delivery",
         "after",
     ),
     "confirm: written, not committed": (
@@ -49,14 +54,19 @@ POINTS = {
     "confirm: committed, not answered": (
         "confirm",
         "axis.services.deliveries.mailbox",
-        "confirm",
+        "confirm_delivery",
         "after",
     ),
-    "clock: found, not told": ("tell", "axis.broker.publisher", "Publisher.publish_all", "before"),
+    "clock: found, not told": (
+        "tell",
+        "axis.broker.publisher",
+        "NoticePublisher.publish_all",
+        "before",
+    ),
     "clock: told, not recorded": (
         "tell",
         "axis.services.deliveries.notification",
-        "Notifier._record",
+        "DeliveryNotifier._record_results",
         "before",
     ),
     "clock: recorded, not committed": (
@@ -71,44 +81,59 @@ POINTS = {
         "save_deliveries",
         "after",
     ),
-    "expiry: committed": ("expire", "axis.services.deliveries.due", "Due.expire", "after"),
-    "notary: placed, not committed": ("notary", "axis.workers.notary.term", "sequence", "after"),
+    "expiry: committed": (
+        "expire",
+        "axis.services.deliveries.due",
+        "DeliveryScheduler.expire_deliveries",
+        "after",
+    ),
+    "notary: placed, not committed": (
+        "notary",
+        "axis.workers.notary.term",
+        "sequence_entries",
+        "after",
+    ),
     "notary: committed, not signed": (
         "notary",
         "axis.workers.notary.publisher",
-        "Publisher._sign",
+        "LogPublisher._sign",
         "before",
     ),
     "notary: signed, not recorded": (
         "notary",
         "axis.workers.notary.publisher",
-        "Publisher._sign",
+        "LogPublisher._sign",
         "after",
     ),
     "notary: recorded, not shown": (
         "notary",
         "axis.workers.notary.publisher",
-        "Publisher._publish",
+        "LogPublisher._publish",
         "before",
     ),
-    "notary: shown": ("notary", "axis.workers.notary.publisher", "Publisher._publish", "after"),
-    "gateway: read, not stored": ("gateway", "axis.store.bodies.disk", "DiskBodies.put", "before"),
+    "notary: shown": ("notary", "axis.workers.notary.publisher", "LogPublisher._publish", "after"),
+    "gateway: read, not stored": (
+        "gateway",
+        "axis.store.bodies.disk",
+        "DiskBodyStore.put",
+        "before",
+    ),
     "gateway: stored, not announced": (
         "gateway",
         "axis.broker.publisher",
-        "Publisher.publish",
+        "NoticePublisher.publish",
         "before",
     ),
     "gateway: announced, not answered": (
         "gateway",
         "axis.broker.publisher",
-        "Publisher.publish",
+        "NoticePublisher.publish",
         "after",
     ),
     "gateway: judged, not answered": (
         "gateway",
         "adapters.rest.sending",
-        "_verdict_answer",
+        "_make_verdict_response",
         "before",
     ),
     "gateway: step written, not committed": (
@@ -120,7 +145,7 @@ POINTS = {
     "gateway: step committed, not answered": (
         "gateway",
         "adapters.gateway.installation",
-        "take_steps",
+        "apply_step_requests",
         "after",
     ),
 }

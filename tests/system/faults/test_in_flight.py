@@ -21,7 +21,7 @@ from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
-from axis.directory.systems import plan_assign_offices
+from axis.directory.systems import plan_office_assignment
 from axis.directory.values import SuccessionKind, to_micros
 from axis.envelope.values import StatusCode
 from axis.services.audit.consistency import check_consistency
@@ -76,7 +76,7 @@ async def test_an_office_that_changes_its_system_in_flight_gets_its_document_the
     _change(
         axis.engine,
         now(),
-        lambda d: plan_assign_offices(d, "khac", [H41], start=None, now=now()),
+        lambda d: plan_office_assignment(d, "khac", [H41], start=None, now=now()),
         kind="system",
     )
     async with axis.running():

@@ -10,7 +10,7 @@ import pytest
 from msgspec import structs
 
 from axis.delivery.states import DeliveryState
-from axis.directory.systems import plan_update_system
+from axis.directory.systems import plan_system_update
 from axis.directory.values import ReceiveMethod, SystemState
 from axis.envelope.values import BusinessType
 from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
@@ -195,7 +195,7 @@ def test_what_a_system_fetched_before_it_ended_goes_to_the_next(world: World, ho
     first = world.send(document(to=(OTHER,)))
     world.take(world.deliveries(first)[OTHER], keep=False)
     world.connect("eoffice-moi", OTHER)
-    world.change(lambda d: plan_update_system(d, "khac", **how))
+    world.change(lambda d: plan_system_update(d, "khac", **how))
     assert world.scheduler().release_deliveries() == 1
     assert [waiting.delivery.package_id for waiting in world.mailbox("eoffice-moi")] == [first]
 
@@ -211,7 +211,7 @@ def test_what_was_set_aside_for_a_queue_goes_on_without_it(world: World, how: st
     if how == "merged":
         world.reorganise("merge", PROVINCE, OTHER)
     else:
-        world.change(lambda d: plan_update_system(d, "nghean", receives_by=ReceiveMethod.POLL))
+        world.change(lambda d: plan_system_update(d, "nghean", receives_by=ReceiveMethod.POLL))
     assert scheduler.release_deliveries() == 1
     assert len(world.mailbox("khac" if how == "merged" else "nghean")) == 1
 

@@ -8,6 +8,7 @@ import threading
 import time
 from pathlib import Path
 
+import pytest
 import sqlalchemy as sa
 
 from axis.ledger.entry import EntrySealer
@@ -20,6 +21,8 @@ from axis.store import ledger
 from axis.store.engine import open_engine, transaction
 from axis.workers.notary.process import run_notary, sequence_pending_entries
 from tests.support.ledger import sealed
+
+pytestmark = pytest.mark.system
 
 COUNT = 3_000
 KILLS = 6

@@ -33,6 +33,8 @@ from axis.workers.notary.process import sequence_pending_entries
 from tests.support.ledger import sealed
 from tests.support.witness import SIGNER, Served
 
+pytestmark = pytest.mark.system
+
 HERE = Path(__file__).parent
 YEAR = 2026
 AT = datetime(YEAR, 11, 21, tzinfo=UTC)

@@ -29,6 +29,8 @@ from tests.support.ledger import sealed
 from tests.support.paths import CHECKOUT
 from tests.support.softhsm import MODULES
 
+pytestmark = pytest.mark.system
+
 PIN = "834201"
 GOOD = "pkcs11:token=axis%20ledger;object=notary?module-path=/m.so&pin-source=file:/p/pin"
 

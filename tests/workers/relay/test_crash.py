@@ -24,6 +24,8 @@ from tests.support.installation import Installation
 from tests.support.queues import until_depth
 from tests.workers.relay.crashing import POINTS
 
+pytestmark = pytest.mark.system
+
 DOCS = 60
 
 

@@ -19,6 +19,8 @@ from axis.workers.serve.supervise import ProcessSupervisor
 from tests.support.paths import CHECKOUT
 from tests.workers.serve.waiting import until
 
+pytestmark = pytest.mark.system
+
 
 def linger(settings: Settings) -> None:
     """Write this process's id, then wait until stopped."""

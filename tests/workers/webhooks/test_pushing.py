@@ -147,6 +147,7 @@ async def test_an_endpoint_whose_certificate_is_not_believed_gets_nothing(pushed
     assert pushed.endpoint.asked == 0
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("engine", "point"),
     [*(("postgresql", point) for point in POINTS), ("sqlite", "claimed"), ("sqlite", "pushed")],

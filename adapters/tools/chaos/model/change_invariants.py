@@ -16,7 +16,7 @@ from axis.delivery.values import Delivery, Package
 from axis.envelope.values import BusinessType, StatusEnvelope
 
 
-def a_change_concerns_what_was_meant(moment: EventSnapshot) -> Iterator[str]:
+def check_change_target(moment: EventSnapshot) -> Iterator[str]:
     """Check that a recall or update affects only one document.
 
     It must not affect a document that was sent later.
@@ -52,7 +52,7 @@ def a_change_concerns_what_was_meant(moment: EventSnapshot) -> Iterator[str]:
                 yield f"{moment.get_package_name(change)} concerns {len(targets)} documents"
 
 
-def who_has_it_can_be_asked_for_it(moment: EventSnapshot) -> Iterator[str]:
+def check_recall_coverage(moment: EventSnapshot) -> Iterator[str]:
     """Check that a recall takes effect for every affected delivery.
 
     Unfetched deliveries must be stopped. Offices that already fetched the document must receive a
@@ -182,7 +182,7 @@ def _is_received(delivery: Delivery) -> bool:
     return delivery.fetched_at is not None or delivery.status_code is not None
 
 
-def who_has_it_is_heard(moment: EventSnapshot) -> Iterator[str]:
+def check_receiver_can_report(moment: EventSnapshot) -> Iterator[str]:
     """Check that an office holding a document can send statuses and answer change requests."""
     before = moment.before[NATIONAL_AXIS]
     for package in moment.iter_newly_validated():
@@ -254,7 +254,7 @@ def _get_document_id(records: DatabaseSnapshot, package_id: UUID) -> str | None:
     return records.packages[package_id].document_id
 
 
-def a_request_reaches_who_is_asked(moment: EventSnapshot) -> Iterator[str]:
+def check_recall_request_delivery(moment: EventSnapshot) -> Iterator[str]:
     """Check that a recall request reaches every office that must answer it."""
     records = moment.after[NATIONAL_AXIS]
     for request in records.requests:
@@ -275,7 +275,7 @@ def a_request_reaches_who_is_asked(moment: EventSnapshot) -> Iterator[str]:
             yield f"{name} waits for an answer of {asked}, which does not get it"
 
 
-def an_update_reaches_whom_it_adds(moment: EventSnapshot) -> Iterator[str]:
+def check_added_receivers(moment: EventSnapshot) -> Iterator[str]:
     """Check that a document reaches every recipient that an update adds.
 
     The document may go to the recipient's successor instead.

@@ -13,11 +13,11 @@ from uuid import UUID
 
 from adapters.tools.chaos.model import offices
 from adapters.tools.chaos.model.change_invariants import (
-    a_change_concerns_what_was_meant,
-    a_request_reaches_who_is_asked,
-    an_update_reaches_whom_it_adds,
-    who_has_it_can_be_asked_for_it,
-    who_has_it_is_heard,
+    check_added_receivers,
+    check_change_target,
+    check_recall_coverage,
+    check_recall_request_delivery,
+    check_receiver_can_report,
 )
 from adapters.tools.chaos.model.country import NATIONAL_AXIS, PROVINCIAL_AXIS, SYSTEM_BY_OFFICE
 from adapters.tools.chaos.model.events import TOWN_SYSTEM
@@ -40,7 +40,7 @@ MAX_CLOCK_SKEW: Final = timedelta(days=1)  #: how far a clock may be ahead or be
 InvariantCheck = Callable[[EventSnapshot], Iterator[str]]
 
 
-def everyone_is_accounted_for(moment: EventSnapshot) -> Iterator[str]:
+def check_all_addressees_routed(moment: EventSnapshot) -> Iterator[str]:
     """Check that each addressee has a delivery, and that each failed delivery has a reason."""
     for axis, records in moment.after.items():
         for package in records.packages.values():
@@ -64,7 +64,7 @@ def everyone_is_accounted_for(moment: EventSnapshot) -> Iterator[str]:
                 yield f"the delivery to {delivery.address} was redirected to nobody"
 
 
-def nobody_gets_it_twice(moment: EventSnapshot) -> Iterator[str]:
+def check_no_duplicate_delivery(moment: EventSnapshot) -> Iterator[str]:
     """Check that confirmed deliveries stay confirmed and each address has one delivery.
 
     A delivery that the office has returned may be reopened.
@@ -88,7 +88,7 @@ def nobody_gets_it_twice(moment: EventSnapshot) -> Iterator[str]:
                 yield f"{source.address} and {delivery.address} can both take what was redirected"
 
 
-def nothing_ends_on_weak_evidence(moment: EventSnapshot) -> Iterator[str]:
+def check_termination_reasons(moment: EventSnapshot) -> Iterator[str]:
     """Check that a delivery ends only for a valid reason.
 
     It expires after its full lifetime, is refused by its receiver's system, recalled by a request,
@@ -134,7 +134,7 @@ def _has_ended_at_peer(moment: EventSnapshot, axis: str, delivery: Delivery) -> 
     )
 
 
-def a_second_sending_is_not_in_vain(moment: EventSnapshot) -> Iterator[str]:
+def check_resubmission_reopens(moment: EventSnapshot) -> Iterator[str]:
     """Check that resubmitting a package reopens the deliveries that did not arrive."""
     for package in moment.iter_validated() if moment.is_clock_right else ():
         if package.id != moment.effects.sent_again or not package.accepted:
@@ -148,7 +148,7 @@ def a_second_sending_is_not_in_vain(moment: EventSnapshot) -> Iterator[str]:
                 )
 
 
-def who_fetched_may_confirm(moment: EventSnapshot) -> Iterator[str]:
+def check_fetch_and_confirm(moment: EventSnapshot) -> Iterator[str]:
     """Check that offered deliveries can be fetched and fetched ones can be confirmed."""
     for refused in moment.effects.refused:
         if refused.step == "confirm":
@@ -160,7 +160,7 @@ def who_fetched_may_confirm(moment: EventSnapshot) -> Iterator[str]:
             yield f"{delivery.address} is offered what it cannot fetch: {refused.code}"
 
 
-def what_is_offered_is_there(moment: EventSnapshot) -> Iterator[str]:
+def check_body_availability(moment: EventSnapshot) -> Iterator[str]:
     """Check that no package body is purged while its delivery can still be fetched."""
     for records in moment.after.values():
         for delivery in records.deliveries.values():
@@ -168,7 +168,7 @@ def what_is_offered_is_there(moment: EventSnapshot) -> Iterator[str]:
                 yield f"{delivery.address} is offered a document whose bytes were purged"
 
 
-def it_waits_where_the_office_looks(moment: EventSnapshot) -> Iterator[str]:
+def check_system_assignment(moment: EventSnapshot) -> Iterator[str]:
     """Check that an unfetched delivery is assigned to its office's current system."""
     before, after = moment.before[NATIONAL_AXIS], moment.after[NATIONAL_AXIS]
     for delivery in after.deliveries.values():
@@ -197,7 +197,7 @@ def it_waits_where_the_office_looks(moment: EventSnapshot) -> Iterator[str]:
             yield f"the delivery to {delivery.address} waits at {actual}, not at {wanted}"
 
 
-def who_is_served_is_told(moment: EventSnapshot) -> Iterator[str]:
+def check_webhook_notification(moment: EventSnapshot) -> Iterator[str]:
     """Check that a working webhook endpoint is notified of every pending delivery."""
     records = moment.after[NATIONAL_AXIS]
     for delivery in records.deliveries.values() if moment.is_clock_right else ():
@@ -213,7 +213,7 @@ def who_is_served_is_told(moment: EventSnapshot) -> Iterator[str]:
             yield f"the endpoint of {delivery.address} is never told of what waits"
 
 
-def a_release_begins_anew(moment: EventSnapshot) -> Iterator[str]:
+def check_release_date(moment: EventSnapshot) -> Iterator[str]:
     """Check that releasing a held delivery resets its routing date."""
     for _, before, after in moment.iter_state_changes():
         is_released = before.state is DeliveryState.HELD and after.state in {
@@ -224,7 +224,7 @@ def a_release_begins_anew(moment: EventSnapshot) -> Iterator[str]:
             yield f"what was released to {after.address} is listed under a day long ago"
 
 
-def both_axes_agree(moment: EventSnapshot) -> Iterator[str]:
+def check_peer_agreement(moment: EventSnapshot) -> Iterator[str]:
     """Check that both peers agree on documents and delivery states after they synchronise."""
     if not moment.effects.link_worked or not moment.is_clock_right:
         return
@@ -264,19 +264,19 @@ def _targets_only_expired(moment: EventSnapshot, delivery: Delivery) -> bool:
 
 #: All invariants by their name in reports.
 INVARIANTS: Final[Mapping[str, InvariantCheck]] = {
-    "everyone is accounted for": everyone_is_accounted_for,
-    "nobody gets it twice": nobody_gets_it_twice,
-    "nothing ends on weak evidence": nothing_ends_on_weak_evidence,
-    "a change concerns what was meant": a_change_concerns_what_was_meant,
-    "a second sending is not in vain": a_second_sending_is_not_in_vain,
-    "who has it can be asked for it": who_has_it_can_be_asked_for_it,
-    "who has it is heard": who_has_it_is_heard,
-    "a request reaches who is asked": a_request_reaches_who_is_asked,
-    "who fetched may confirm": who_fetched_may_confirm,
-    "an update reaches whom it adds": an_update_reaches_whom_it_adds,
-    "what is offered is there": what_is_offered_is_there,
-    "it waits where the office looks": it_waits_where_the_office_looks,
-    "who is served is told": who_is_served_is_told,
-    "a release begins anew": a_release_begins_anew,
-    "both axes agree": both_axes_agree,
+    "everyone is accounted for": check_all_addressees_routed,
+    "nobody gets it twice": check_no_duplicate_delivery,
+    "nothing ends on weak evidence": check_termination_reasons,
+    "a change concerns what was meant": check_change_target,
+    "a second sending is not in vain": check_resubmission_reopens,
+    "who has it can be asked for it": check_recall_coverage,
+    "who has it is heard": check_receiver_can_report,
+    "a request reaches who is asked": check_recall_request_delivery,
+    "who fetched may confirm": check_fetch_and_confirm,
+    "an update reaches whom it adds": check_added_receivers,
+    "what is offered is there": check_body_availability,
+    "it waits where the office looks": check_system_assignment,
+    "who is served is told": check_webhook_notification,
+    "a release begins anew": check_release_date,
+    "both axes agree": check_peer_agreement,
 }

@@ -10,7 +10,7 @@ from adapters.tools.chaos.model.country import SimulatedAxis
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.snapshot import Directory
 from axis.directory.succession import plan_reorganisation
-from axis.directory.systems import plan_add_system, plan_assign_offices
+from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import HeldAddress, OfficeState, ReceiveMethod, SuccessionKind, to_micros
 from axis.envelope.values import Envelope
 from axis.store.directory_changes import update_directory
@@ -71,7 +71,7 @@ def assign_system(axis: SimulatedAxis, system_id: str, code: str, *, now: dateti
     """
     update_directory(
         axis.engine,
-        lambda directory: plan_add_system(
+        lambda directory: plan_system_registration(
             directory, system_id, name=system_id, receives_by=ReceiveMethod.POLL, connected=True
         ),
         kind="system",
@@ -80,7 +80,7 @@ def assign_system(axis: SimulatedAxis, system_id: str, code: str, *, now: dateti
     )
     update_directory(
         axis.engine,
-        lambda directory: plan_assign_offices(directory, system_id, [code], start=None, now=now),
+        lambda directory: plan_office_assignment(directory, system_id, [code], start=None, now=now),
         kind="system",
         by="model",
         at=now,
