@@ -30,7 +30,7 @@ class CommandLine:
     def __call__(self, who: str, *words: str, typed: str | None = None) -> Result:
         # The account comes from the operating system, and a test cannot log in as somebody else.
         for module in ("axis.services.accounts.os_account", "axis.services.audit.access"):
-            self._patch.setattr(f"{module}.account", lambda: who)
+            self._patch.setattr(f"{module}.get_os_account", lambda: who)
         return CliRunner().invoke(axis, words, env=self.env, input=typed)
 
     def done(self, who: str, *words: str) -> list[dict[str, Any]]:
