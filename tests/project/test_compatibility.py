@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import inspect
 import pickle
 import subprocess
 import sys
@@ -72,6 +73,8 @@ def test_a_former_name_gives_the_object_and_names_the_new_name():
     for path, names in ALIASES["names"].items():
         module = importlib.import_module(path)
         for former, target in names.items():
+            if inspect.ismodule(vars(module).get(former)):
+                delattr(module, former)  # bound by the import of a former submodule in another test
             home, _, current = target.rpartition(":")
             with pytest.warns(DeprecationWarning, match=" is now "):
                 found = getattr(module, former)
