@@ -281,70 +281,70 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
 #: What ``axis --help`` shows: a heading, and one line for each command below it.
 SECTIONS: Final[Mapping[str, Mapping[str, str]]] = {
     "Documents": {
-        "send": "Send signed packages and print the answers.",
-        "inbox": "List the deliveries that wait for a system.",
-        "fetch": "Get the exact bytes of a delivery.",
+        "send": "Send signed packages and print the results.",
+        "inbox": "List the pending deliveries of a system.",
+        "fetch": "Download the original package of a delivery.",
         "confirm": "Confirm that a system has stored a delivery.",
-        "trace": "Show what happened to a document.",
-        "search": "Find documents by number, words, office and days.",
-        "receipt": "Get proof of what happened to a document, and verify it offline.",
-        "evidence": "Everything about one document in one file for a court.",
-        "envelope": "Packages: make, sign, verify and read them.",
-        "attachment": "Check the signatures of PDF files, and block harmful files.",
+        "trace": "Show the history of a document.",
+        "search": "Search for documents by number, subject, office or date.",
+        "receipt": "Get a document's receipts and verify them offline.",
+        "evidence": "Export all evidence on a document as one file for court.",
+        "envelope": "Create, sign, verify and read packages.",
+        "attachment": "Verify PDF signatures and block harmful files.",
     },
     "Offices and systems": {
-        "office": "Offices and their codes over time: import, merge, divide, rename, look up.",
-        "group": "Named, dated lists of addressees.",
-        "system": "The eOffice systems, and the offices that each acts for.",
-        "enrollment": "Offices that apply to join with a one-time code.",
-        "agent": "The office agent: a folder through which an office sends and receives.",
-        "type": "Types of messages beside documents: rules, receivers, what is open.",
-        "peer": "Other axes, and the links to them.",
+        "office": "Import, look up, merge, divide and rename offices.",
+        "group": "Manage recipient groups and their effective dates.",
+        "system": "Manage eOffice systems and assign them to offices.",
+        "enrollment": "Manage the enrollment of offices with one-time codes.",
+        "agent": "Send and receive through folders with the office agent.",
+        "type": "Manage message types, subscribers and pending messages.",
+        "peer": "Manage peers and the connections to them.",
     },
     "Trust": {
-        "cert": "Certificates: a trial authority, and who may sign for which office.",
-        "policy": "Who may send what to whom, and which systems may sign weakly.",
-        "admin": "Who may run the axis, what they did, and what waits for a second person.",
-        "console": "The web console for administrators and auditors.",
+        "cert": "Manage office certificates and the trial CA.",
+        "policy": "Manage sending rules and weak-signature exemptions.",
+        "admin": "Manage administrators, review actions and approve requests.",
+        "console": "Manage the web console for administrators and auditors.",
     },
     "Operate": {
-        "serve": "Run a whole axis in one process tree.",
-        "doctor": "Check the whole installation: what is wrong, why it matters, what to do.",
-        "alert": "What is wrong now with the axis, or with what it depends on.",
-        "reach": "Which offices can be reached now, and which are silent.",
-        "stuck": "List what is not moving, why, and who must act.",
-        "retry": "Notify systems again of what they have not taken.",
-        "release": "Release deliveries that are held or set aside.",
-        "park": "Set deliveries aside.",
-        "redirect": "Give deliveries to another office.",
-        "give-up": "End deliveries that cannot be made.",
-        "requeue": "Rebuild the receivers' queues from the records.",
-        "reconcile": "Compare an office's register with the records.",
-        "report": "Days, weeks and months in figures; deadlines kept and missed; weak signatures.",
-        "hold": "Keep the contents of a document whatever their age.",
-        "purge": "Remove contents whose retention time is over.",
-        "db": "Create and check the tables.",
+        "serve": "Run all axis processes in a single process tree.",
+        "doctor": "Check the installation for problems and suggest fixes.",
+        "alert": "Manage alerts about the axis and its dependencies.",
+        "reach": "Show which offices are connected or disconnected.",
+        "stuck": "List stuck deliveries, their causes and who must act.",
+        "retry": "Notify systems again of their pending deliveries.",
+        "release": "Release held or parked deliveries.",
+        "park": "Park deliveries until they are released.",
+        "redirect": "Redirect deliveries to another office.",
+        "give-up": "Abandon deliveries that cannot be completed.",
+        "requeue": "Rebuild the delivery queues from the database.",
+        "reconcile": "Compare an office's register with the delivery records.",
+        "report": "Report on traffic, deadlines and weak signatures.",
+        "hold": "Place or lift a legal hold on a document.",
+        "purge": "Delete content whose retention period has ended.",
+        "db": "Create and check the database schema.",
     },
     "Audit": {
-        "ledger": "Read the ledger, prove and verify it.",
-        "audit": "Exports for auditors, and their verification.",
-        "witness": "Check that the logs of others only grow, and cosign them.",
+        "ledger": "Read and verify the ledger, and generate proofs.",
+        "audit": "Create and verify exports for auditors.",
+        "witness": "Verify that other ledgers are append-only and cosign them.",
     },
-    "Single processes": {
-        "relay": "Run the relay: validate, record, deliver, answer.",
-        "gateway": "Run the HTTP APIs.",
-        "hub": "Run the AMQP API.",
-        "notary": "Run the process that orders the ledger entries and signs the log.",
-        "clock": "Run the scheduler: notify again, release, expire, remind.",
-        "courier": "Run the webhooks: notify systems at their own endpoints.",
-        "metrics": "Show figures to Prometheus.",
+    "Individual processes": {
+        "relay": "Run the relay, which validates and routes packages.",
+        "gateway": "Run the gateway, which serves the HTTP APIs.",
+        "hub": "Run the AMQP hub, which serves the AMQP API.",
+        "notary": "Run the notary, which sequences and signs the ledger.",
+        "clock": "Run the scheduler for retries, expiry and other timed jobs.",
+        "courier": "Run the webhook sender, which notifies systems.",
+        "metrics": "Serve metrics for Prometheus.",
     },
-    "Try and measure": {
-        "ready": "Test an eOffice system against a practice axis, and explain its faults.",
-        "demo": "Carry real documents through a small country and check every step.",
-        "bench": "Measure the axis on this machine.",
-        "chaos": "Cause faults on purpose and count what was lost.",
-        "completion": "Let the shell complete words and options.",
+    "Testing and benchmarking": {
+        "ready": "Test an eOffice system against a trial installation.",
+        "demo": "Run a demo document exchange and verify every step.",
+        "bench": "Benchmark the axis on this machine.",
+        "chaos": "Inject faults and check for data loss.",
+        "completion": "Set up shell completion for commands and options.",
     },
 }
 SUMMARIES: Final[Mapping[str, str]] = {
@@ -353,11 +353,11 @@ SUMMARIES: Final[Mapping[str, str]] = {
 
 #: The same for subgroups.
 SUMMARIES_BELOW: Final[Mapping[str, str]] = {
-    "console account": "Who may sign in at the console.",
-    "system webhook": "Endpoints of systems that want to be told what waits for them.",
-    "system token": "Bearer tokens, by which systems prove themselves over HTTP.",
-    "system secret": "Shared secrets, by which systems sign their headers.",
-    "system certificate": "Client certificates, by which systems prove themselves in TLS.",
+    "console account": "Manage console accounts.",
+    "system webhook": "Manage webhooks that notify systems of new deliveries.",
+    "system token": "Manage bearer tokens for HTTP authentication.",
+    "system secret": "Manage shared secrets for signing request headers.",
+    "system certificate": "Manage client certificates for TLS authentication.",
 }
 
 EXIT_BY_FAULT: Final = {FaultCategory.INPUT: 1, FaultCategory.OUTAGE: 3, FaultCategory.AXIS: 70}
@@ -377,17 +377,21 @@ axis = LazyCommandGroup(
     sections=SECTIONS,
     summaries={**SUMMARIES, **SUMMARIES_BELOW},
     callback=_open_session,
-    help="The document interconnection axis: send, relay, trace and prove official documents.",
+    help="Send, relay and trace official documents, and prove their delivery, on the document "
+    "interconnection axis.",
     no_args_is_help=True,
     params=[
         click.Option(
             ["--lang"],
             type=click.Choice(["vi", "en"]),
             envvar="AXIS_LANG",
-            help="Language of messages and help; default: AXIS_LANG, else the locale's.",
+            help="Language of messages and help; default: AXIS_LANG if set, otherwise the "
+            "system locale.",
         ),
         click.Option(
-            ["--config"], type=click.Path(exists=True), help="Settings file; default: axis.toml."
+            ["--config"],
+            type=click.Path(exists=True),
+            help="Path to the settings file; default: axis.toml.",
         ),
     ],
 )
@@ -420,7 +424,7 @@ def _run(lang: str) -> int:
         error.show()
         return error.exit_code
     except click.Abort:
-        click.echo(translate("aborted; nothing more is done"), err=True)
+        click.echo(translate("aborted; no further changes were made"), err=True)
         return 130
     except AxisError as error:
         from axis.commands.support.output import print_refusal

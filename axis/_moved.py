@@ -50,13 +50,13 @@ def _get_former_attribute(module: ModuleType, name: str) -> object:
         table = load_alias_table()
         if target := table["names"].get(path, {}).get(name):
             home, _, current = target.rpartition(":")
-            message = f"{path}.{name} is now {home or path}.{current}"
+            message = f"{path}.{name} has been renamed to {home or path}.{current}"
             warnings.warn(message, DeprecationWarning, stacklevel=2)
             return getattr(importlib.import_module(home or path), current)
         if code := table["errors"].get(path, {}).get(name):
             from axis.errors import get_error_class
 
-            message = f"{path}.{name} is now AxisError with the code {code}"
+            message = f"{path}.{name} has been replaced by AxisError with the code {code}"
             warnings.warn(message, DeprecationWarning, stacklevel=2)
             return get_error_class(code)
     raise AttributeError(f"module {path!r} has no attribute {name!r}", name=name, obj=module)
@@ -102,7 +102,9 @@ class MovedModuleFinder:
         The old and new paths therefore share the same class objects.
         """
         current = str(spec.origin)
-        warnings.warn(f"{spec.name} is now {current}", DeprecationWarning, stacklevel=2)
+        warnings.warn(
+            f"{spec.name} has been renamed to {current}", DeprecationWarning, stacklevel=2
+        )
         module = importlib.import_module(current)
         spec.loader_state = module.__spec__
         return module

@@ -57,7 +57,7 @@ def observe_histogram(name: str, value: float, /, **labels: str) -> None:
 def _get_collector(name: str, labels: dict[str, str]) -> Any:
     found = _counters[name]
     if tuple(labels) != METRICS[name].labels:
-        raise ValueError(f"{name} has the labels {METRICS[name].labels}")
+        raise ValueError(f"metric {name} requires the labels {METRICS[name].labels}")
     return found.labels(**labels) if labels else found
 
 
@@ -108,20 +108,21 @@ PROCESS_METRICS: Final = (
         kind=MetricType.COUNTER,
         labels=("verdict",),
         unit="packages",
-        en="packages that the relay judged: accepted, refused, again (cannot tell yet), parked",
+        en="packages validated by the relay, by result: accepted, refused, again (to be "
+        "retried) or parked",
     ),
     MetricDefinition(
         name="axis_refusals",
         kind=MetricType.COUNTER,
         labels=("code",),
         unit="packages",
-        en="packages that were refused, by the code of the refusal",
+        en="refused packages, by error code",
     ),
     MetricDefinition(
         name="axis_batch_seconds",
         kind=MetricType.HISTOGRAM,
         unit="seconds",
-        en="from a batch's first look to its acknowledgement",
+        en="time from the start of processing a batch until the batch is acknowledged",
         buckets=_SHORT_BUCKETS,
     ),
     MetricDefinition(
@@ -129,14 +130,14 @@ PROCESS_METRICS: Final = (
         kind=MetricType.COUNTER,
         labels=("step",),
         unit="deliveries",
-        en="steps that systems took with deliveries: fetch, confirm, refuse",
+        en="delivery actions performed by recipient systems: fetch, confirm or refuse",
     ),
     MetricDefinition(
         name="axis_delivery_seconds",
         kind=MetricType.HISTOGRAM,
         labels=("lane",),
         unit="seconds",
-        en="from the acceptance of a document to its confirmation by the receiver",
+        en="time from acceptance of a document until the recipient confirms receipt",
         buckets=_LONG_BUCKETS,
     ),
     MetricDefinition(
@@ -144,14 +145,14 @@ PROCESS_METRICS: Final = (
         kind=MetricType.COUNTER,
         labels=("door", "status"),
         unit="requests",
-        en="requests that the HTTP doors answered, by door and first digit of the status",
+        en="HTTP requests handled by the gateway, by API (label door) and status class",
     ),
     MetricDefinition(
         name="axis_http_seconds",
         kind=MetricType.HISTOGRAM,
         labels=("door",),
         unit="seconds",
-        en="from a request's head to the beginning of its answer",
+        en="time from receiving the request headers until the response starts",
         buckets=_SHORT_BUCKETS,
     ),
     MetricDefinition(
@@ -159,27 +160,27 @@ PROCESS_METRICS: Final = (
         kind=MetricType.COUNTER,
         labels=("outcome",),
         unit="notices",
-        en="notices that the courier pushed: taken, failed",
+        en="webhook notifications, by outcome: taken (accepted by the endpoint) or failed",
     ),
     MetricDefinition(
         name="axis_entries_placed",
         kind=MetricType.COUNTER,
         unit="entries",
-        en="entries of the ledger that got their place and were signed for",
+        en="ledger entries that have been sequenced and signed",
     ),
     MetricDefinition(
         name="axis_alert_messages",
         kind=MetricType.COUNTER,
         labels=("channel", "outcome"),
         unit="messages",
-        en="messages of alarms by mail and webhook: sent, failed",
+        en="alert notifications by email and webhook, by outcome: sent or failed",
     ),
     MetricDefinition(
         name="axis_process_starts",
         kind=MetricType.COUNTER,
         labels=("process",),
         unit="starts",
-        en="starts of processes; one that rises again and again dies again and again",
+        en="process starts; a steadily rising count indicates a crash loop",
     ),
 )
 
@@ -189,115 +190,119 @@ SCRAPE_TIME_METRICS: Final = (
         name="axis_database_up",
         kind=MetricType.GAUGE,
         unit="1 or 0",
-        en="the database answered",
+        en="whether the database is reachable",
     ),
     MetricDefinition(
-        name="axis_broker_up", kind=MetricType.GAUGE, unit="1 or 0", en="RabbitMQ answered"
+        name="axis_broker_up",
+        kind=MetricType.GAUGE,
+        unit="1 or 0",
+        en="whether RabbitMQ is reachable",
     ),
     MetricDefinition(
         name="axis_queue_messages",
         kind=MetricType.GAUGE,
         labels=("queue",),
         unit="notices",
-        en="notices that stand in a queue",
+        en="notifications waiting in each queue",
     ),
     MetricDefinition(
         name="axis_queue_consumers",
         kind=MetricType.GAUGE,
         labels=("queue",),
         unit="consumers",
-        en="who takes from a queue; of the intake, the relays",
+        en="consumers of each queue; for the intake queue, this is the number of relays",
     ),
     MetricDefinition(
         name="axis_deliveries_parked",
         kind=MetricType.GAUGE,
         labels=("reason",),
         unit="deliveries",
-        en="deliveries that were set aside and wait for a person",
+        en="parked deliveries that need manual action",
     ),
     MetricDefinition(
         name="axis_deliveries_held",
         kind=MetricType.GAUGE,
         labels=("reason",),
         unit="deliveries",
-        en="deliveries of offices that take nothing now",
+        en="deliveries held because the recipient office cannot currently receive documents",
     ),
     MetricDefinition(
         name="axis_delivery_untold_seconds",
         kind=MetricType.GAUGE,
         labels=("lane",),
         unit="seconds",
-        en="how long the oldest delivery waits for its receiver's queue to be told",
+        en="age of the oldest delivery whose recipient has not been notified yet",
     ),
     MetricDefinition(
         name="axis_systems_failing",
         kind=MetricType.GAUGE,
         labels=("way",),
         unit="systems",
-        en="systems that do not take what they are told, by queue or webhook",
+        en="systems whose queue or webhook is not accepting notifications",
     ),
     MetricDefinition(
         name="axis_offices_silent",
         kind=MetricType.GAUGE,
         unit="offices",
-        en="offices whose system did not answer the last connection check (axis reach)",
+        en="offices whose system did not respond to the last connection check (axis reach)",
     ),
     MetricDefinition(
         name="axis_ledger_unsigned_entries",
         kind=MetricType.GAUGE,
         unit="entries",
-        en="entries that wait for their place or for a signature",
+        en="ledger entries waiting to be sequenced or signed",
     ),
     MetricDefinition(
         name="axis_ledger_unsigned_seconds",
         kind=MetricType.GAUGE,
         unit="seconds",
-        en="how long the oldest of them waits; 0 where none does",
+        en="age of the oldest unsigned ledger entry, or 0 if there is none",
     ),
     MetricDefinition(
         name="axis_alarms",
         kind=MetricType.GAUGE,
         labels=("code",),
         unit="alarms",
-        en="alarms that go on (axis alert list)",
+        en="active alerts (axis alert list)",
     ),
     MetricDefinition(
         name="axis_check_verdict",
         kind=MetricType.GAUGE,
         labels=("check",),
         unit="0 … 4",
-        en="what axis doctor found last: 0 good, 1 remark, 2 unknown, 3 warning, 4 wrong",
+        en="latest result of each axis doctor check: 0 good, 1 remark, 2 unknown, 3 warning, "
+        "4 wrong",
     ),
     MetricDefinition(
         name="axis_check_age_seconds",
         kind=MetricType.GAUGE,
         unit="seconds",
-        en="how long ago the clock ran the checks",
+        en="time since the scheduler last ran the health checks",
     ),
     MetricDefinition(
         name="axis_alert_messages_waiting",
         kind=MetricType.GAUGE,
         unit="messages",
-        en="messages of alarms that were not sent yet",
+        en="alert notifications waiting to be sent",
     ),
     MetricDefinition(
         name="axis_disk_free_bytes",
         kind=MetricType.GAUGE,
         labels=("place",),
         unit="bytes",
-        en="room on the disk of the bodies, of the ledger's tiles and of home",
+        en="free disk space for package content, ledger tiles and the home folder",
     ),
     MetricDefinition(
         name="axis_database_connections",
         kind=MetricType.GAUGE,
         unit="connections",
-        en="connections of PostgreSQL that are taken",
+        en="PostgreSQL connections in use",
     ),
     MetricDefinition(
         name="axis_database_connections_most",
         kind=MetricType.GAUGE,
         unit="connections",
-        en="connections that PostgreSQL allows",
+        en="maximum number of PostgreSQL connections",
     ),
 )
 

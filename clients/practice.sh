@@ -1,19 +1,21 @@
 #!/bin/sh
-# Registers a trial system with two offices at the axis of "./run serve", and writes into var/practice
-# what a client needs: a token, each office's certificate and key, the log's key, two unsigned packages.
+# Registers a test system with two offices in the trial installation started by "./run serve".
+# Writes the files that a client needs to var/practice: an access token, each office's certificate
+# and private key, the ledger's public key and two unsigned packages.
 set -eu
 cd "$(dirname "$0")/.."
 if [ -s var/practice/second.edxml ]; then
-    echo "var/practice is there already; for new keys, delete it and call this again"
+    echo "var/practice already exists; to generate new keys, delete it and run this script again"
     exit 0
 fi
 if ! kill -0 "$(cat var/axis/serve.pid 2>/dev/null)" 2>/dev/null; then
-    echo "no axis is running here; start one with ./run serve" >&2
+    echo "the trial installation is not running; start it with ./run serve" >&2
     exit 3
 fi
-rm -rf var/practice # what a call that failed has left
+rm -rf var/practice # remove files left by a failed run
 mkdir -p var/practice
-# What the commands advise is done further down: it is shown only if one of them fails.
+# The commands print hints about steps that this script performs anyway, so their messages are
+# shown only if a command fails.
 exec 3>&2 2>var/log/practice.log
 trap '[ $? = 0 ] || cat var/log/practice.log >&3' EXIT
 cat > var/practice/offices.csv <<'END'
@@ -40,4 +42,4 @@ echo "Nội dung văn bản" > var/practice/attachment.txt
 ./run axis envelope new --from P01 --to P02 --number 1 --notation CV-P01 --subject "Văn bản đầu tiên" --signer "Nguyễn Văn A" --attachment var/practice/attachment.txt --output var/practice/first.edxml
 ./run axis envelope new --from P01 --to P02 --number 2 --notation CV-P01 --subject "Văn bản có tệp lớn" --signer "Nguyễn Văn A" --attachment var/practice/attachment.txt | sed 's/cid:001-[0-9a-f]*/cid:1/' > var/practice/second.edxml
 url=$(sed -n 's|.*listens on ||p' var/log/serve.log | tail -n 1)
-echo "var/practice has all that your first program needs; the axis answers at $url"
+echo "the files for your first client are in var/practice; the axis is available at $url"

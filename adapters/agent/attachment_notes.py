@@ -110,7 +110,9 @@ class AttachmentNoteUpdater:
             except FileNotFoundError:
                 continue  # staff have moved the folder
             except (OSError, AxisError):
-                log.warning("a note cannot be updated now", extra={"id": delivery_id})
+                log.warning(
+                    "could not update the information file; will retry", extra={"id": delivery_id}
+                )
                 self._schedule_next_poll(delivery_id, is_final=False)
 
     def _format_heading(self) -> bytes:

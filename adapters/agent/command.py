@@ -44,7 +44,7 @@ def _add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
         "--folder",
         type=click.Path(file_okay=False, path_type=Path),
         default=".",
-        help="The agent's folder; default: here.",
+        help="The agent's working folder. Defaults to the current folder.",
     )(run_command)
 
 
@@ -52,14 +52,23 @@ def _add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
 @click.argument("bundle", type=_EXISTING_FILE)
 @_add_folder_option
 @click.option(
-    "--certificate", type=_EXISTING_FILE, help="A certificate that the office has already."
+    "--certificate",
+    type=_EXISTING_FILE,
+    help="Use the office's existing certificate instead of requesting a new one.",
 )
-@click.option("--key", type=_EXISTING_FILE, help="Its private key (PEM).")
-@click.option("--module", help="Or the library of the token that holds the key (PKCS#11).")
-@click.option("--token", help="With --module: the token's label.")
-@click.option("--label", help="With --module: the key's label.")
-@click.option("--pin-file", type=_EXISTING_FILE, help="With --module: file with the PIN.")
-@click.option("--wait", is_flag=True, help="Wait until somebody has approved it.")
+@click.option("--key", type=_EXISTING_FILE, help="PEM file with the private key for --certificate.")
+@click.option(
+    "--module",
+    help="PKCS#11 library of the USB token that holds the private key. Use instead of --key.",
+)
+@click.option("--token", help="Label of the USB token. Required with --module.")
+@click.option("--label", help="Label of the private key on the USB token. Required with --module.")
+@click.option(
+    "--pin-file",
+    type=_EXISTING_FILE,
+    help="File that contains the USB token's PIN. Required with --module.",
+)
+@click.option("--wait", is_flag=True, help="Wait until the operator approves the enrollment.")
 @json_option
 @click.pass_obj
 def enroll(
@@ -75,10 +84,11 @@ def enroll(
     wait: bool,
     as_json: bool,
 ) -> None:
-    """Ask an axis for the office's place with BUNDLE, and collect it once it is approved.
+    """Enroll this office with the axis using BUNDLE.
 
-    Without --certificate a key is made here, and a certificate is asked for. Read the fingerprint
-    that is shown to the axis operator by telephone, then call this again, or let it --wait.
+    Without --certificate, the command generates a private key on this machine and requests a
+    certificate. Telephone the axis operator and read out the displayed fingerprint. After approval,
+    run the command again to finish, or use --wait to finish automatically.
 
     \b
     Examples:
@@ -96,7 +106,7 @@ def enroll(
         pkcs11 = None
         if module is not None:
             if not (token and label and pin_file):
-                raise click.UsageError("--module needs --token, --label and --pin-file")
+                raise click.UsageError("--module requires --token, --label and --pin-file")
             pkcs11 = Pkcs11TokenSettings(
                 module=module, token=token, label=label, pin_file=str(pin_file.absolute())
             )
@@ -120,17 +130,26 @@ def enroll(
         )
     else:
         print_message(f"{parsed_bundle.office}: {places.home}")
-        print_message("axis agent doctor --folder {home}", home=places.home)
+        print_message(
+            "to check the installation, run: axis agent doctor --folder {home}", home=places.home
+        )
 
 
 @click.command
 @_add_folder_option
-@click.option("--vxp", metavar="ADDRESS:PORT", help="Serve the VXP API there, for an eOffice.")
+@click.option(
+    "--vxp",
+    metavar="ADDRESS:PORT",
+    help="Serve the VXP API for an eOffice system on this address and port.",
+)
 def run(folder: Path, vxp: str | None) -> None:
-    """Send what is dropped into ``outbox`` and lay what comes into ``inbox``, until told to stop.
+    """Run the agent to send and receive documents.
 
-    With --vxp, or with [vxp] in agent.toml, an eOffice on this machine sends and takes through the
-    agent; what it needs to know is told by: axis agent vxp.
+    The agent sends the documents placed in ``outbox`` and saves incoming documents in ``inbox``. It
+    runs until it is stopped.
+
+    With --vxp, or with a [vxp] section in agent.toml, an eOffice system on this machine can send
+    and receive documents through the agent. Run `axis agent vxp` to show the connection settings.
 
     \b
     Examples:
@@ -156,7 +175,7 @@ def run(folder: Path, vxp: str | None) -> None:
     print_message(f"{agent.settings.office}: {agent.places.home}")
     if agent.listening is not None:
         print_message(
-            "VXP: http://{listening}:{listening_2}",
+            "the VXP API is listening on http://{listening}:{listening_2}",
             listening=agent.listening[0],
             listening_2=agent.listening[1],
         )
@@ -165,10 +184,16 @@ def run(folder: Path, vxp: str | None) -> None:
 
 @click.command
 @_add_folder_option
-@click.option("--new", is_flag=True, help="Make a new secret; the old one counts no more.")
+@click.option(
+    "--new",
+    is_flag=True,
+    help="Generate a new shared secret. The old secret stops working immediately.",
+)
 @json_option
 def vxp(folder: Path, new: bool, as_json: bool) -> None:
-    """Show what the client of an eOffice beside the agent is set to: endpoint, systemid, secret.
+    """Show the VXP connection settings for a local eOffice system.
+
+    Enter the endpoint, systemid and secret in the eOffice system's VXP client.
 
     \b
     Examples:
@@ -197,19 +222,24 @@ def vxp(folder: Path, new: bool, as_json: bool) -> None:
     for name, value in row.items():
         print_line(f"{name:10}{value or '–'}")
     if found is None:
-        print_message("axis agent run --vxp 127.0.0.1:8041")
+        print_message("to enable the VXP API, run: axis agent run --vxp 127.0.0.1:8041")
 
 
 @click.command
 @click.argument("document")
 @click.argument("code", type=click.Choice(["01", "02", "03", "04", "05", "06", "15", "16"]))
-@click.option("--say", "said", help="What the status says, such as why it is refused.")
+@click.option(
+    "--say", "said", help="Comment to send with the status, such as the reason for a refusal."
+)
 @_add_folder_option
 @json_option
 def status(document: str, code: str, said: str | None, folder: Path, as_json: bool) -> None:
-    """Report a status about DOCUMENT: its folder in ``inbox``, or its number and notation.
+    """Report the processing status of an incoming document.
 
-    The agent that runs sends it. A file such as ``03.txt`` in the document's folder does the same.
+    DOCUMENT is the document's folder in ``inbox`` or its document number.
+
+    The status is queued, and the running agent sends it. You can also report a status by creating a
+    file such as ``03.txt`` in the document's folder.
 
     \b
     Examples:
@@ -243,12 +273,12 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
 
 @click.command("list")
 @_add_folder_option
-@click.option("--all", "everything", is_flag=True, help="What is over, too.")
+@click.option("--all", "everything", is_flag=True, help="Include finished items.")
 @add_output_format_options
 def list_(folder: Path, everything: bool, as_json: bool) -> None:
-    """List what is on its way, in both directions, and what is in the way of it.
+    """List pending incoming and outgoing documents and their errors.
 
-    Below the table stands how much lies in each folder.
+    The number of items in each folder is shown below the table.
 
     \b
     Examples:
@@ -326,7 +356,10 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
 @json_option
 @click.pass_context
 def doctor(context: click.Context, folder: Path, as_json: bool) -> None:
-    """Check everything that must be right: folders, key, trust, axis, clock, log. Exit 1 if not.
+    """Check the agent's installation.
+
+    The checks cover the folders, the private key, the trust store, the connection to the axis, the
+    system clock and the ledger. The exit code is 1 if a check fails.
 
     \b
     Examples:

@@ -80,7 +80,9 @@ def create_send_job(
         if error.fault is FaultCategory.OUTAGE:
             raise
         if error.fault is FaultCategory.AXIS:  # a retry would fail in the same way
-            log.exception("a drop cannot be made into a package", extra={"drop": drop.name})
+            log.exception(
+                "could not build a package from an outbox item", extra={"drop": drop.name}
+            )
         reason = build_staff_note(error, settings.lang, _list_other_errors(drop, error))
         return SendJob(
             id=uuid4().hex,

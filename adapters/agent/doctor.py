@@ -88,7 +88,10 @@ def _check_folders(agent: OfficeAgent) -> AgentCheckResult:
         write_file_atomically(probe, b"x")
         remove_path(probe)
     if len({path.stat().st_dev for path in (places.staging, places.inbox, places.sent)}) > 1:
-        text = "inbox, sent and .agent are not on one disk: folders could not appear at once"
+        text = (
+            "inbox, sent and .agent must be on the same file system so that folders can be "
+            "moved atomically"
+        )
         return AgentCheckResult(check="folders", outcome="wrong", text=text)
     free = shutil.disk_usage(places.home).free
     outcome: CheckOutcome = "ok" if free > MIN_FREE_BYTES else "warning"
@@ -108,7 +111,7 @@ def _check_key(agent: OfficeAgent) -> AgentCheckResult:
     outcome: CheckOutcome = (
         "ok" if left > EXPIRY_WARNING_PERIOD else "warning" if left > timedelta(0) else "wrong"
     )
-    text = f"{certificate.subject}, {left.days} days left"
+    text = f"{certificate.subject}, valid for {left.days} more days"
     return AgentCheckResult(check="key", outcome=outcome, text=text)
 
 
@@ -123,7 +126,7 @@ def _check_trust_store(agent: OfficeAgent) -> AgentCheckResult:
     material = load_trust_material(folder)
     # Check our own certificate as our receivers do: its path and fresh revocation lists.
     get_path_validator(material).judge(agent.signer.certificate, datetime.now(UTC))
-    text = f"{len(material.anchors)} anchors, {len(material.crls)} lists"
+    text = f"{len(material.anchors)} trust anchors, {len(material.crls)} CRLs"
     if failure is not None:
         reason, hint = get_message_and_hint(failure, agent.settings.lang)
         return AgentCheckResult(
@@ -137,7 +140,10 @@ def _check_api_access(agent: OfficeAgent) -> AgentCheckResult:
         me = client.me()
     missing = {"send", "receive"} - set(me.scopes)
     if missing:
-        text = f"{me.system_id}: the token is not for {', '.join(sorted(missing))}"
+        text = (
+            f"{me.system_id}: the access token is missing required scopes: "
+            f"{', '.join(sorted(missing))}"
+        )
         return AgentCheckResult(check="axis", outcome="wrong", text=text)
     text = f"{me.system_id}: {', '.join(me.scopes)}"
     if me.expires_at is None:
@@ -145,7 +151,9 @@ def _check_api_access(agent: OfficeAgent) -> AgentCheckResult:
     left = me.expires_at - datetime.now(UTC)
     outcome: CheckOutcome = "ok" if left > EXPIRY_WARNING_PERIOD else "warning"
     return AgentCheckResult(
-        check="axis", outcome=outcome, text=f"{text}; token: {left.days} days left"
+        check="axis",
+        outcome=outcome,
+        text=f"{text}; the access token is valid for {left.days} more days",
     )
 
 
@@ -158,7 +166,7 @@ def _check_clock_skew(agent: OfficeAgent) -> AgentCheckResult:
         server_time = email.utils.parsedate_to_datetime(date)
     except (httpx.HTTPError, ValueError, TypeError):
         return AgentCheckResult(
-            check="clock", outcome="warning", text="the axis does not tell its time"
+            check="clock", outcome="warning", text="could not read the current time from the axis"
         )
     skew = abs(datetime.now(UTC) - server_time)
     outcome: CheckOutcome = "ok" if skew < MAX_CLOCK_SKEW else "wrong"
@@ -184,9 +192,9 @@ def _check_backlog(agent: OfficeAgent) -> AgentCheckResult:
         deliveries.get(state, 0)
         for state in ("known", "kept", "shown", "agreed", "declined", "confirmed")
     )
-    text = f"to send {open_}, to take {unfinished}, suspect {suspect}"
+    text = f"{open_} pending outgoing, {unfinished} pending incoming, {suspect} failed verification"
     if offered := deliveries.get("offered", 0):
-        text += f", offered to the eOffice {offered}"
+        text += f", {offered} waiting for the eOffice system"
     return AgentCheckResult(check="waiting", outcome="warning" if suspect else "ok", text=text)
 
 

@@ -254,7 +254,9 @@ def _create_signer(credentials: ExistingCredentials, places: AgentFolders) -> Si
         return create_token_signer(found, certificate)
     if credentials.key is None:
         raise AxisError(
-            "agent.bundle", path=str(credentials.certificate), reason="its key is not named"
+            "agent.bundle",
+            path=str(credentials.certificate),
+            reason="no private key was given for the certificate",
         )
     return create_signer(load_key(credentials.key), certificate)
 
@@ -317,7 +319,9 @@ def send_enrollment_request(
     try:
         return msgspec.json.decode(response.content, type=prepare_struct_type(EnrollmentResponse))
     except msgspec.MsgspecError as error:
-        raise AxisError("agent.bundle", path=url, reason="this is no axis") from error
+        raise AxisError(
+            "agent.bundle", path=url, reason="the server did not return a valid enrollment response"
+        ) from error
 
 
 def _write_agent_files(

@@ -77,7 +77,7 @@ def _write_note(path: Path, text: bytes) -> None:
         if not path.exists() or path.read_bytes() != text:
             write_file_atomically(path, text)
     except OSError as error:
-        log.warning("a note cannot be written now", extra={"why": error.strerror})
+        log.warning("could not write a note file", extra={"why": error.strerror})
 
 
 def _remove_obsolete_notes(outbox: Path, wanted: Collection[str]) -> None:
@@ -86,7 +86,7 @@ def _remove_obsolete_notes(outbox: Path, wanted: Collection[str]) -> None:
             try:
                 remove_path(path)
             except OSError as error:  # the file may be open in another program
-                log.warning("a note cannot be removed now", extra={"why": error.strerror})
+                log.warning("could not remove a note file", extra={"why": error.strerror})
 
 
 def _read_note(path: Path) -> bytes:

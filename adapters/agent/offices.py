@@ -71,7 +71,10 @@ class OfficeDirectoryCache:
                 except AxisError as error:
                     if since is None:
                         raise
-                    log.warning("the list of offices is old", extra={"code": error.code})
+                    log.warning(
+                        "could not refresh the directory; using the cached copy",
+                        extra={"code": error.code},
+                    )
                     return
             self._refreshed_at = time.monotonic()
 

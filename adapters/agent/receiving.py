@@ -191,7 +191,7 @@ class InboxReceiver:
         except AxisError as error:
             self._schedule_retry(delivery, error)
         except Exception as error:  # one failed delivery must not stop the others
-            log.exception("a delivery cannot be taken", extra={"id": delivery.id})
+            log.exception("could not process a delivery", extra={"id": delivery.id})
             self._schedule_retry(delivery, self._places.explain_full_disk(error) or AxisError())
         else:
             return True
@@ -352,7 +352,7 @@ class InboxReceiver:
             self._places.suspect / name, {"ly-do.txt": text}, making=self._places.staging
         )
         self._spool.put(replace(delivery, state="suspect", told=reason, target=name))
-        log.error("a delivery is not to be believed", extra={"code": error.code, "id": delivery.id})
+        log.error("a delivery failed verification", extra={"code": error.code, "id": delivery.id})
 
     def _schedule_retry(self, delivery: SpooledDelivery, error: AxisError) -> None:
         current = self._spool.find(SpooledDelivery, delivery.id) or delivery
@@ -362,7 +362,9 @@ class InboxReceiver:
             replace(current, tries=tries, told=reason),
             due=compute_retry_time(self._settings, tries),
         )
-        log.warning("a delivery is taken later", extra={"code": error.code, "tries": tries})
+        log.warning(
+            "could not receive a delivery; will retry", extra={"code": error.code, "tries": tries}
+        )
 
 
 def _build_suspect_folder_name(delivery: SpooledDelivery) -> str:

@@ -50,13 +50,13 @@ def renew_credentials(settings: AgentSettings, home: Path, signer: Signer) -> bo
     if is_renewed:
         replace_private_file(file, next_token.encode())
         remove_path(next_file)
-        log.info("the token was renewed")
+        log.info("renewed the access token")
     received = parse_leaf_certificate(status.certificate.encode(), source=settings.url)
     current = signer.certificate
     if received.spki_sha256 != current.spki_sha256 or received.not_after <= current.not_after:
         return is_renewed
     write_file_atomically(home / settings.certificate, status.certificate.encode())
-    log.info("the certificate was renewed", extra={"until": received.not_after.isoformat()})
+    log.info("renewed the certificate", extra={"until": received.not_after.isoformat()})
     return True
 
 

@@ -181,7 +181,7 @@ class StatusFileScanner:
                     error = AxisError("agent.status-file", name=path.name, folder=path.parent.name)
                     self.write_refusal(path, code, error)
             except OSError as error:
-                log.warning("a status file cannot be read now", extra={"why": error.strerror})
+                log.warning("could not read a status file", extra={"why": error.strerror})
 
     def write_refusal(self, path: Path, code: StatusCode, error: AxisError) -> None:
         """Write a file that explains why a status request was refused.

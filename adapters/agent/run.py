@@ -61,11 +61,11 @@ class OfficeAgent(AgentContext):
         folder = self.places.home / self.settings.trust / "crls"
         for revocation_list in download_crls(self.settings.crl_urls, folder, now=datetime.now(UTC)):
             if revocation_list.refusal is not None:
-                log.warning("a revocation list was not fetched", extra={"url": revocation_list.url})
+                log.warning("could not download a CRL", extra={"url": revocation_list.url})
 
     def renew_credentials(self) -> None:
         """Renew the token and the certificate if they expire soon."""
-        with _log_errors("renewing the token"):
+        with _log_errors("renewing the credentials"):
             if renew_credentials(self.settings, self.places.home, self.signer):
                 vars(self).pop("signer", None)  # read again with its new certificate
                 self._renewals += 1
@@ -90,7 +90,7 @@ class OfficeAgent(AgentContext):
 
                 loops["settles"] = self._run_settle_loop
                 url = stack.enter_context(serve_vxp_api(self))
-                log.info("the VXP API is served", extra={"url": url})
+                log.info("the VXP API has started", extra={"url": url})
             threads = [
                 threading.Thread(target=loop, args=(stop,), name=name)
                 for name, loop in loops.items()
@@ -109,7 +109,7 @@ class OfficeAgent(AgentContext):
     def _run_watch_loop(self, stop: threading.Event) -> None:
         while not stop.is_set():
             should_continue = self._make_continue_check(stop)
-            with _log_errors("watching outbox"), self.open_sender() as sender:
+            with _log_errors("watching the outbox"), self.open_sender() as sender:
                 while should_continue():
                     if not sender.queue_outbox_items():
                         stop.wait(self.settings.look_s)
@@ -129,7 +129,7 @@ class OfficeAgent(AgentContext):
         while not stop.is_set():
             if time.monotonic() - lists_at > self.settings.crl_every_s:
                 self.renew_credentials()
-                with _log_errors("fetching revocation lists"):
+                with _log_errors("downloading CRLs"):
                     self.fetch_revocation_lists()
                 with _log_errors("refreshing the trust folder"):
                     refresh_own_trust(self.settings, self.places)
@@ -169,9 +169,9 @@ def _log_errors(activity: str) -> Iterator[None]:
     try:
         yield
     except AxisError as error:
-        log.warning("%s rests a while", activity, extra={"code": error.code})
+        log.warning("error while %s; will retry", activity, extra={"code": error.code})
     except Exception:
-        log.exception("%s failed; it begins again", activity)
+        log.exception("unexpected error while %s; will retry", activity)
 
 
 @contextmanager

@@ -157,7 +157,7 @@ class OutboxSender:
                     office_name=self._spool.find_office_name(self._settings.office),
                 )
             except AxisError as error:
-                log.warning("a status cannot be taken now", extra={"code": error.code})
+                log.warning("could not queue a status report", extra={"code": error.code})
                 if error.fault is FaultCategory.INPUT:
                     self._statuses.write_refusal(self._places.home / source.path, code, error)
                 continue
@@ -180,10 +180,10 @@ class OutboxSender:
                 office_name=self._spool.find_office_name(self._settings.office),
             )
         except AxisError as error:
-            log.warning("a drop cannot be taken now", extra={"code": error.code})
+            log.warning("could not queue an outbox item", extra={"code": error.code})
             return error
         except Exception as error:  # one failed item must not stop the others
-            log.exception("a drop cannot be taken now", extra={"drop": item.name})
+            log.exception("could not queue an outbox item", extra={"drop": item.name})
             if isinstance(error, OSError) and error.errno == errno.ENOSPC:
                 free = shutil.disk_usage(self._places.home).free
                 size = sum(path.stat().st_size for path in item.paths if path.exists())
@@ -218,7 +218,7 @@ class OutboxSender:
             self._schedule_retry(job, error)
             return False
         except Exception as error:  # one failed job must not stop the others
-            log.exception("a job cannot go on", extra={"job": job.id})
+            log.exception("could not process a send job", extra={"job": job.id})
             self._schedule_retry(job, self._places.explain_full_disk(error) or AxisError())
             return False
         return True
@@ -357,7 +357,7 @@ class OutboxSender:
             replace(job, tries=tries, told=reason if job.state != "refused" else job.told),
             due=compute_retry_time(self._settings, tries),
         )
-        log.warning("a job is tried again later", extra={"code": error.code, "tries": tries})
+        log.warning("a send job failed; will retry", extra={"code": error.code, "tries": tries})
 
 
 def list_unsent_items(

@@ -27,14 +27,17 @@ from axis.trust.values import VerifiedSignature
 _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
     "vi": {
         "sent": "Trục đã tiếp nhận văn bản.",
-        "refused": "Văn bản KHÔNG được gửi.",
-        "undelivered": "Trục đã tiếp nhận nhưng KHÔNG giao được cho các nơi nhận dưới đây.",
-        "unreported": "Trạng thái này KHÔNG được gửi.",
-        "waiting": "Văn bản CHƯA được gửi. Tệp này tự mất đi khi văn bản đã gửi.",
-        "suspect": "KHÔNG sử dụng văn bản này: không chứng minh được nguồn gốc hoặc nơi nhận.",
+        "refused": "KHÔNG gửi được văn bản.",
+        "undelivered": "Trục đã tiếp nhận văn bản nhưng KHÔNG chuyển được tới các nơi nhận "
+        "dưới đây.",
+        "unreported": "KHÔNG gửi được trạng thái xử lý này.",
+        "waiting": "Văn bản CHƯA được gửi. Tệp thông báo này sẽ tự động bị xóa sau khi gửi xong.",
+        "suspect": "KHÔNG sử dụng văn bản này vì không xác thực được nguồn gốc hoặc nơi nhận "
+        "của văn "
+        "bản.",
         "reason": "Lý do",
         "next": "Cách xử lý",
-        "more": "Các lỗi khác",
+        "more": "Lỗi khác",
         "code": "Mã lỗi",
         "package": "Mã gói tin",
         "at": "Thời điểm",
@@ -47,45 +50,53 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "due": "Hạn xử lý",
         "priority": "Độ khẩn",
         "files": "Tệp đính kèm",
-        "signed": "Chứng thư ký số",
-        "weak": "Chữ ký yếu hoặc không có chữ ký",
+        "signed": "Chứng thư số dùng để ký",
+        "weak": "Chữ ký số không đủ an toàn hoặc chưa ký số",
         "note": "LƯU Ý",
-        "delivery": "Mã giao nhận",
-        "status": "Trạng thái",
+        "delivery": "Mã lượt chuyển phát",
+        "status": "Trạng thái xử lý",
         "said": "Nội dung",
-        "receipt": "Biên nhận: các tệp .tlog-proof; kiểm tra bằng lệnh: axis receipt verify",
-        "report": "Báo trạng thái: tạo tệp tên 03.txt (mã trạng thái) trong thư mục này",
+        "receipt": "Biên nhận được lưu trong các tệp .tlog-proof. Để kiểm tra biên nhận, "
+        "dùng lệnh: "
+        "axis receipt verify",
+        "report": "Để phản hồi trạng thái xử lý, hãy tạo trong thư mục này một tệp có tên là mã "
+        "trạng thái, ví dụ 03.txt.",
     },
     "en": {
         "sent": "The axis has accepted the document.",
         "refused": "The document was NOT sent.",
-        "undelivered": "The axis accepted this, but did NOT deliver it to the recipients below.",
-        "unreported": "This status was NOT sent.",
-        "waiting": "The document is NOT sent yet. This file disappears when it is.",
-        "suspect": "Do NOT use this document: its origin or its addressee is not proved.",
+        "undelivered": "The axis accepted the document but did NOT deliver it to the "
+        "recipients below.",
+        "unreported": "This status report was NOT sent.",
+        "waiting": "The document has NOT been sent yet. This file is deleted automatically "
+        "once the "
+        "document is sent.",
+        "suspect": "Do NOT use this document. Its origin or its recipient could not be verified.",
         "reason": "Reason",
         "next": "Next step",
-        "more": "What else is wrong",
+        "more": "Additional error",
         "code": "Code",
         "package": "Package",
         "at": "Time",
         "sha256": "SHA-256",
         "to": "To",
         "from": "From",
-        "sign": "Number and notation",
+        "sign": "Document number",
         "date": "Date",
         "subject": "Subject",
         "due": "Due",
         "priority": "Priority",
         "files": "Attachments",
         "signed": "Signing certificate",
-        "weak": "Weak or absent signature",
+        "weak": "Weak or missing signature",
         "note": "NOTE",
         "delivery": "Delivery",
         "status": "Status",
         "said": "Text",
-        "receipt": "Receipts: the files .tlog-proof; verify them with: axis receipt verify",
-        "report": "To report a status: make a file 03.txt (the status code) in this folder",
+        "receipt": "The receipts are in the .tlog-proof files. To verify them, run: axis receipt "
+        "verify",
+        "report": "To report a status, create a file in this folder named after the status code, "
+        "such as 03.txt.",
     },
 }
 
@@ -93,12 +104,12 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
 _FORM_TEMPLATES: Final[Mapping[Lang, str]] = {
     "vi": """\
 # CHƯA GỬI: {reason}.
-# Điền vào giữa các dấu "" ở cả 5 dòng dưới đây rồi lưu (Ctrl+S): văn bản sẽ được gửi.
+# Để gửi văn bản, hãy điền thông tin vào giữa hai dấu "" ở cả 5 mục dưới đây rồi lưu tệp (Ctrl+S).
 
-# Mã cơ quan nhận, ví dụ ["H41.12"]; nhiều nơi nhận: ["H41.12", "H41.13"]
-# (mã đứng sau tên ở dòng "Nơi gửi" trong thong-tin.txt của văn bản đến, hoặc hỏi cán bộ CNTT)
+# Mã định danh của cơ quan nhận, ví dụ ["H41.12"]; nếu có nhiều nơi nhận: ["H41.12", "H41.13"]
+# (xem mã ở dòng "Nơi gửi" trong thong-tin.txt của văn bản đến từ cơ quan đó, hoặc hỏi cán bộ CNTT)
 recipients = [""]
-# Số và ký hiệu, ví dụ "15" và "BC-UBND"
+# Số và ký hiệu của văn bản, ví dụ "15" và "BC-UBND"
 number = ""
 notation = ""
 # Trích yếu
@@ -108,15 +119,15 @@ signer = ""
 """,
     "en": """\
 # NOT SENT YET: {reason}.
-# Write between the "" in all 5 lines below and save (Ctrl+S): the document will be sent.
+# To send the document, fill in all 5 fields below between the quotes and save this file (Ctrl+S).
 
-# Codes of the receiving offices, such as ["H41.12"] or ["H41.12", "H41.13"]
-# (the code is in the line "From" of thong-tin.txt beside a document that came from there)
+# Office codes of the recipients, such as ["H41.12"] or ["H41.12", "H41.13"]
+# (to find a code, see the "From" line in thong-tin.txt of a document received from that office)
 recipients = [""]
-# Number and notation, such as "15" and "BC-UBND"
+# Number and notation of the document, such as "15" and "BC-UBND"
 number = ""
 notation = ""
-# What it is about
+# Subject of the document
 subject = ""
 # Full name of the signer
 signer = ""
@@ -125,7 +136,7 @@ signer = ""
 
 #: The verb for each kind of change to an earlier document, in English and Vietnamese.
 _CHANGE_VERBS: Final = {
-    BusinessType.RECALL: ("takes back", "thu hồi"),
+    BusinessType.RECALL: ("recalls", "thu hồi"),
     BusinessType.UPDATE: ("changes", "cập nhật"),
     BusinessType.REPLACE: ("replaces", "thay thế"),
 }
@@ -136,11 +147,11 @@ STATUS_DESCRIPTIONS: Final[Mapping[str, tuple[str, str]]] = {
     "02": ("từ chối tiếp nhận", "refused"),
     "03": ("đã tiếp nhận, vào sổ", "registered"),
     "04": ("đã phân công xử lý", "assigned"),
-    "05": ("đang xử lý", "in work"),
+    "05": ("đang xử lý", "in progress"),
     "06": ("đã hoàn thành", "completed"),
     "13": ("yêu cầu lấy lại", "recall requested"),
-    "15": ("đồng ý cập nhật, lấy lại", "change agreed"),
-    "16": ("từ chối cập nhật, lấy lại", "change refused"),
+    "15": ("đồng ý cập nhật, lấy lại", "update or recall accepted"),
+    "16": ("từ chối cập nhật, lấy lại", "update or recall refused"),
 }
 
 
@@ -255,11 +266,11 @@ def _describe_change_request(business: BusinessInfo, lang: Lang) -> str:
     vi = lang == "vi"
     verb = _CHANGE_VERBS[business.doc_type][vi]
     return (
-        f"bên gửi {verb} văn bản {documents}; lý do: {business.reason or '–'}; "
-        "để trả lời, tạo tệp 15.txt (đồng ý) hoặc 16.txt (từ chối) trong thư mục này"
+        f"Nơi gửi {verb} văn bản {documents} (lý do: {business.reason or '–'}). Để phản "
+        "hồi, hãy tạo tệp 15.txt (đồng ý) hoặc 16.txt (từ chối) trong thư mục này."
         if vi
-        else f"the sender {verb} the document {documents}; reason: {business.reason or '–'}; "
-        "to answer, make a file 15.txt (agreed) or 16.txt (refused) in this folder"
+        else f"The sender {verb} document {documents} (reason: {business.reason or '–'}). To "
+        "respond, create a file named 15.txt (accept) or 16.txt (refuse) in this folder."
     )
 
 
@@ -273,35 +284,39 @@ def _describe_redirection(instead: ProvenRedirection, lang: Lang) -> str:
     vi = lang == "vi"
     if instead.receiver == RECEIVER_ADDED and not instead.is_redirected:
         return (
-            f"bên gửi đã bổ sung nơi nhận {instead.written} bằng một bản cập nhật; "
-            f"việc này có ghi trong sổ của trục lúc {instead.at}"
+            f"Nơi gửi đã cập nhật văn bản để bổ sung nơi nhận {instead.written}. Việc bổ "
+            f"sung được ghi vào sổ cái của Trục lúc {instead.at}."
             if vi
-            else f"the sender added {instead.written} by an update; "
-            f"the axis's ledger has it at {instead.at}"
+            else f"The sender added {instead.written} as a recipient in an update. The axis "
+            f"recorded this in its ledger at {instead.at}."
         )
     if instead.receiver == RECEIVER_HOLDER and not instead.is_redirected:
         return (
-            f"gói tin này liên quan đến một văn bản mà {instead.written} đã nhận; "
-            f"việc này có ghi trong sổ của trục lúc {instead.at}"
+            f"Gói tin này liên quan đến một văn bản mà cơ quan {instead.written} đã nhận. "
+            f"Thông tin này được ghi vào sổ cái của Trục lúc {instead.at}."
             if vi
-            else f"it is about a document that {instead.written} has received; "
-            f"the axis's ledger has it at {instead.at}"
+            else f"This package refers to a document that {instead.written} has already "
+            f"received. The axis recorded this in its ledger at {instead.at}."
         )
     if not instead.is_redirected:
         return (
-            f"bên gửi ghi nơi nhận là {instead.written}, nay do {instead.served} tiếp nhận thay "
-            f"theo danh mục đơn vị của trục; việc này có ghi trong sổ của trục lúc {instead.at}"
+            f"Văn bản ghi nơi nhận là {instead.written}. Theo danh mục cơ quan của Trục, cơ "
+            f"quan {instead.served} hiện nhận văn bản thay cho nơi nhận này. Thông tin này "
+            f"được ghi vào sổ cái của Trục lúc {instead.at}."
             if vi
-            else f"the sender wrote to {instead.written}, for which {instead.served} is served by "
-            f"the axis's list of offices; the axis's ledger has it at {instead.at}"
+            else f"The document is addressed to {instead.written}. According to the directory, "
+            f"{instead.served} now receives that office's documents. The axis recorded this "
+            f"in its ledger at {instead.at}."
         )
     why = f"; {'lý do' if vi else 'reason'}: {instead.why}" if instead.why else ""
     return (
-        f"bên gửi ghi nơi nhận là {instead.written}; đơn vị vận hành trục đã chuyển văn bản này "
-        f"tới {instead.served} lúc {instead.at}{why}; việc này có ghi trong sổ của trục"
+        f"Văn bản ghi nơi nhận là {instead.written}. Đơn vị vận hành Trục đã chuyển hướng "
+        f"văn bản tới {instead.served} lúc {instead.at}{why}. Việc chuyển hướng đã được ghi "
+        "vào sổ cái của Trục."
         if vi
-        else f"the sender wrote to {instead.written}; the axis operator gave it to "
-        f"{instead.served} at {instead.at}{why}; the axis's ledger has it"
+        else f"The document is addressed to {instead.written}. The axis operator redirected it "
+        f"to {instead.served} at {instead.at}{why}. The redirection is recorded in the "
+        "ledger."
     )
 
 

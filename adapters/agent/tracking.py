@@ -122,7 +122,7 @@ class DeliveryTracker:
             try:
                 self._update_job(job, now)
             except OSError as error:  # a program may have a note open; continue with the others
-                log.warning("a note cannot be written now", extra={"why": error.strerror})
+                log.warning("could not write a note file", extra={"why": error.strerror})
         return len(changed[-_MAX_PACKAGES_PER_CHECK:])
 
     def _select_jobs(self, now: datetime) -> list[SendJob]:

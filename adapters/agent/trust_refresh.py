@@ -194,7 +194,7 @@ def _save_authorities(
         for name, der in wanted.items():
             x509.load_der_x509_certificate(der)  # an unreadable file would stop all receiving
             if _write_if_changed(folder / name, der):
-                log.info("an authority was received from the axis", extra={"file": name})
+                log.info("received a CA certificate from the axis", extra={"file": name})
         _remove_obsolete_files(folder, f"{prefix}*.cer", wanted)
 
 
@@ -213,7 +213,7 @@ def _save_revocation_data(statement: TrustStatement, folder: Path, client: Clien
             if not (folder / name).exists():
                 _write_if_changed(folder / name, client.run(_fetch_crl(digest)))
         except AxisError as error:
-            log.warning("a revocation list was not fetched", extra={"code": error.code})
+            log.warning("could not download a CRL", extra={"code": error.code})
             is_complete = False
     if is_complete:
         _remove_obsolete_files(folder, f"{_PREFIX}*.crl", wanted)

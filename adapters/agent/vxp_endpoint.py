@@ -35,16 +35,18 @@ def resolve_listen_address(
     host, _, port = text.rpartition(":")
     host = host.strip("[]") or "127.0.0.1"
     if not port.isascii() or not port.isdecimal() or int(port) > 65535:
-        raise AxisError("agent.vxp-address", address=text[:80], reason="an address and a port")
+        raise AxisError("agent.vxp-address", address=text[:80], reason="expected ADDRESS:PORT")
     try:
         is_loopback = ipaddress.ip_address("127.0.0.1" if host == "localhost" else host).is_loopback
     except ValueError as error:
         raise AxisError(
-            "agent.vxp-address", address=text[:80], reason="not an IP address"
+            "agent.vxp-address", address=text[:80], reason="the host is not an IP address"
         ) from error
     if not is_loopback and not settings.beyond:
         raise AxisError(
-            "agent.vxp-address", address=text[:80], reason="other machines could call it"
+            "agent.vxp-address",
+            address=text[:80],
+            reason="the address is reachable from other machines",
         )
     return host, int(port)
 
@@ -69,7 +71,7 @@ def load_or_create_secret(settings: AgentSettings, home: Path) -> bytes:
         reason = error.strerror or "unreadable"
         raise AxisError("agent.settings", path=str(path), reason=reason) from error
     if not found:
-        raise AxisError("agent.settings", path=str(path), reason="it is empty")
+        raise AxisError("agent.settings", path=str(path), reason="the file is empty")
     return found
 
 

@@ -65,7 +65,7 @@ def serve_vxp_api(agent: AgentContext) -> Iterator[str]:
         finally:
             ready.set()
 
-    thread = threading.Thread(target=run, name="answers the eOffice")
+    thread = threading.Thread(target=run, name="VXP API server")
     thread.start()
     try:
         ready.wait()

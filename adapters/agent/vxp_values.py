@@ -33,8 +33,8 @@ VISIBLE_STATES: Final = frozenset(_PUBLIC_STATES)
 FETCHABLE_STATES: Final = frozenset({"offered", "agreed", "confirmed", "stored"})
 
 _PENDING_TEXTS: Final = {
-    "taken": "Đang chờ ký và gửi lên trục",
-    "ready": "Đã ký, đang chờ gửi lên trục",
+    "taken": "Đang chờ ký số và gửi lên Trục",
+    "ready": "Đã ký số, đang chờ gửi lên Trục",
 }
 
 

@@ -28,8 +28,8 @@ _RESPONSE_TYPES: Final[dict[str, tuple[type, ...]]] = {
     "receipt": (schemas.Proof,),
 }
 _USER_ID_DESCRIPTION: Final = (
-    "The user of the connection. RabbitMQ refuses a message that names another; the door refuses "
-    "one that names none."
+    "The user name of the connection. RabbitMQ refuses a message with a different user "
+    "name, and the AMQP hub refuses a message without a user name."
 )
 
 
@@ -46,12 +46,13 @@ def _assemble_document(messages: dict[str, Any], components: dict[str, Any]) -> 
     return {
         "asyncapi": "3.0.0",
         "info": {
-            "title": "Document interconnection axis: the AMQP door",
+            "title": "Document interconnection axis: AMQP API",
             "version": "1.0.0",
             "description": (
-                "For systems that keep a connection open. Every system has a user and a virtual "
-                "host of its own, both named `system.SYSTEM`; what stands in it is declared by "
-                "the axis. See amqp.md for examples that run."
+                "This API is for systems that keep a connection open. Each system has its "
+                "own user and virtual host, both named `system.SYSTEM`. The axis declares "
+                "the exchanges and queues in the virtual host. See amqp.md for runnable "
+                "examples."
             ),
             "license": {"name": "Apache-2.0"},
         },
@@ -63,7 +64,9 @@ def _assemble_document(messages: dict[str, Any], components: dict[str, Any]) -> 
                 "protocol": "amqps",
                 "protocolVersion": "0.9.1",
                 "variables": {
-                    "account": {"description": "`system.` and the system's id, percent-encoded"}
+                    "account": {
+                        "description": "`system.` followed by the system ID, percent-encoded"
+                    }
                 },
                 "security": [
                     {"$ref": "#/components/securitySchemes/password"},
@@ -77,10 +80,11 @@ def _assemble_document(messages: dict[str, Any], components: dict[str, Any]) -> 
             "messages": messages,
             "schemas": components,
             "securitySchemes": {
-                "password": {"type": "userPassword", "description": "SASL PLAIN, over TLS"},
+                "password": {"type": "userPassword", "description": "SASL PLAIN over TLS"},
                 "certificate": {
                     "type": "X509",
-                    "description": "SASL EXTERNAL: the common name is the name of the user",
+                    "description": "SASL EXTERNAL. The certificate's common name must be the "
+                    "user name.",
                 },
             },
         },
@@ -100,7 +104,7 @@ def _build_messages() -> tuple[dict[str, Any], dict[str, Any]]:
     from_system = {schemas.Reference, *REQUEST_TYPES.values()}
     messages: dict[str, Any] = {
         "Package": {
-            "summary": "A package as its exact bytes; the answer is an event.",
+            "summary": "The exact content of a package. The result is returned as an event.",
             "contentType": schemas.PACKAGE_CONTENT_TYPE,
             "headers": {
                 "type": "object",
@@ -108,7 +112,9 @@ def _build_messages() -> tuple[dict[str, Any], dict[str, Any]]:
                     "sha256": {
                         "type": "string",
                         "pattern": "^[0-9a-f]{64}$",
-                        "description": "Optional; compared with the body",
+                        "description": "Optional SHA-256 digest that the axis checks against the "
+                        "message "
+                        "body",
                     }
                 },
             },
@@ -116,7 +122,8 @@ def _build_messages() -> tuple[dict[str, Any], dict[str, Any]]:
             **_build_common_fields(),
         },
         "Piece": {
-            "summary": "Bytes of a delivery; ask again until size_bytes are there.",
+            "summary": "A chunk of a delivery's content. Request further chunks until you have "
+            "received size_bytes bytes.",
             "contentType": schemas.PACKAGE_CONTENT_TYPE,
             "headers": {
                 "type": "object",
@@ -124,8 +131,14 @@ def _build_messages() -> tuple[dict[str, Any], dict[str, Any]]:
                 "properties": {
                     "delivery_id": {"type": "string", "format": "uuid"},
                     "package_id": {"type": "string", "format": "uuid"},
-                    "sha256": {"type": "string", "description": "Of the whole package"},
-                    "size_bytes": {"type": "integer", "description": "Of the whole package"},
+                    "sha256": {
+                        "type": "string",
+                        "description": "SHA-256 digest of the whole package",
+                    },
+                    "size_bytes": {
+                        "type": "integer",
+                        "description": "Size of the whole package in bytes",
+                    },
                     "offset": {"type": "integer"},
                 },
             },
@@ -156,13 +169,15 @@ def _build_common_fields() -> dict[str, Any]:
     """Return the AsyncAPI fields shared by all messages that a client system publishes."""
     return {
         "correlationId": {
-            "description": "What the answer is named by; message_id where it is not set",
+            "description": "Matches the response to this message. Defaults to message_id.",
             "location": "$message.header#/correlation_id",
         },
         "x-amqp-properties": {
             "user_id": {"required": True, "description": _USER_ID_DESCRIPTION},
             "delivery_mode": {"required": True, "const": 2},
-            "content_encoding": {"description": "Empty: nothing is decompressed"},
+            "content_encoding": {
+                "description": "Must be empty. Compressed content is not supported."
+            },
         },
     }
 
@@ -170,18 +185,18 @@ def _build_common_fields() -> dict[str, Any]:
 def _build_channels(messages: dict[str, Any]) -> dict[str, Any]:
     channels: dict[str, Any] = {
         "submit": _describe_publish_channel(
-            SUBMIT_ROUTING_KEY, ("Package", "Reference"), "Packages to be relayed."
+            SUBMIT_ROUTING_KEY, ("Package", "Reference"), "Packages submitted for delivery."
         ),
         "events": _describe_consume_channel(
             EVENTS_QUEUE,
             EVENT_ROUTING_KEY,
             tuple(kind.__name__ for kind in _EVENT_TYPES),
-            "What became of them.",
+            "Results of submitted packages.",
         ),
     }
     for lane in PriorityLane:
         queue = get_deliveries_queue(lane)
-        text = f"What waits for the system, {lane.value} lane."
+        text = f"The system's pending deliveries in the {lane.value} lane."
         channels[f"deliveries-{lane.value}"] = _describe_consume_channel(
             queue, queue, ("Delivery",), text
         )
@@ -192,8 +207,9 @@ def _build_channels(messages: dict[str, Any]) -> dict[str, Any]:
     answers = ["Piece", "Done", "Proof", "RequestRefused"]
     channels["answers"] = {
         "address": None,
-        "description": "RabbitMQ's direct reply: consume amq.rabbitmq.reply-to without "
-        "acknowledgement and name it in reply_to.",
+        "description": "Responses use RabbitMQ's direct reply-to. Consume from "
+        "amq.rabbitmq.reply-to in "
+        "no-ack mode, and set reply_to to that name in each request.",
         "messages": {name: {"$ref": f"#/components/messages/{name}"} for name in answers},
     }
     assert all(name in messages for channel in channels.values() for name in channel["messages"])  # noqa: S101
@@ -219,7 +235,9 @@ def _describe_consume_channel(
 ) -> dict[str, Any]:
     return {
         "address": queue,
-        "description": f"{text} Bound to {OUT_EXCHANGE} under {key}.",
+        "description": f"{text} The queue is bound to the exchange {OUT_EXCHANGE} with the "
+        f"routing key "
+        f"{key}.",
         "messages": {name: {"$ref": f"#/components/messages/{name}"} for name in messages},
         "bindings": {"amqp": {"is": "queue", "queue": {"name": queue, "durable": True}}},
     }
@@ -231,7 +249,8 @@ def _build_operations(messages: dict[str, Any]) -> dict[str, Any]:
         "submit": {
             "action": "send",
             "channel": {"$ref": "#/channels/submit"},
-            "summary": "Submit a package; it is answered by an event, however long that takes.",
+            "summary": "Submit a package. The result arrives as an event, however long validation "
+            "takes.",
             "messages": [
                 {"$ref": "#/channels/submit/messages/Package"},
                 {"$ref": "#/channels/submit/messages/Reference"},
@@ -240,14 +259,16 @@ def _build_operations(messages: dict[str, Any]) -> dict[str, Any]:
         "learn": {
             "action": "receive",
             "channel": {"$ref": "#/channels/events"},
-            "summary": "Learn what became of packages: receipts and refusals.",
+            "summary": "Receive the receipts and refusals for submitted packages.",
         },
     }
     for lane in PriorityLane:
         operations[f"take-{lane.value}"] = {
             "action": "receive",
             "channel": {"$ref": f"#/channels/deliveries-{lane.value}"},
-            "summary": "Learn of a delivery; acknowledge it when it is confirmed or refused.",
+            "summary": "Receive a delivery notification. Acknowledge the message after "
+            "confirming or "
+            "refusing the delivery.",
         }
     for name, kinds in _RESPONSE_TYPES.items():
         answers = ["Piece"] if name == "fetch" else [kind.__name__ for kind in kinds]

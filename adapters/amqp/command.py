@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 @click.command
 @click.pass_obj
 def hub(session: CommandSession) -> None:
-    """Run the AMQP door: take packages, tell of deliveries, answer.
+    """Run the AMQP hub.
+
+    The hub receives packages from systems, notifies systems of new deliveries and responds to their
+    requests.
 
     \b
     Examples:
@@ -37,19 +40,30 @@ def hub(session: CommandSession) -> None:
 
 @click.command
 @click.argument("system_id", metavar="SYSTEM")
-@click.option("--yes", is_flag=True, help="Do it; without it, only show what would be done.")
-@click.option("--rotate", is_flag=True, help="Give a new password; the old one ends at once.")
+@click.option(
+    "--yes", is_flag=True, help="Apply the changes. Without this option, they are only shown."
+)
+@click.option(
+    "--rotate",
+    is_flag=True,
+    help="Generate a new password. The old password stops working immediately.",
+)
 @click.option(
     "--external",
     is_flag=True,
-    help="No password: the user comes over TLS with a certificate of this common name.",
+    help="Authenticate with a TLS client certificate instead of a password. The certificate's "
+    "common name must be the RabbitMQ user name.",
 )
 @click.option(
     "--password-file",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Write the new password here (0600) instead of showing it.",
+    help="Write the new password to this file (mode 0600) instead of showing it.",
 )
-@click.option("--remove", is_flag=True, help="End the account, with all that stands in its queues.")
+@click.option(
+    "--remove",
+    is_flag=True,
+    help="Delete the system's RabbitMQ account and all messages in its queues.",
+)
 @json_option
 @click.pass_obj
 def provision(
@@ -62,10 +76,12 @@ def provision(
     remove: bool,
     as_json: bool,
 ) -> None:
-    """Give a system its user, virtual host, permissions and limits in RabbitMQ.
+    """Set up a system's RabbitMQ account.
 
-    Without --yes it shows what would be done and changes nothing. Doing it again changes nothing
-    either, and takes back what was widened by hand.
+    The account consists of a user, a virtual host, permissions and limits.
+
+    Without --yes, the command only shows the planned changes. Running it again leaves a correct
+    account unchanged and revokes any permissions that were added manually.
 
     \b
     Examples:
@@ -90,7 +106,7 @@ def provision(
     from axis.services.installation.key_files import write_key_file
 
     if external and (rotate or password_file):
-        raise click.UsageError("--external has no password")
+        raise click.UsageError("--external cannot be combined with --rotate or --password-file")
     settings = session.settings
     name = get_amqp_account_name(system_id, settings.hub.prefix)
     if not remove:
@@ -137,13 +153,13 @@ def _print_plan(
         return
     print_rows(rows, as_json=False, columns=("action", "what", "was", "will"))
     if not done:
-        print_message("{changes} changes; do it with --yes", changes=changes)
+        print_message("{changes} changes planned; use --yes to apply them", changes=changes)
         return
     print_message(
-        "{changes} changes made; user and virtual host: {name}", changes=changes, name=name
+        "{changes} changes applied to the user and virtual host {name}", changes=changes, name=name
     )
     if password is not None:
-        print_message("the password is shown now and never again:")
+        print_message("save this password now; it will not be shown again:")
         click.echo(password)
 
 

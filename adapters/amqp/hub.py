@@ -63,8 +63,8 @@ class AmqpHub:
     async def _serve_connection(self, stop: asyncio.Event) -> None:
         settings = self.context.settings
         async with (
-            open_connection(settings.amqp.url, name="axis hub, consumes") as consuming,
-            open_connection(settings.amqp.url, name="axis hub, publishes") as publishing,
+            open_connection(settings.amqp.url, name="axis hub consumer") as consuming,
+            open_connection(settings.amqp.url, name="axis hub publisher") as publishing,
         ):
             channel = await open_channel(publishing, confirms=True)
             await declare_topology(channel)
@@ -101,7 +101,7 @@ class AmqpHub:
                     if reporting.done():
                         reporting.result()
                     if any(own.is_closed for own in (consuming, publishing, channel, queries)):
-                        raise BusUnavailableError(reason="the axis's own connection is gone")
+                        raise BusUnavailableError(reason="the hub's main connection was lost")
                     await sleep_unless_stopped(stop, settings.hub.refresh_s)
             finally:
                 await self._stop_all()
@@ -119,7 +119,7 @@ class AmqpHub:
                 list_systems_by_method, self.context.engine, ReceiveMethod.AMQP
             )
         except DatabaseUnavailableError as error:
-            log.warning("the list of systems is old", extra={"code": error.code})
+            log.warning("could not refresh the list of systems", extra={"code": error.code})
             return
         for system_id in self._served.keys() - wanted:
             await self._stop_session(system_id)

@@ -80,7 +80,9 @@ class HubQueueConsumer:
                 else:
                     message.cancel()
                 if self._channel.is_closed or tag not in self._channel.consumers:
-                    raise BusUnavailableError(reason=f"the consumer of {self._queue} is gone")
+                    raise BusUnavailableError(
+                        reason=f"the consumer of queue {self._queue} has stopped"
+                    )
             if running:
                 await asyncio.gather(*running)
         finally:

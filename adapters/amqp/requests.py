@@ -58,7 +58,7 @@ class AmqpRequestHandler:
             await self._dispatch(message)
         except AxisError as error:
             if error.fault is FaultCategory.OUTAGE and not isinstance(error, RedeliveryLimitError):
-                log.warning("a request waits", extra={"code": error.code})
+                log.warning("could not handle a request; will retry", extra={"code": error.code})
                 await asyncio.sleep(_PAUSE_S)
                 await self._inbox.requeue(message)
                 return
@@ -156,4 +156,6 @@ class AmqpRequestHandler:
             await self._outbox.publish_event(event, about=message.name)
         except PublishUnconfirmedError as full:
             # The request had no effect; a system whose event queue is full reads no answer either.
-            log.warning("a system takes no events", extra={"facts": dict(full.facts)})
+            log.warning(
+                "could not publish an event to a system's queue", extra={"facts": dict(full.facts)}
+            )

@@ -12,7 +12,9 @@ from uuid import UUID
 
 from msgspec import Meta, Struct
 
-HexDigest = Annotated[str, Meta(pattern="^[0-9a-f]{64}$", description="SHA-256, lower-case hex")]
+HexDigest = Annotated[
+    str, Meta(pattern="^[0-9a-f]{64}$", description="SHA-256 digest in lower-case hexadecimal")
+]
 
 #: Content types of a submission.
 PACKAGE_CONTENT_TYPES: Final = frozenset(
@@ -53,10 +55,13 @@ class Fetch(_InboundMessage, frozen=True):
     """
 
     delivery_id: UUID
-    offset: Annotated[int, Meta(ge=0, description="Where the piece begins, in bytes")] = 0
+    offset: Annotated[int, Meta(ge=0, description="Byte offset at which the chunk starts")] = 0
     part: Annotated[
         str | None,
-        Meta(description="content_id of an attachment that came apart; null: the package itself"),
+        Meta(
+            description="The content_id of a detached attachment, or null to fetch the "
+            "package itself"
+        ),
     ] = None
 
 
@@ -117,7 +122,11 @@ class Why(_OutboundMessage, frozen=True):
     code: str
     fault: Annotated[
         Literal["input", "outage", "axis"],
-        Meta(description="input: correct it; outage: send again later; axis: tell the operator"),
+        Meta(
+            description="Error category. For `input`, correct the message. For `outage`, retry "
+            "later. For "
+            "`axis`, contact the operator."
+        ),
     ]
     text: Text
     hint: Text
@@ -133,7 +142,13 @@ class Part(_OutboundMessage, frozen=True):
     content_id: str
     sha256: HexDigest
     size_bytes: int
-    name: Annotated[str | None, Meta(description="As signed; for people, never a path")] = None
+    name: Annotated[
+        str | None,
+        Meta(
+            description="File name from the signed package. Use it for display only, never "
+            "as a path."
+        ),
+    ] = None
     content_type: str | None = None
 
 
@@ -145,10 +160,14 @@ class Delivery(_OutboundMessage, frozen=True, tag="delivery", tag_field="type"):
 
     delivery_id: UUID
     package_id: UUID
-    kind: Annotated[str, Meta(description="Message type: document, status, or one declared")]
-    sender: Annotated[str, Meta(description="OrganId as written")]
-    address: Annotated[str, Meta(description="OrganId as the sender wrote it")]
-    office_id: Annotated[str, Meta(description="The office that is served")]
+    kind: Annotated[
+        str, Meta(description="Message type: `document`, `status` or another registered type")
+    ]
+    sender: Annotated[str, Meta(description="The sender's OrganId as it appears in the package")]
+    address: Annotated[
+        str, Meta(description="The recipient's OrganId as it appears in the package")
+    ]
+    office_id: Annotated[str, Meta(description="ID of the office that receives the delivery")]
     sha256: HexDigest
     size_bytes: int
     priority_lane: Literal["express", "normal"]
@@ -170,11 +189,15 @@ class Accepted(_OutboundMessage, frozen=True, tag="accepted", tag_field="type"):
     sign: str | None = None
     receipt: Annotated[
         str | None,
-        Meta(description="C2SP tlog-proof; null where it is not signed for yet: request.receipt"),
+        Meta(
+            description="The receipt in C2SP tlog-proof format. It is null if the receipt has "
+            "not been "
+            "signed yet; use request.receipt to get it later."
+        ),
     ] = None
     earlier_package_id: Annotated[
         UUID | None,
-        Meta(description="the sender's latest package before it with the same DocumentId"),
+        Meta(description="ID of the sender's most recent earlier package with the same DocumentId"),
     ] = None
 
 

@@ -61,7 +61,7 @@ class SystemSession:
             except AxisError as error:
                 if error.refusal != logged:
                     log.warning(
-                        "a system is not served now",
+                        "a system's AMQP session is unavailable; will retry",
                         extra={"system": self.system_id, "code": error.code, "facts": error.facts},
                     )
                 logged = error.refusal
@@ -69,7 +69,8 @@ class SystemSession:
                 # The boundary: a bug triggered by one system's message must not stop the others.
                 # The message is redelivered; after several attempts its sender gets an error.
                 log.exception(
-                    "serving a system failed; it begins again", extra={"system": self.system_id}
+                    "a system's AMQP session failed; restarting it",
+                    extra={"system": self.system_id},
                 )
             await sleep_unless_stopped(stop, add_jitter(pause_s))
             pause_s = min(pause_s * 2, _MAX_BACKOFF_S)

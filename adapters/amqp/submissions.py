@@ -113,7 +113,7 @@ class AmqpSubmissionHandler:
             except AxisError as error:
                 if error.fault is not FaultCategory.OUTAGE or loop.time() + pause > until:
                     raise
-                log.warning("a submission waits", extra={"code": error.code})
+                log.warning("could not submit a package; will retry", extra={"code": error.code})
             await asyncio.sleep(pause)
             pause = min(pause * 2, _MAX_BACKOFF_S)
 

@@ -108,7 +108,10 @@ class VerdictReporter:
         try:
             pending = parse_pending_submission(message.body)
         except msgspec.MsgspecError:
-            log.error("not an answer that is owed", extra={"queue": PENDING_QUEUE})
+            log.error(
+                "discarded an unreadable record of a pending submission",
+                extra={"queue": PENDING_QUEUE},
+            )
             await self._inbox.acknowledge(message)
             return
         now = asyncio.get_running_loop().time()
@@ -125,7 +128,9 @@ class VerdictReporter:
             try:
                 await asyncio.to_thread(self._read_verdicts)
             except DatabaseUnavailableError as error:
-                log.warning("verdicts wait", extra={"code": error.code})
+                log.warning(
+                    "could not read validation results; will retry", extra={"code": error.code}
+                )
                 await asyncio.sleep(1.0)
             await asyncio.gather(*(self._report_one(answer) for answer in list(self._due.values())))
             await asyncio.sleep(POLL_INTERVAL_S)
@@ -142,7 +147,10 @@ class VerdictReporter:
             try:
                 await outbox.publish_event(event, about=answer.pending.about)
             except PublishUnconfirmedError as error:
-                log.warning("a system takes no events", extra={"facts": dict(error.facts)})
+                log.warning(
+                    "could not publish an event to a system's queue",
+                    extra={"facts": dict(error.facts)},
+                )
             else:
                 if self._context.clock() - answer.pending.since > PERSIST_AFTER:
                     self._reported.append(answer.pending.package_id)

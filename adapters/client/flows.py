@@ -239,7 +239,7 @@ def upload_attachment(part: HashedContent, memory: ClientStateStore) -> RequestF
                 return (yield from upload_attachment(part, memory))
         stalls = stalls + 1 if new_offset <= at else 0
         if stalls >= MAX_STALLED_ATTEMPTS:
-            raise UnreachableError(url=path, reason=f"no progress at byte {at}")
+            raise UnreachableError(url=path, reason=f"the upload stalled at byte {at}")
         at = new_offset
     # 4. All bytes are uploaded. If the last response was lost, the upload may not have been
     #    completed. Completing it again is idempotent.

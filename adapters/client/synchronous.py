@@ -192,7 +192,7 @@ class Client:
         """
         about = received.envelope
         if isinstance(about, StatusEnvelope):
-            raise TypeError("a status is about a document, not about a status")
+            raise TypeError("a status can only be reported for a document, not for another status")
         package = build_status_package(
             about,
             code,

@@ -175,7 +175,7 @@ class ConsoleApp:
                 request.link("/signin", next=where, over="1" if request.cookies else None)
             )
         if not isinstance(error, AxisError) or error.fault is FaultCategory.AXIS:
-            log.exception("a page failed", extra={"request": request.request_id})
+            log.exception("failed to serve a console page", extra={"request": request.request_id})
         return render_error_page(request, as_refusal(error))
 
 

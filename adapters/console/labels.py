@@ -31,27 +31,27 @@ LabelPair = tuple[str, str]
 _LABELS: Final[Sequence[tuple[object, LabelPair]]] = (
     *((state, (vi, en)) for state, (en, vi) in DELIVERY_STATE_LABELS.items()),
     *((total, (vi, en)) for total, (en, vi) in PROGRESS_LABELS.items()),
-    (DocumentStatusFilter.UNDER_WAY, ("đang chuyển", "on its way")),
-    (DocumentStatusFilter.STUCK, ("đang bị giữ hoặc chờ xử lý", "held or set aside")),
-    (DocumentStatusFilter.DELIVERED, ("đã giao xong", "delivered")),
-    (DocumentStatusFilter.REFUSED, ("trục từ chối", "refused by the axis")),
+    (DocumentStatusFilter.UNDER_WAY, ("đang chuyển", "in transit")),
+    (DocumentStatusFilter.STUCK, ("tạm giữ hoặc tạm dừng", "held or parked")),
+    (DocumentStatusFilter.DELIVERED, ("đã chuyển phát", "delivered")),
+    (DocumentStatusFilter.REFUSED, ("bị Trục từ chối", "refused by the axis")),
     *((owner, (vi, en)) for owner, (en, vi) in RESPONSIBLE_PARTY_NAMES.items()),
     (PriorityLane.EXPRESS, ("khẩn", "urgent")),
     (PriorityLane.NORMAL, ("thường", "normal")),
     (OfficeLevel.CENTRAL, ("trung ương", "central")),
-    (OfficeLevel.PROVINCIAL, ("tỉnh", "provincial")),
-    (OfficeLevel.DISTRICT, ("huyện (cũ)", "district (former)")),
-    (OfficeLevel.COMMUNE, ("xã", "commune")),
+    (OfficeLevel.PROVINCIAL, ("cấp tỉnh", "provincial")),
+    (OfficeLevel.DISTRICT, ("cấp huyện (cũ)", "district (former)")),
+    (OfficeLevel.COMMUNE, ("cấp xã", "commune")),
     (OfficeState.PLANNED, ("chưa hoạt động", "planned")),
     (OfficeState.ACTIVE, ("đang hoạt động", "working")),
     (OfficeState.SUSPENDED, ("tạm ngừng", "suspended")),
-    (OfficeState.CLOSED, ("đã kết thúc", "closed")),
-    (SystemState.ACTIVE, ("được phép", "allowed")),
+    (OfficeState.CLOSED, ("đã chấm dứt hoạt động", "closed")),
+    (SystemState.ACTIVE, ("đang hoạt động", "allowed")),
     (SystemState.SUSPENDED, ("tạm ngừng", "suspended")),
-    (SystemState.CLOSED, ("đã đóng", "closed")),
+    (SystemState.CLOSED, ("đã ngừng hoạt động", "closed")),
     (CodeScheme.QCVN102, ("QCVN 102:2016", "QCVN 102:2016")),
     (CodeScheme.QD20, ("QĐ 20/2020/QĐ-TTg", "QĐ 20/2020/QĐ-TTg")),
-    (CodeScheme.STATISTICS, ("mã thống kê", "statistics code")),
+    (CodeScheme.STATISTICS, ("mã thống kê", "statistical code")),
     (CodeScheme.OTHER, ("mã khác", "other code")),
     (OfficeKind.COMMITTEE, ("Ủy ban nhân dân", "people's committee")),
     (OfficeKind.COUNCIL, ("Hội đồng nhân dân", "people's council")),
@@ -63,26 +63,26 @@ _LABELS: Final[Sequence[tuple[object, LabelPair]]] = (
     (OfficeKind.OTHER, ("khác", "other")),
     (SuccessionKind.MERGE, ("sáp nhập", "merger")),
     (SuccessionKind.SPLIT, ("chia tách", "split")),
-    (SuccessionKind.RENAME, ("đổi tên", "new name")),
-    (SuccessionKind.RECODE, ("đổi mã", "new code")),
-    (SuccessionKind.MOVE, ("chuyển cấp trên", "moved")),
+    (SuccessionKind.RENAME, ("đổi tên", "renaming")),
+    (SuccessionKind.RECODE, ("đổi mã định danh", "code change")),
+    (SuccessionKind.MOVE, ("thay đổi cơ quan cấp trên", "moved")),
     (SuccessionKind.CLOSE, ("giải thể", "closed")),
-    (ReceiveMethod.POLL, ("tự đến lấy", "fetches by itself")),
+    (ReceiveMethod.POLL, ("truy vấn định kỳ", "polling")),
     (ReceiveMethod.AMQP, ("AMQP", "AMQP")),
     (ReceiveMethod.WEBHOOK, ("webhook", "webhook")),
-    (ReceiveMethod.PEER, ("trục khác", "another axis")),
-    (SystemReachability.REACHED, ("kết nối được", "reached")),
-    (SystemReachability.SILENT, ("im lặng", "silent")),
-    (SystemReachability.UNKNOWN, ("chưa rõ", "unknown")),
+    (ReceiveMethod.PEER, ("trục liên kết", "peer")),
+    (SystemReachability.REACHED, ("đang kết nối", "reached")),
+    (SystemReachability.SILENT, ("mất kết nối", "silent")),
+    (SystemReachability.UNKNOWN, ("chưa xác định", "unknown")),
     (SystemReachability.NO_SYSTEM, ("chưa có hệ thống", "no system")),
-    (OperatorAction.RETRY, ("Báo lại hệ thống nhận", "Tell again")),
+    (OperatorAction.RETRY, ("Thử lại", "Retry")),
     (OperatorAction.RELEASE, ("Cho chuyển tiếp", "Release")),
-    (OperatorAction.PARK, ("Tạm dừng", "Set aside")),
+    (OperatorAction.PARK, ("Tạm dừng", "Park")),
     (OperatorAction.REDIRECT, ("Chuyển hướng", "Redirect")),
-    (OperatorAction.GIVE_UP, ("Kết thúc, báo nơi gửi", "Give up")),
-    (ConsoleAccountKind.OPERATOR, ("vận hành", "operator")),
-    (ConsoleAccountKind.AUDITOR, ("kiểm tra", "auditor")),
-    (ConsoleAccountKind.VIEWER, ("xem theo đơn vị", "viewer of one office")),
+    (OperatorAction.GIVE_UP, ("Chấm dứt chuyển phát", "Give up")),
+    (ConsoleAccountKind.OPERATOR, ("cán bộ vận hành", "operator")),
+    (ConsoleAccountKind.AUDITOR, ("kiểm toán viên", "auditor")),
+    (ConsoleAccountKind.VIEWER, ("người tra cứu của cơ quan", "office viewer")),
 )
 
 _LABELS_BY_VALUE: Final[Mapping[tuple[type, str], LabelPair]] = {
@@ -106,24 +106,39 @@ def get_level_label(level: str, lang: Lang) -> str:
 #: The description of each operator action: its effect, when to use it and how to undo it.
 _ACTION_DESCRIPTIONS: Final[Mapping[OperatorAction, LabelPair]] = {
     OperatorAction.RETRY: (
-        "Thông báo lại vào hàng đợi hoặc webhook; hệ thống tự đến lấy thì hãy gọi điện.",
-        "Tells its queue or webhook again; call whoever runs a system that fetches by itself.",
+        (
+            "Gửi lại thông báo tới hàng đợi hoặc webhook của hệ thống nhận. Nếu hệ thống nhận "
+            "dùng cách truy vấn định kỳ, hãy gọi điện cho quản trị viên của hệ thống đó."
+        ),
+        (
+            "Sends the notification to the receiving system's queue or webhook again. If the "
+            "system receives by polling, call its administrator instead."
+        ),
     ),
     OperatorAction.RELEASE: (
-        "Cho đi tiếp những gì đang bị giữ hoặc tạm dừng.",
-        "Lets go what is held or set aside.",
+        "Tiếp tục các lượt chuyển phát đang tạm giữ hoặc tạm dừng.",
+        "Resumes deliveries that are held or parked.",
     ),
     OperatorAction.PARK: (
-        "Tạm dừng: không giao ra nữa cho tới khi cho chuyển tiếp. Hoàn tác được.",
-        "Sets aside: not given out until it is released. Can be undone.",
+        "Tạm dừng lượt chuyển phát cho đến khi được cho chuyển tiếp. Có thể hoàn tác thao tác này.",
+        "Suspends the delivery until it is released. This action can be undone.",
     ),
     OperatorAction.REDIRECT: (
-        "Giao cho cơ quan khác thay cho nơi được ghi. Không hoàn tác được.",
-        "Gives it to another office in the place of the one addressed. Cannot be undone.",
+        (
+            "Chuyển văn bản tới một cơ quan khác thay cho nơi nhận ban đầu. Không thể hoàn tác "
+            "thao tác này."
+        ),
+        (
+            "Delivers the document to another office instead of the original recipient. This "
+            "action cannot be undone."
+        ),
     ),
     OperatorAction.GIVE_UP: (
-        "Kết thúc lượt giao và gửi bằng chứng cho nơi gửi. Không hoàn tác được.",
-        "Ends the delivery, with evidence for the sender. Cannot be undone.",
+        "Chấm dứt lượt chuyển phát và gửi bằng chứng cho nơi gửi. Không thể hoàn tác thao tác này.",
+        (
+            "Ends the delivery permanently and provides the sender with evidence. This action "
+            "cannot be undone."
+        ),
     ),
 }
 
@@ -135,10 +150,10 @@ def get_action_description(act: OperatorAction, lang: Lang) -> str:
 
 #: Labels of the pages in access log entries, by the first segment of the path.
 _PAGE_LABELS: Final[Mapping[str, LabelPair]] = {
-    "/document": ("trang của văn bản", "the document's page"),
-    "/proof": ("tải bằng chứng", "downloaded a proof"),
-    "/search": ("kết quả tìm văn bản", "search results"),
-    "/stuck": ("danh sách văn bản vướng", "the list of stuck deliveries"),
+    "/document": ("trang chi tiết văn bản", "document page"),
+    "/proof": ("tải tệp bằng chứng", "proof download"),
+    "/search": ("kết quả tìm kiếm", "search results"),
+    "/stuck": ("danh sách văn bản tồn đọng", "list of stuck deliveries"),
 }
 
 

@@ -25,23 +25,27 @@ class NextStepLink(NamedTuple):
 
 
 _FIND_OFFICE_STEP: Final = _NextStepTemplate(
-    "Tìm cơ quan theo tên hoặc mã", "Find the office by its name or code", "/offices", "q", "code"
+    "Tìm cơ quan theo tên hoặc mã định danh",
+    "Find the office by name or code",
+    "/offices",
+    "q",
+    "code",
 )
-_SHOW_SYSTEMS_STEP: Final = _NextStepTemplate("Xem các hệ thống", "Show the systems", "/systems")
+_SHOW_SYSTEMS_STEP: Final = _NextStepTemplate("Xem danh sách hệ thống", "View systems", "/systems")
 _SHOW_CERTIFICATES_STEP: Final = _NextStepTemplate(
-    "Xem lịch chứng thư số", "Show the certificates", "/certificates"
+    "Xem thời hạn chứng thư số", "View certificate expiry dates", "/certificates"
 )
 
 _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
     "doctor.certificate-ends": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-urgent": _SHOW_CERTIFICATES_STEP,
     "doctor.parked-deliveries": _NextStepTemplate(
-        "Xem các lượt giao này", "Show these deliveries", "/stuck", "cause", "reason"
+        "Xem các lượt chuyển phát này", "View these deliveries", "/stuck", "cause", "reason"
     ),
     "doctor.system-failing": _SHOW_SYSTEMS_STEP,
     "doctor.system-quiet": _SHOW_SYSTEMS_STEP,
     "doctor.system-unreached": _NextStepTemplate(
-        "Xem các cơ quan mất kết nối", "Show the offices cut off", "/reach", "system", "system"
+        "Xem các cơ quan mất kết nối", "View disconnected offices", "/reach", "system", "system"
     ),
     "document.unknown": _NextStepTemplate(
         "Tìm văn bản", "Search documents", "/search", "q", "name"
@@ -57,17 +61,23 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
 
 #: Error messages for form fields, keyed by the field's name or by its expected format.
 _FIELD_ERROR_MESSAGES: Final[Mapping[str, tuple[str, str]]] = {
-    "YYYY-MM-DD": ("ngày này không có trong lịch", "there is no such day"),
+    "YYYY-MM-DD": ("ngày không hợp lệ", "the date is not valid"),
     "redirect": (
-        "nhập mã cơ quan nhận thay khi chuyển hướng, và chỉ khi chuyển hướng",
-        "give the code of another office for a redirection, and only for that",
+        (
+            "cần nhập mã định danh của cơ quan nhận mới khi chuyển hướng và để trống với các "
+            "thao tác khác"
+        ),
+        (
+            "the new recipient's office code is required for a redirection and must be empty "
+            "for other actions"
+        ),
     ),
-    "id": ("chưa chọn lượt giao nào", "no delivery is marked"),
-    "act": ("chưa chọn việc cần làm", "nothing is chosen to be done"),
-    "why": ("lý do phải có từ 3 đến 500 ký tự", "the reason must have 3 to 500 characters"),
+    "id": ("chưa chọn lượt chuyển phát nào", "no deliveries are selected"),
+    "act": ("chưa chọn thao tác", "no action is selected"),
+    "why": ("lý do phải có từ 3 đến 500 ký tự", "the reason must be 3 to 500 characters long"),
     "from": (
-        "ngày đầu phải trước ngày cuối, nhiều nhất 92 ngày",
-        "the first day must be before the last one, by 92 days at most",
+        "ngày bắt đầu không được sau ngày kết thúc và kỳ báo cáo không được quá 92 ngày",
+        "the start date must not be after the end date, and the period must not exceed 92 days",
     ),
 }
 

@@ -310,7 +310,7 @@ def _describe_fact(
     """Format one recorded attribute of an office as a line of text."""
     match fact:
         case OfficeFact():
-            pair, text = ("loại", "kind"), get_label(OfficeKind(fact.kind), lang)
+            pair, text = ("loại cơ quan", "kind"), get_label(OfficeKind(fact.kind), lang)
         case NameFact():
             pair, text = ("tên", "name"), fact.name
         case StandingFact():
@@ -318,22 +318,28 @@ def _describe_fact(
                 get_label(OfficeLevel(fact.level), lang),
                 get_label(OfficeState(fact.state), lang),
             )
-            pair, text = ("cấp, tình trạng", "level, state"), f"{level}, {state}"
+            pair, text = ("cấp và trạng thái", "level and state"), f"{level}, {state}"
         case CodeFact():
-            pair, text = ("mã", "code"), f"{fact.code} ({get_label(CodeScheme(fact.scheme), lang)})"
+            pair, text = (
+                ("mã định danh", "code"),
+                f"{fact.code} ({get_label(CodeScheme(fact.scheme), lang)})",
+            )
         case ParentFact():
-            pair, text = ("trực thuộc", "below"), str(name(fact.parent_id))
+            pair, text = ("cơ quan cấp trên", "below"), str(name(fact.parent_id))
         case ActingFact():
             pair, text = ("hệ thống", "system"), system(fact.system_id)
         case ContactFact():
-            pair, text = ("liên hệ", "contact"), f"{fact.email} {fact.phone} {fact.address}"
+            pair, text = (
+                ("thông tin liên hệ", "contact"),
+                f"{fact.email} {fact.phone} {fact.address}",
+            )
         case SuccessionFact():
             to = str(name(fact.successor_id)) if fact.successor_id else "–"
             kind = get_label(SuccessionKind(fact.kind), lang)
             pair, text = ("kế thừa", "succession"), f"{kind}: {name(fact.office_id)} → {to}"
         case RuleFact():
             to = str(name(fact.successor_id)) if fact.successor_id else "–"
-            pair, text = ("quy tắc", "rule"), f"{fact.kind} {fact.matches} → {to}"
+            pair, text = ("quy tắc chuyển văn bản", "rule"), f"{fact.kind} {fact.matches} → {to}"
         case _:
             pair, text = ("hệ thống", "system"), fact.name
     span = ""

@@ -31,7 +31,7 @@ _OPERATOR_AND_AUDITOR: Final = frozenset({ConsoleAccountKind.OPERATOR, ConsoleAc
 MENU_ENTRIES: Final = (
     ("/", "Tổng quan", "Overview", _OPERATOR_AND_AUDITOR),
     ("/search", "Tìm văn bản", "Search", frozenset(ConsoleAccountKind)),
-    ("/stuck", "Văn bản vướng", "Stuck", _OPERATOR_AND_AUDITOR),
+    ("/stuck", "Văn bản tồn đọng", "Stuck", _OPERATOR_AND_AUDITOR),
     ("/offices", "Cơ quan", "Offices", frozenset(ConsoleAccountKind)),
     ("/reach", "Kết nối", "Connections", _OPERATOR_AND_AUDITOR),
     ("/systems", "Hệ thống", "Systems", _OPERATOR_AND_AUDITOR),

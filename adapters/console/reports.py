@@ -49,7 +49,11 @@ def show_traffic_reports(visit: ConsoleRequest) -> ConsoleResponse:
     last = visit.get_date("to") or visit.now.astimezone(VIETNAM_TIMEZONE).date()
     first = visit.get_date("from") or last - timedelta(days=13)
     if not 0 <= (last - first).days < MAX_REPORT_DAYS:
-        raise AxisError("http.parameter", name="from", reason=f"1 … {MAX_REPORT_DAYS} days")
+        raise AxisError(
+            "http.parameter",
+            name="from",
+            reason=f"the period must be 1 to {MAX_REPORT_DAYS} days long",
+        )
     since, until = _get_start_of_day(first), _get_start_of_day(last + timedelta(days=1))
     rows, backlog, closing = load_period_traffic(
         visit.installation.engine, since, until, offices=MAX_HEAT_MAP_OFFICES

@@ -244,7 +244,9 @@ def validate_field_value(name: str, value: str, most: int) -> str:
     if len(value) > most:
         raise AxisError("http.parameter", name=name, reason=f"≤ {most}")
     if _CONTROL_CHARACTERS.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
-        raise AxisError("http.parameter", name=name, reason="a control character")
+        raise AxisError(
+            "http.parameter", name=name, reason="the value contains a control character"
+        )
     return value
 
 
@@ -274,7 +276,9 @@ def parse_form_fields(raw: bytes) -> dict[str, list[str]]:
             errors="strict",
         )
     except (ValueError, UnicodeDecodeError) as error:
-        raise AxisError("http.parameter", name="form", reason="not readable") from error
+        raise AxisError(
+            "http.parameter", name="form", reason="the form data cannot be parsed"
+        ) from error
     for name, value in pairs:
         fields.setdefault(name, []).append(value)
     return fields

@@ -87,7 +87,9 @@ def _decode_cursor(text: str) -> SearchCursor | None:
         at, package_id = json.loads(base64.urlsafe_b64decode(text + "=" * (-len(text) % 4)))
         cursor = (datetime.fromisoformat(at), UUID(package_id))
     except (ValueError, TypeError, binascii.Error) as error:
-        raise AxisError("http.parameter", name="after", reason="it is from no page") from error
+        raise AxisError(
+            "http.parameter", name="after", reason="the pagination cursor is malformed"
+        ) from error
     if cursor[0].tzinfo is None:
-        raise AxisError("http.parameter", name="after", reason="it is from no page")
+        raise AxisError("http.parameter", name="after", reason="the pagination cursor is malformed")
     return cursor

@@ -87,7 +87,7 @@ class MailboxWatcher:
             try:
                 marks = await self._query_marks(list(self._waiting))
             except AxisError as error:
-                log.warning("mailboxes cannot be looked at now", extra={"code": error.code})
+                log.warning("could not check the mailboxes; will retry", extra={"code": error.code})
                 marks = {}
             for system_id, mark in marks.items():
                 if system_id not in self._waiting:

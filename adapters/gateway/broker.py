@@ -102,9 +102,12 @@ class BrokerConnection:
                 await self._run_connection()
                 pause_s = INITIAL_RECONNECT_DELAY_S
             except (BusUnavailableError, *CONNECTION_ERRORS) as error:
-                log.warning("RabbitMQ is away", extra={"reason": str(error)})
+                log.warning("RabbitMQ is unavailable", extra={"reason": str(error)})
             except UnsafeQueueError as error:
-                log.error("RabbitMQ is unsafe", extra={"reason": str(error)})
+                log.error(
+                    "a RabbitMQ queue or exchange has an unsafe configuration",
+                    extra={"reason": str(error)},
+                )
             finally:
                 self._ready.clear()
                 self._publisher = self._backpressure = self._reply_to = None
@@ -114,8 +117,8 @@ class BrokerConnection:
     async def _run_connection(self) -> None:
         amqp = self._settings.amqp
         async with (
-            open_connection(amqp.url, name="axis gateway, publishes") as publishing,
-            open_connection(amqp.url, name="axis gateway, listens") as listening,
+            open_connection(amqp.url, name="axis gateway publisher") as publishing,
+            open_connection(amqp.url, name="axis gateway listener") as listening,
         ):
             channel = await open_channel(publishing, confirms=True)
             await declare_topology(channel)

@@ -76,7 +76,7 @@ class SystemActivityRecorder:
             )
         except DatabaseUnavailableError as error:
             self._fresh |= fresh
-            log.info("who called is written down later", extra={"code": error.code})
+            log.info("could not record system activity; will retry", extra={"code": error.code})
 
     async def run(self, in_thread: Callable[[Callable[[], None]], Awaitable[None]]) -> None:
         """Flush the recorded activity periodically until cancelled.

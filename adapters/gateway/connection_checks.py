@@ -61,5 +61,8 @@ class PendingConnectionChecks:
             try:
                 await in_thread(self.reload)
             except AxisError as error:
-                log.info("connection checks are read later", extra={"code": error.code})
+                log.info(
+                    "could not load pending connection checks; will retry",
+                    extra={"code": error.code},
+                )
             await asyncio.sleep(POLL_INTERVAL_S)

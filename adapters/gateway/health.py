@@ -51,7 +51,7 @@ class _ReadinessProbe:
             async with asyncio.timeout(_DATABASE_TIMEOUT_S):
                 await self._installation.in_thread(ping_database, self._installation.engine)
         except TimeoutError:
-            problems["database"] = f"no answer within {_DATABASE_TIMEOUT_S:g} s"
+            problems["database"] = f"no response within {_DATABASE_TIMEOUT_S:g} s"
         except AxisError as error:
             problems["database"] = error.code
         try:

@@ -421,5 +421,5 @@ async def _keep_running(run: Callable[[], Awaitable[None]]) -> None:
         except asyncio.CancelledError:
             raise
         except Exception:
-            log.exception("a task of the gateway failed; it is started again")
+            log.exception("a gateway task failed; restarting it")
             await asyncio.sleep(1.0)

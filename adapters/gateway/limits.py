@@ -100,7 +100,7 @@ def parse_rate(text: str, *, source: str) -> RateLimitItem:
     try:
         return parse(text)
     except ValueError as error:
-        reason = f"{text!r} is not a rate such as 10/minute"
+        reason = f"{text!r} is not a valid rate; use a value such as 10/minute"
         raise AxisError("settings.invalid", source=source, reason=reason) from error
 
 
@@ -202,7 +202,7 @@ class GatewayRateLimiter:
 
     def _build_quota_error(self, system_id: str) -> AxisError:
         after = self._compute_retry_after(self._bytes, "bytes", system_id)
-        limit = f"{self._quota_bytes} bytes per 1 day"
+        limit = f"{self._quota_bytes} bytes per day"
         return AxisError("http.quota", limit=limit, retry_after_s=after)
 
     def count_hit(self, item: RateLimitItem, *names: str) -> int:

@@ -105,7 +105,12 @@ class GuardedHttpProtocol(HttpToolsProtocol):
         if self._in_head and self._head_fed > self.head_bytes:
             self._refuse(431, AxisError("http.head-too-long", limit=self.head_bytes))
         elif self._body_fed - self._body_bytes > FRAMING_ALLOWANCE_BYTES + self._body_bytes:
-            self._refuse(400, AxisError("http.malformed", reason="framing outweighs the body"))
+            self._refuse(
+                400,
+                AxisError(
+                    "http.malformed", reason="the chunked encoding overhead is larger than the body"
+                ),
+            )
 
     def _feed(self, data: bytes) -> None:
         self._unset_keepalive_if_required()
@@ -255,7 +260,7 @@ class GuardedHttpProtocol(HttpToolsProtocol):
 
     def send_400_response(self, msg: str) -> None:
         """Respond to malformed input with status 400 and problem details."""
-        self._refuse(400, AxisError("http.malformed", reason="the parser stopped"))
+        self._refuse(400, AxisError("http.malformed", reason="the request could not be parsed"))
 
     def _refuse(self, status: int, error: AxisError) -> None:
         self._stop_head_timer()

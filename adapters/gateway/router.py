@@ -86,7 +86,7 @@ class GatewayRouter:
             if isinstance(error, AxisError) and error.fault is FaultCategory.OUTAGE:
                 # Hosts and files are logged for the operator but not sent to the caller.
                 log.warning(
-                    "told to come later",
+                    "service unavailable; asked the client to retry later",
                     extra={"request": request_id, "code": error.code, "facts": dict(error.facts)},
                 )
             elif not isinstance(error, AxisError) or error.fault is FaultCategory.AXIS:

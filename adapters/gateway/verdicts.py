@@ -94,7 +94,9 @@ class VerdictWaiter:
             try:
                 found = await self._load(wanted)
             except AxisError as error:
-                log.warning("verdicts cannot be read now", extra={"code": error.code})
+                log.warning(
+                    "could not read validation results; will retry", extra={"code": error.code}
+                )
                 continue
             for package_id, verdict in found.items():
                 self._resolve(package_id, verdict, is_new=package_id in notified)

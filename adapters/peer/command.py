@@ -21,18 +21,22 @@ if TYPE_CHECKING:
 
 @click.command
 @click.argument("system_id")
-@click.option("--url", required=True, help="Where its HTTP door is: https://…")
+@click.option(
+    "--url", required=True, help="URL of the peer's gateway, such as https://truc.gov.vn."
+)
 @click.option(
     "--token-file",
     required=True,
     type=click.Path(dir_okay=False),
     hide_input=True,
-    help="File with the token that the other axis gave us.",
+    help="File that contains the access token issued by the peer.",
 )
 @click.option(
-    "--ca", type=click.Path(exists=True, dir_okay=False), help="PEM: who vouches for its TLS."
+    "--ca",
+    type=click.Path(exists=True, dir_okay=False),
+    help="PEM file with the CA certificates used to verify the peer's TLS certificate.",
 )
-@click.option("--name", default="", help="What people call it.")
+@click.option("--name", default="", help="Display name of the peer.")
 @json_option
 @click.pass_obj
 def add(
@@ -44,9 +48,12 @@ def add(
     name: str,
     as_json: bool,
 ) -> None:
-    """Add another axis, or change where it is; it is a system that serves its own offices.
+    """Add a peer or change its address.
 
-    Afterwards assign it the offices that are at home there. The other axis does the same with us.
+    A peer is another axis. It is registered here as a system that serves its own offices.
+
+    After adding the peer, assign it to the offices that it serves. The peer's operator must add
+    this installation in the same way.
 
     \b
     Examples:
@@ -70,7 +77,8 @@ def add(
         print_json_object({"system_id": system_id, "url": peer.url})
         return
     print_message(
-        "{system_id}: {url}; assign it its offices: axis system assign {system_id} CODE…",
+        "saved peer {system_id} at {url}; to assign it to its offices, run: axis system "
+        "assign {system_id} CODE…",
         system_id=system_id,
         url=peer.url,
     )
@@ -80,7 +88,7 @@ def add(
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, as_json: bool) -> None:
-    """List the other axes.
+    """List the peers.
 
     \b
     Examples:
@@ -101,7 +109,9 @@ def list_(session: CommandSession, as_json: bool) -> None:
 @add_output_format_options
 @click.pass_context
 def status(context: click.Context, as_json: bool) -> None:
-    """Show whether each link works, and what is on its way; exit 1 where one is down.
+    """Show the connection state and backlog of each peer.
+
+    The exit code is 1 if the link to any peer is down.
 
     \b
     Examples:
@@ -134,7 +144,9 @@ def status(context: click.Context, as_json: bool) -> None:
 @click.command
 @click.pass_obj
 def run(session: CommandSession) -> None:
-    """Keep the links to the other axes until told to stop; `axis serve` does it too.
+    """Run the process that exchanges packages with peers.
+
+    The process runs until it is stopped. `axis serve` also starts this process.
 
     \b
     Examples:

@@ -105,7 +105,7 @@ class PeerForwarder:
             refusal, now = to_peer_refusal(error), self.clock()
             if is_permanent_peer_refusal(error):
                 log.error(
-                    "another axis refused a package",
+                    "a peer refused a package",
                     extra={"peer": self.system_id, "code": refusal.code, "text": refusal.title},
                 )
                 why = f"{refusal.code}: {refusal.title}"
@@ -121,7 +121,9 @@ class PeerForwarder:
                 return len(bundle.deliveries)
             await client.me()  # if this fails too, the link is down
             if not isinstance(error, AxisError):
-                log.exception("a package was not forwarded", extra={"peer": self.system_id})
+                log.exception(
+                    "could not forward a package to a peer", extra={"peer": self.system_id}
+                )
             await asyncio.to_thread(
                 postpone_forwarding,
                 self.engine,
@@ -186,7 +188,9 @@ class PeerForwarder:
         )
         if step is None or step.entry_id is None:
             raise AxisError(
-                "client.answer-unreadable", call=f"receipts of {package_id}", reason="no acceptance"
+                "client.answer-unreadable",
+                call=f"the receipts request for package {package_id}",
+                reason="the response contains no acceptance entry",
             )
         name, _, latest = their_origin.rpartition("/")
         return f"{name}/{step.log or latest} {step.entry_id}"

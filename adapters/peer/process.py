@@ -131,7 +131,7 @@ class PeerLinkManager:
             except Exception as error:
                 pause_s = min(pause_s * 2, self._settings.peer.retry_most_s)
                 log.warning(
-                    "a link is down",
+                    "the link to a peer is down",
                     extra={"peer": peer.system_id, "way": way.value, "why": str(error)},
                     exc_info=None if isinstance(error, AxisError) else error,
                 )

@@ -64,7 +64,7 @@ class PeerProgressPoller:
                     )
                     continue
                 log.warning(
-                    "another axis does not say what became of a package",
+                    "could not get the state of a package from a peer",
                     extra={"peer": self.system_id, "package": str(package_id), "why": str(error)},
                 )
                 await asyncio.to_thread(

@@ -76,7 +76,7 @@ def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[Api
         path=OPENAPI_PATH,
         name="describe",
         group="About",
-        summary="This description",
+        summary="Get the OpenAPI description of this API",
         handler=describe,
         public=True,
         answers={200: ApiContent(meaning="OpenAPI 3.1")},
@@ -90,10 +90,15 @@ def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[Api
         path=DEPRECATIONS_PATH,
         name="listDeprecations",
         group="About",
-        summary="List what goes, when, and what takes its place",
+        summary="List deprecated operations with their sunset dates and replacements",
         handler=list_going,
         public=True,
-        answers={200: ApiContent(meaning="What goes; empty: nothing does", shape=Deprecations)},
+        answers={
+            200: ApiContent(
+                meaning="The deprecated operations. The list is empty if there are none.",
+                shape=Deprecations,
+            )
+        },
     )
     deprecations = list_deprecations(table)
     everything = (*table, listing, description)

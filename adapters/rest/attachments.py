@@ -45,7 +45,9 @@ _DESCRIPTION: Final = (
     "The signatures of PDF files are checked in the background, so `status` is `pending` for the "
     "first seconds. `finding` is set if the content may be harmful."
 )
-_RESPONSES: Final = {200: ApiContent(meaning="The attachments", shape=AttachmentReports)}
+_RESPONSES: Final = {
+    200: ApiContent(meaning="The attachments and their signature reports", shape=AttachmentReports)
+}
 
 OPERATIONS: Final = (
     ApiOperation(

@@ -81,7 +81,7 @@ def _decode_cursor(text: str, kind: type[T]) -> T:
         )
     except (msgspec.MsgspecError, binascii.Error, UnicodeError, ValueError) as error:
         raise AxisError(
-            "http.parameter", name="cursor", reason="one that an answer gave"
+            "http.parameter", name="cursor", reason="expected a cursor from a previous response"
         ) from error
 
 
@@ -91,5 +91,7 @@ def _to_micros(at: datetime) -> int:
 
 def _from_micros(micros: int) -> datetime:
     if not 0 <= micros < _MAX_MICROS:
-        raise AxisError("http.parameter", name="cursor", reason="one that an answer gave")
+        raise AxisError(
+            "http.parameter", name="cursor", reason="expected a cursor from a previous response"
+        )
     return _EPOCH + micros * _MICROSECOND

@@ -16,8 +16,9 @@ from adapters.rest.operation import ApiOperation, _to_utc_midnight
 from adapters.rest.schemas import ApiSchema
 
 DEPRECATION_POLICY: Final = (
-    "Nothing is taken away from /v1 for two years after its answers first carried Deprecation "
-    "(RFC 9745) and Sunset (RFC 8594). Fields and paths are added at any time."
+    "A deprecated part of /v1 remains available for at least two years after its responses "
+    "first include the Deprecation (RFC 9745) and Sunset (RFC 8594) headers. New fields "
+    "and paths may be added at any time."
 )
 
 

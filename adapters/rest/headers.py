@@ -31,7 +31,9 @@ def get_verdict_wait_s(call: RestRequest) -> float:
     if wanted is None:
         return max_wait_s
     if not re.fullmatch(r"[0-9]{1,6}", wanted, re.ASCII):
-        raise AxisError("http.header", name="Prefer", reason="wait is a whole number of seconds")
+        raise AxisError(
+            "http.header", name="Prefer", reason="wait must be a whole number of seconds"
+        )
     return min(float(wanted), max_wait_s)
 
 
@@ -44,7 +46,9 @@ def get_idempotency_key(call: RestRequest) -> str | None:
     value = call.get_header("idempotency-key")
     if value is not None and not _IDEMPOTENCY_KEY_PATTERN.fullmatch(value):
         raise AxisError(
-            "http.header", name="Idempotency-Key", reason="1 to 255 visible ASCII characters"
+            "http.header",
+            name="Idempotency-Key",
+            reason="expected 1 to 255 visible ASCII characters",
         )
     return value
 
@@ -60,7 +64,9 @@ def get_relayed_entry(call: RestRequest) -> str | None:
     value = call.get_header("axis-relayed")
     if value is not None and not _RELAYED_PATTERN.fullmatch(value):
         raise AxisError(
-            "http.header", name="Axis-Relayed", reason="origin of a log, a blank, id of an entry"
+            "http.header",
+            name="Axis-Relayed",
+            reason="expected a ledger origin and an entry ID, separated by a space",
         )
     return value
 
@@ -120,5 +126,7 @@ def _parse_content_digest(call: RestRequest) -> tuple[str, bytes] | None:
         if len(value) == (32 if found[1] == "sha-256" else 64):
             return found[1], value
     raise AxisError(
-        "http.header", name="Content-Digest", reason="sha-256=:…: or sha-512=:…: in Base64"
+        "http.header",
+        name="Content-Digest",
+        reason="expected sha-256=:…: or sha-512=:…: with a Base64-encoded digest",
     )

@@ -78,7 +78,11 @@ async def list_offices(call: RestRequest) -> ApiResponse:
     limit = call.get_query_int("limit", 1000, least=1, most=10_000)
     after = call.get_query_text("after")
     if after is not None and not after.partition(".")[0].isdecimal():
-        raise AxisError("http.parameter", name="after", reason="`next` of the page before")
+        raise AxisError(
+            "http.parameter",
+            name="after",
+            reason="expected the `next` value from the previous page",
+        )
 
     def read() -> tuple[OfficeList, str]:
         directory, touched = call.installation.offices.get_changes_since(since)
@@ -113,7 +117,11 @@ async def search_offices(call: RestRequest) -> ApiResponse:
     limit = call.get_query_int("limit", 20, least=1, most=200)
     at, closed = call.get_query_time("at") or call.now, call.get_query_flag("closed")
     if text is None or not text.strip():
-        raise AxisError("http.parameter", name="q", reason="words of a name, or a code")
+        raise AxisError(
+            "http.parameter",
+            name="q",
+            reason="expected an office code or words from an office name",
+        )
 
     def read() -> Found:
         listed = call.installation.offices.current()
@@ -237,7 +245,9 @@ def _resolve_recipient(listed: IndexedDirectory, code: str, now: datetime) -> Wa
 
 
 _AT_PARAMETER: Final = ApiParameter(
-    name="at", meaning="A day or an instant; default: now", example="2025-06-30"
+    name="at",
+    meaning="Date or time at which to query the directory. Defaults to now.",
+    example="2025-06-30",
 )
 
 OPERATIONS: Final = (
@@ -246,21 +256,25 @@ OPERATIONS: Final = (
         path="/offices",
         name="listOffices",
         group="Directory",
-        summary="List all offices, or those that changed since a version",
+        summary="List all offices, or only the offices changed since a directory version",
         handler=list_offices,
         scope=AccessScope.DIRECTORY,
         query=(
             make_integer_parameter(
-                "since", "`version` of the last answer; 0: all", most=2**53, default=0
+                "since",
+                "Return only changes since this `version` from an earlier response. Use 0 "
+                "for all offices.",
+                most=2**53,
+                default=0,
             ),
-            ApiParameter(name="after", meaning="`next` of the page before"),
+            ApiParameter(name="after", meaning="The `next` value from the previous page"),
             make_integer_parameter(
-                "limit", "Offices on a page", least=1, most=10_000, default=1000
+                "limit", "Maximum number of offices per page", least=1, most=10_000, default=1000
             ),
         ),
         answers={
             200: ApiContent(meaning="A page", shape=OfficeList),
-            304: ApiContent(meaning="Nothing changed", media=()),
+            304: ApiContent(meaning="The directory has not changed", media=()),
         },
     ),
     ApiOperation(
@@ -268,12 +282,12 @@ OPERATIONS: Final = (
         path="/offices.jsonl",
         name="streamOffices",
         group="Directory",
-        summary="Give all offices in one answer, a line for each",
+        summary="Download all offices in one response, one office per line",
         handler=stream_offices,
         scope=AccessScope.DIRECTORY,
         answers={
-            200: ApiContent(meaning="JSON Lines", media=(JSONL_MEDIA_TYPE,)),
-            304: ApiContent(meaning="Nothing changed", media=()),
+            200: ApiContent(meaning="The offices in JSON Lines format", media=(JSONL_MEDIA_TYPE,)),
+            304: ApiContent(meaning="The directory has not changed", media=()),
         },
     ),
     ApiOperation(
@@ -281,28 +295,38 @@ OPERATIONS: Final = (
         path="/offices/search",
         name="searchOffices",
         group="Directory",
-        summary="Find offices by words of a name, with or without diacritics, or by any code",
+        summary="Search for offices by name (with or without diacritics) or by any of their codes",
         handler=search_offices,
         scope=AccessScope.DIRECTORY,
         query=(
-            ApiParameter(name="q", meaning="The text", required=True, example="xa hoa tien"),
-            make_integer_parameter("limit", "Offices at most", least=1, most=200, default=20),
-            make_boolean_parameter("closed", "Offices that have ended, too"),
+            ApiParameter(
+                name="q",
+                meaning="An office code or words from an office name",
+                required=True,
+                example="xa hoa tien",
+            ),
+            make_integer_parameter(
+                "limit", "Maximum number of offices to return", least=1, most=200, default=20
+            ),
+            make_boolean_parameter("closed", "Include closed offices"),
             _AT_PARAMETER,
         ),
-        answers={200: ApiContent(meaning="The best first", shape=Found)},
+        answers={200: ApiContent(meaning="The matching offices, best match first", shape=Found)},
     ),
     ApiOperation(
         method="GET",
         path="/offices/snapshot",
         name="takeDirectory",
         group="Directory",
-        summary="Take the signed list of all offices, to be relied on off line for a while",
+        summary="Download a signed snapshot of the directory for temporary offline use",
         handler=download_snapshot,
         scope=AccessScope.DIRECTORY,
         answers={
-            200: ApiContent(meaning="A signed note, then JSON Lines", media=(BINARY_MEDIA_TYPE,)),
-            304: ApiContent(meaning="The caller has it already", media=()),
+            200: ApiContent(
+                meaning="A signed note followed by the offices in JSON Lines format",
+                media=(BINARY_MEDIA_TYPE,),
+            ),
+            304: ApiContent(meaning="The caller's snapshot is up to date", media=()),
         },
     ),
     ApiOperation(
@@ -310,7 +334,8 @@ OPERATIONS: Final = (
         path="/offices/{code}",
         name="lookUpOffice",
         group="Directory",
-        summary="Tell whose a code is or was, and who is served for it now",
+        summary="Look up a current or former office code and the office that now receives its "
+        "documents",
         handler=look_up_office,
         scope=AccessScope.DIRECTORY,
         path_examples={"code": "H41"},

@@ -17,18 +17,19 @@ _PATH_PARAMETER_PATTERN: Final = re.compile(r"\{(\w+)(?::path)?\}")
 _SCHEMA_REF_TEMPLATE: Final = "#/components/schemas/{name}"
 _UUID_PARAMETERS: Final = {"package_id", "delivery_id", "entry_id", "upload_id"}
 _DEPRECATION_HEADERS: Final = {
-    "Deprecation": "since when it is deprecated (RFC 9745)",
-    "Sunset": "from when on it may be gone (RFC 8594)",
-    "Link": "`deprecation`: the policy; `successor-version`: what takes its place",
+    "Deprecation": "Date on which the operation was deprecated (RFC 9745)",
+    "Sunset": "Earliest date on which the operation may be removed (RFC 8594)",
+    "Link": "Links to the deprecation policy (`deprecation`) and to the replacement operation "
+    "(`successor-version`)",
 }
 _TAG_DESCRIPTIONS: Final = {
-    "Sending": "Submitting packages, and following what was sent",
-    "Large attachments": "Attachments that travel apart from their envelope",
-    "Receiving": "The mailbox of a system",
-    "Directory": "Who can be addressed",
-    "Ledger": "What proves what happened",
-    "Trust": "The authorities and the revocation data with which a receiver verifies packages",
-    "About": "The API itself",
+    "Sending": "Submit packages and track their delivery",
+    "Large attachments": "Upload attachments separately from their package",
+    "Receiving": "Fetch and confirm the deliveries in a system's mailbox",
+    "Directory": "Look up the offices that can receive documents",
+    "Ledger": "Get receipts, checkpoints and proofs from the ledger",
+    "Trust": "Get the CA certificates and revocation data that recipients need to verify packages",
+    "About": "Get information about the API and the caller",
 }
 
 
@@ -47,12 +48,14 @@ def build_openapi_document(operations: Iterable[ApiOperation], prefix: str = "")
     return {
         "openapi": "3.1.0",
         "info": {
-            "title": "axis: the HTTP API",
+            "title": "Document interconnection axis: HTTP API",
             "version": __version__,
             "description": (
-                "Submit signed packages, take what waits, prove what happened. Fields and paths "
-                "are added at any time; nothing is taken away from /v1 for two years after an "
-                "answer first carried Deprecation (RFC 9745) and Sunset (RFC 8594)."
+                "Use this API to submit signed packages, fetch pending deliveries and get "
+                "proof of each step. New fields and paths may be added at any time. A "
+                "deprecated part of /v1 remains available for at least two years after its "
+                "responses first include the Deprecation (RFC 9745) and Sunset (RFC 8594) "
+                "headers."
             ),
             "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"},
         },
@@ -107,7 +110,7 @@ def _describe_operation(operation: ApiOperation, schema_of: Mapping[int, Any]) -
     if operation.public:
         described["security"] = []
     elif operation.scope is not None:
-        sentences.append(f"The credential must be for `{operation.scope.value}`.")
+        sentences.append(f"Requires a credential with the `{operation.scope.value}` scope.")
     if sentences:
         described["description"] = " ".join(sentences)
     if operation.body is not None:

@@ -95,7 +95,10 @@ class ApiDeprecation:
             ValueError: it would be removed too early.
         """
         if self.sunset - self.since < MIN_DEPRECATION_PERIOD:
-            raise ValueError(f"gone on {self.sunset}, less than two years after {self.since}")
+            raise ValueError(
+                f"the sunset date {self.sunset} is less than two years after the deprecation "
+                f"date {self.since}"
+            )
 
     def build_headers(self, prefix: str) -> dict[str, str]:
         """Build the Deprecation, Sunset and Link headers for the operation's responses."""
@@ -112,7 +115,10 @@ class ApiDeprecation:
     @property
     def notice_text(self) -> str:
         """The deprecation notice for the OpenAPI description."""
-        return f"Deprecated since {self.since}; gone from {self.sunset}. Use {self.instead}."
+        return (
+            f"Deprecated since {self.since}. This operation may be removed on or after "
+            f"{self.sunset}. Use {self.instead} instead."
+        )
 
 
 def _to_utc_midnight(day: date) -> datetime:

@@ -157,7 +157,10 @@ async def get_consistency_proof(call: RestRequest) -> ApiResponse:
         size = new or signed.size
         if not 0 < old <= size <= signed.size:
             raise AxisError(
-                "http.parameter", name="old", reason=f"1 to {size}, which is at most {signed.size}"
+                "http.parameter",
+                name="old",
+                reason=f"expected a size from 1 to {size}; the newer size must not exceed "
+                f"{signed.size}",
             )
         tiles = get_tile_folder(call.installation.settings, signed.log)
         path = build_consistency_proof(TileNodes(tiles.read, size), old, size)
@@ -181,8 +184,10 @@ _DELIVERY_EXAMPLE: Final = {"delivery_id": "77b1f0de-52c1-5c39-8f0e-2a1f4d3c9b10
 _ENTRY_EXAMPLE: Final = {"entry_id": "1e1d6c5a-33b2-5d7c-8f00-6d2f7a9b4c55"}
 
 _PAGE_PARAMETERS: Final = (
-    make_integer_parameter("skip", "Steps to leave out", most=10**6, default=0),
-    make_integer_parameter("limit", "Steps in an answer", least=1, most=500, default=200),
+    make_integer_parameter("skip", "Number of ledger entries to skip", most=10**6, default=0),
+    make_integer_parameter(
+        "limit", "Maximum number of ledger entries to return", least=1, most=500, default=200
+    ),
 )
 
 OPERATIONS: Final = (
@@ -191,85 +196,100 @@ OPERATIONS: Final = (
         path="/packages/{package_id}/receipts",
         name="listPackageReceipts",
         group="Sending",
-        summary="List the steps of a package, each with its receipt once it is signed for",
+        summary="List a package's ledger entries, with their receipts once signed",
         handler=list_package_receipts,
         scope=AccessScope.SEND,
         path_examples=_PACKAGE_EXAMPLE,
         query=_PAGE_PARAMETERS,
-        answers={200: ApiContent(meaning="The steps", shape=Steps)},
+        answers={200: ApiContent(meaning="The ledger entries and their receipts", shape=Steps)},
     ),
     ApiOperation(
         method="GET",
         path="/packages/{package_id}/history",
         name="tellPackage",
         group="Sending",
-        summary="Tell what happened to a package, in sentences",
+        summary="Get the history of a package in plain language",
         handler=get_package_history,
         scope=AccessScope.SEND,
         path_examples=_PACKAGE_EXAMPLE,
-        answers={200: ApiContent(meaning="The story", shape=History)},
+        answers={200: ApiContent(meaning="The history of the package", shape=History)},
     ),
     ApiOperation(
         method="GET",
         path="/deliveries/{delivery_id}/receipts",
         name="listDeliveryReceipts",
         group="Receiving",
-        summary="List the steps of a delivery, each with its receipt once it is signed for",
+        summary="List a delivery's ledger entries, with their receipts once signed",
         handler=list_delivery_receipts,
         scope=AccessScope.RECEIVE,
         path_examples=_DELIVERY_EXAMPLE,
         query=_PAGE_PARAMETERS,
-        answers={200: ApiContent(meaning="The steps", shape=Steps)},
+        answers={200: ApiContent(meaning="The ledger entries and their receipts", shape=Steps)},
     ),
     ApiOperation(
         method="GET",
         path="/ledger/entries/{entry_id}/receipt",
         name="takeReceipt",
         group="Ledger",
-        summary="Take one receipt, where the caller is a party to it",
+        summary="Get the receipt for a ledger entry that involves the caller",
         handler=get_receipt,
         path_examples=_ENTRY_EXAMPLE,
-        answers={200: ApiContent(meaning="C2SP tlog-proof", media=(TEXT_MEDIA_TYPE,))},
+        answers={
+            200: ApiContent(
+                meaning="The receipt in C2SP tlog-proof format", media=(TEXT_MEDIA_TYPE,)
+            )
+        },
     ),
     ApiOperation(
         method="GET",
         path="/ledger/checkpoint",
         name="showCheckpoint",
         group="Ledger",
-        summary="Take the newest signed checkpoint",
+        summary="Get the latest signed checkpoint",
         handler=get_checkpoint,
         public=True,
-        answers={200: ApiContent(meaning="C2SP tlog-checkpoint", media=(TEXT_MEDIA_TYPE,))},
+        answers={
+            200: ApiContent(
+                meaning="The checkpoint in C2SP tlog-checkpoint format", media=(TEXT_MEDIA_TYPE,)
+            )
+        },
     ),
     ApiOperation(
         method="GET",
         path="/ledger/key",
         name="showKey",
         group="Ledger",
-        summary="Take the key that checkpoints are verified with",
+        summary="Get the public key for verifying checkpoints",
         handler=get_verifier_key,
         public=True,
-        answers={200: ApiContent(meaning="A verifier key in one line", media=(TEXT_MEDIA_TYPE,))},
+        answers={
+            200: ApiContent(
+                meaning="The verifier key as a single line of text", media=(TEXT_MEDIA_TYPE,)
+            )
+        },
     ),
     ApiOperation(
         method="GET",
         path="/ledger/consistency",
         name="proveGrowth",
         group="Ledger",
-        summary="Prove that the log only grew from one size to another",
+        summary="Get a consistency proof between two ledger sizes",
         handler=get_consistency_proof,
         public=True,
         query=(
             make_integer_parameter(
-                "old", "Size of the checkpoint kept", least=1, most=2**53, default=1
+                "old", "Ledger size at the older checkpoint", least=1, most=2**53, default=1
             ),
             make_integer_parameter(
-                "new", "Size of the newer one; 0: the newest", most=2**53, default=0
+                "new",
+                "Ledger size at the newer checkpoint. Use 0 for the latest checkpoint.",
+                most=2**53,
+                default=0,
             ),
             make_integer_parameter(
-                "log", "Year of the log; default: the newest", most=9999, default=0
+                "log", "Year of the ledger. Defaults to the latest year.", most=9999, default=0
             ),
         ),
-        answers={200: ApiContent(meaning="The proof", shape=Growth)},
+        answers={200: ApiContent(meaning="The consistency proof", shape=Growth)},
     ),
 )

@@ -141,7 +141,9 @@ async def confirm_deliveries(call: RestRequest) -> ApiResponse:
     request = await call.read_json(Confirming)
     if not 1 <= len(request.delivery_ids) <= MAX_BATCH_CONFIRMATIONS:
         raise AxisError(
-            "http.parameter", name="delivery_ids", reason=f"1 to {MAX_BATCH_CONFIRMATIONS} of them"
+            "http.parameter",
+            name="delivery_ids",
+            reason=f"expected 1 to {MAX_BATCH_CONFIRMATIONS} delivery IDs",
         )
     items = await asyncio.gather(
         *(_confirm_one(call, delivery_id) for delivery_id in request.delivery_ids)
@@ -154,7 +156,9 @@ async def refuse_delivery(call: RestRequest) -> ApiResponse:
     request = await call.read_json(Refusing)
     why = request.why.strip()
     if not 1 <= len(why) <= MAX_REASON_LENGTH or "\x00" in why:
-        raise AxisError("http.parameter", name="why", reason=f"1 to {MAX_REASON_LENGTH} characters")
+        raise AxisError(
+            "http.parameter", name="why", reason=f"expected 1 to {MAX_REASON_LENGTH} characters"
+        )
     delivery = await call.installation.apply_delivery_step(
         call.caller.system_id, call.get_path_uuid("delivery_id"), DeliveryEvent.REFUSE, why=why
     )
@@ -307,39 +311,47 @@ OPERATIONS: Final = (
         path="/mailbox",
         name="listMailbox",
         group="Receiving",
-        summary="List what waits for the system: urgent first, then oldest",
+        summary="List the system's pending deliveries, ordered by urgency and then by age",
         description=(
-            "A delivery stays until it is confirmed. With `wait`, an empty answer is held back "
-            "until something comes. With the `cursor` of the answer before, only what came since "
-            "is listed; after some minutes a cursor starts over."
+            "A delivery stays in the mailbox until it is confirmed. If the mailbox is "
+            "empty, `wait` keeps the request open until a delivery arrives or the time is "
+            "up. Pass the `cursor` from the previous response to list only newer "
+            "deliveries. After a few minutes, a cursor restarts from the beginning of the "
+            "mailbox."
         ),
         handler=list_mailbox,
         scope=AccessScope.RECEIVE,
         query=(
             make_integer_parameter(
-                "limit", "Deliveries in an answer", least=1, most=500, default=100
+                "limit", "Maximum number of deliveries to return", least=1, most=500, default=100
             ),
             make_integer_parameter(
-                "wait", "Seconds to wait where nothing is there", most=3600, default=0
+                "wait",
+                "Maximum number of seconds to wait if the mailbox is empty",
+                most=3600,
+                default=0,
             ),
-            ApiParameter(name="cursor", meaning="`cursor` of the answer before"),
-            ApiParameter(name="office", meaning="Only what is for the office with this code"),
+            ApiParameter(name="cursor", meaning="The `cursor` value from the previous response"),
+            ApiParameter(
+                name="office", meaning="Return only deliveries for the office with this code"
+            ),
             ApiParameter(
                 name="takes",
                 meaning=(
-                    "`connection-check`: the system answers connection checks. Where nothing else "
-                    "waits, an item of this `kind` may come; confirm it, and fetch and keep nothing"
+                    "Set to `connection-check` if the system supports connection checks. "
+                    "When no delivery is pending, the mailbox may then contain an item of "
+                    "this `kind`. Confirm the item without fetching or storing it."
                 ),
             ),
         ),
-        answers={200: ApiContent(meaning="What waits", shape=Mailbox)},
+        answers={200: ApiContent(meaning="The pending deliveries", shape=Mailbox)},
     ),
     ApiOperation(
         method="GET",
         path="/deliveries/{delivery_id}",
         name="showDelivery",
         group="Receiving",
-        summary="Show one delivery",
+        summary="Get the state of a delivery",
         handler=get_delivery_status,
         scope=AccessScope.RECEIVE,
         path_examples=_DELIVERY_EXAMPLE,
@@ -350,13 +362,16 @@ OPERATIONS: Final = (
         path="/deliveries/{delivery_id}/body",
         name="fetchBody",
         group="Receiving",
-        summary="Take the exact bytes that the sender signed",
+        summary="Download a delivery's package exactly as the sender signed it",
         handler=download_delivery_body,
         scope=AccessScope.RECEIVE,
         path_examples=_DELIVERY_EXAMPLE,
         headers=(
-            ApiParameter(name="Range", meaning="One range, such as `bytes=1000000-`"),
-            ApiParameter(name="If-None-Match", meaning="The ETag of bytes that are there already"),
+            ApiParameter(name="Range", meaning="A single byte range, such as `bytes=1000000-`"),
+            ApiParameter(
+                name="If-None-Match",
+                meaning="ETag of the content that the caller has already downloaded",
+            ),
         ),
         answers=BODY_RESPONSES,
     ),
@@ -365,7 +380,7 @@ OPERATIONS: Final = (
         path="/deliveries/{delivery_id}/confirm",
         name="confirmDelivery",
         group="Receiving",
-        summary="Confirm that the system keeps what it fetched; again is no news",
+        summary="Confirm that the system has stored a fetched delivery (idempotent)",
         handler=confirm_delivery,
         scope=AccessScope.RECEIVE,
         path_examples=_DELIVERY_EXAMPLE,
@@ -376,8 +391,10 @@ OPERATIONS: Final = (
         path="/deliveries/{delivery_id}/refuse",
         name="refuseDelivery",
         group="Receiving",
-        summary="Say that the system cannot take a delivery",
-        description="What a clerk refuses is told with status 02 instead, a package of its own.",
+        summary="Refuse a delivery that the system cannot process",
+        description="If a clerk refuses the document, send a separate status package with "
+        "status 02 "
+        "instead.",
         handler=refuse_delivery,
         scope=AccessScope.RECEIVE,
         path_examples=_DELIVERY_EXAMPLE,
@@ -389,7 +406,7 @@ OPERATIONS: Final = (
         path="/deliveries/confirm",
         name="confirmDeliveries",
         group="Receiving",
-        summary="Confirm many deliveries at once, each with its own answer",
+        summary="Confirm several deliveries and get a separate result for each",
         handler=confirm_deliveries,
         scope=AccessScope.RECEIVE,
         body=ApiContent(
@@ -397,6 +414,10 @@ OPERATIONS: Final = (
             shape=Confirming,
             example={"delivery_ids": [_DELIVERY_EXAMPLE["delivery_id"]]},
         ),
-        answers={200: ApiContent(meaning="The deliveries, in the order asked", shape=SteppedList)},
+        answers={
+            200: ApiContent(
+                meaning="The result for each delivery, in request order", shape=SteppedList
+            )
+        },
     ),
 )

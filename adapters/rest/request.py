@@ -87,7 +87,9 @@ class RestRequest:
             try:
                 pairs = parse_qsl(raw, keep_blank_values=True, max_num_fields=50, errors="strict")
             except (ValueError, UnicodeDecodeError) as error:
-                raise AxisError("http.parameter", name="query", reason="not readable") from error
+                raise AxisError(
+                    "http.parameter", name="query", reason="the query string cannot be parsed"
+                ) from error
             self._query = dict(pairs)
         value = self._query.get(name)
         return default if value is None else _validate_text(name, value, most)
@@ -103,7 +105,9 @@ class RestRequest:
             return default
         if not re.fullmatch(r"[0-9]{1,18}", text, re.ASCII) or not least <= int(text) <= most:
             raise AxisError(
-                "http.parameter", name=name, reason=f"a whole number from {least} to {most}"
+                "http.parameter",
+                name=name,
+                reason=f"expected a whole number from {least} to {most}",
             )
         return int(text)
 
@@ -115,7 +119,7 @@ class RestRequest:
         """
         text = self.get_query_text(name, "false")
         if text not in ("true", "false"):
-            raise AxisError("http.parameter", name=name, reason="true or false")
+            raise AxisError("http.parameter", name=name, reason="expected true or false")
         return text == "true"
 
     def get_query_time(self, name: str) -> datetime | None:
@@ -131,7 +135,9 @@ class RestRequest:
             return parse_timestamp(text.replace(" ", "+"))  # a plus that the caller did not encode
         except (ValueError, OverflowError) as error:
             raise AxisError(
-                "http.parameter", name=name, reason="a day such as 2025-06-30, or an instant"
+                "http.parameter",
+                name=name,
+                reason="expected a date such as 2025-06-30, or a date and time",
             ) from error
 
     def get_path_uuid(self, name: str) -> UUID:
@@ -257,7 +263,7 @@ class RestRequest:
         """
         header = self.get_header("prefer") or ""
         if len(header) > 1000:
-            raise AxisError("http.header", name="Prefer", reason="too long")
+            raise AxisError("http.header", name="Prefer", reason="the value is too long")
         for item in header.split(","):
             key, _, value = item.strip().partition("=")
             if key.strip().lower() == name:
@@ -272,13 +278,15 @@ def parse_sha256_parameter(name: str, text: str) -> bytes:
         AxisError: ``http.parameter``: it is invalid.
     """
     if not re.fullmatch(r"[0-9a-fA-F]{64}", text, re.ASCII):
-        raise AxisError("http.parameter", name=name, reason="a SHA-256 as 64 hex digits")
+        raise AxisError(
+            "http.parameter", name=name, reason="expected a SHA-256 digest of 64 hexadecimal digits"
+        )
     return bytes.fromhex(text)
 
 
 def _validate_text(name: str, value: str, most: int) -> str:
     if len(value) > most:
-        raise AxisError("http.parameter", name=name, reason=f"at most {most} characters")
+        raise AxisError("http.parameter", name=name, reason=f"expected at most {most} characters")
     if _CONTROL_CHARACTERS.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
-        raise AxisError("http.parameter", name=name, reason="no control characters")
+        raise AxisError("http.parameter", name=name, reason="control characters are not allowed")
     return value

@@ -242,7 +242,9 @@ async def _wait_for_receipts(
         page = await call.installation.wait_for_signed_receipts(request, since, timeout_s=timeout_s)
         return to_api_receipts(page)
     except AxisError as error:
-        log.warning("an answer goes without its receipts", extra={"code": error.code})
+        log.warning(
+            "could not load the receipts; responding without them", extra={"code": error.code}
+        )
         return None
 
 

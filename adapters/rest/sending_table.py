@@ -50,48 +50,55 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
             group="Sending",
             summary="Submit a signed package",
             description=(
-                "The body is the exact bytes that were signed, never compressed. The same bytes "
-                "again are the same package, with the same answer."
+                "The request body must be the signed package, unmodified and uncompressed. "
+                "Submitting identical content again does not create a new package and "
+                "returns the same result."
             ),
             handler=submitting.submit,
             scope=AccessScope.SEND,
             headers=(
                 ApiParameter(
                     name="Content-Digest",
-                    meaning="SHA-256 or SHA-512 of the body, which the axis compares (RFC 9530)",
+                    meaning="SHA-256 or SHA-512 digest that the axis checks against the request "
+                    "body (RFC 9530)",
                 ),
                 ApiParameter(
                     name="Idempotency-Key",
-                    meaning="Protects who signs anew after a lost answer from sending twice",
+                    meaning="Prevents a duplicate submission if the client signs the package again "
+                    "after a lost response",
                 ),
                 ApiParameter(
                     name="Axis-Relayed",
-                    meaning="Of another axis that sends a package on: its log and its entry",
+                    meaning="Set by a peer that forwards a package. Identifies the peer's ledger "
+                    "and ledger entry.",
                 ),
                 ApiParameter(
                     name="Prefer",
-                    meaning="`wait=20` or `respond-async`: how long to wait for the verdict;"
-                    " `receipts`: put the signed receipts into the answer",
+                    meaning="Use `wait=20` to wait up to 20 seconds for the validation result, or "
+                    "`respond-async` not to wait. Add `receipts` to include the signed "
+                    "receipts in the response.",
                 ),
             ),
             body=ApiContent(
-                meaning="The package", media=(EDXML_MEDIA_TYPE, XML_MEDIA_TYPE, BINARY_MEDIA_TYPE)
+                meaning="The signed package",
+                media=(EDXML_MEDIA_TYPE, XML_MEDIA_TYPE, BINARY_MEDIA_TYPE),
             ),
             answers={
                 201: ApiContent(
                     meaning="Accepted",
                     shape=Package,
                     example=_PACKAGE_EXAMPLE,
-                    headers={"Location": "where the package is followed"},
+                    headers={"Location": "URL for tracking the package"},
                 ),
                 202: ApiContent(
-                    meaning="Taken, not yet judged",
+                    meaning="The package was received and is waiting for validation",
                     shape=Package,
                     example={**_PACKAGE_EXAMPLE, "state": "waiting"},
-                    headers={"Location": "where the verdict is asked for"},
+                    headers={"Location": "URL to poll for the validation result"},
                 ),
                 422: ApiContent(
-                    meaning="Refused: these bytes can never pass",
+                    meaning="The package was refused. Submitting the same content again will also "
+                    "fail.",
                     shape=Problem,
                     media=("application/problem+json",),
                 ),
@@ -102,15 +109,15 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
             path="/packages",
             name="listSent",
             group="Sending",
-            summary="List what was sent, the newest first, with the state of each recipient",
+            summary="List sent packages, newest first, with the delivery state of each recipient",
             handler=list_sent_packages,
             scope=AccessScope.SEND,
             query=(
                 make_integer_parameter(
-                    "limit", "Packages on a page", least=1, most=500, default=100
+                    "limit", "Maximum number of packages per page", least=1, most=500, default=100
                 ),
-                ApiParameter(name="cursor", meaning="`cursor` of the page before"),
-                make_boolean_parameter("open", "Only packages that somebody has still to take"),
+                ApiParameter(name="cursor", meaning="The `cursor` value from the previous page"),
+                make_boolean_parameter("open", "Return only packages that have pending deliveries"),
             ),
             answers={200: ApiContent(meaning="A page", shape=PackageList)},
         ),
@@ -119,17 +126,21 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
             path="/packages/{package_id}",
             name="showPackage",
             group="Sending",
-            summary="Show the verdict on a package and how far each recipient is",
+            summary="Get a package's validation result and the delivery state of each recipient",
             handler=get_package,
             scope=AccessScope.SEND,
             path_examples=_PATH_EXAMPLE,
             query=(
                 ApiParameter(
                     name="sha256",
-                    meaning="SHA-256 of the bytes, as in Location: knows packages not yet judged",
+                    meaning="SHA-256 digest of the package, as given in the Location header. "
+                    "Required to find a package that has not been validated yet.",
                 ),
                 make_integer_parameter(
-                    "wait", "Seconds to wait for the verdict", most=3600, default=0
+                    "wait",
+                    "Maximum number of seconds to wait for the validation result",
+                    most=3600,
+                    default=0,
                 ),
             ),
             answers={
@@ -141,7 +152,7 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
             path="/packages/{package_id}/body",
             name="showSentBody",
             group="Sending",
-            summary="Give back the bytes that were sent",
+            summary="Download the content of a sent package",
             handler=download_package_body,
             scope=AccessScope.SEND,
             path_examples=_PATH_EXAMPLE,
@@ -152,18 +163,18 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
 
 BODY_RESPONSES: Final = {
     200: ApiContent(
-        meaning="The exact bytes",
+        meaning="The content, exactly as it was submitted",
         media=(EDXML_MEDIA_TYPE,),
         headers={
-            "ETag": "the SHA-256 of the bytes",
-            "Content-Digest": "the same, as RFC 9530 writes it",
+            "ETag": "SHA-256 digest of the content",
+            "Content-Digest": "SHA-256 digest of the content in RFC 9530 format",
         },
     ),
     206: ApiContent(
-        meaning="A range of them",
+        meaning="The requested byte range",
         media=(EDXML_MEDIA_TYPE,),
-        headers={"Content-Range": "which", "Repr-Digest": "the SHA-256 of the whole"},
+        headers={"Content-Range": "which", "Repr-Digest": "SHA-256 digest of the complete content"},
     ),
-    304: ApiContent(meaning="The caller has them already", media=()),
-    416: ApiContent(meaning="There is no such range", media=()),
+    304: ApiContent(meaning="The caller already has this content", media=()),
+    416: ApiContent(meaning="The requested range is outside the content", media=()),
 }

@@ -84,37 +84,48 @@ OPERATIONS: Final = (
         path="/statistics",
         name="showStatistics",
         group="Statistics",
-        summary="Count what offices sent and got, by hour, level and message type",
+        summary="Get the number of messages sent and received, by hour, office or level, and "
+        "message type",
         handler=get_statistics,
         scope=AccessScope.STATISTICS,
         query=(
             ApiParameter(
-                name="since", meaning="A day or an instant; default: an hour before `until`"
+                name="since",
+                meaning="Start of the period, as a date or time. Defaults to one hour before "
+                "`until`.",
             ),
             ApiParameter(
-                name="until", meaning="Exclusive end, unless it is the day of `since`; default: now"
+                name="until",
+                meaning="End of the period (exclusive). If it is the same date as `since`, that "
+                "whole day is included. Defaults to now.",
             ),
             ApiParameter(
                 name="by",
-                meaning="What makes a row, beside hour and type",
+                meaning="How to group the rows, in addition to hour and message type",
                 schema={
                     "type": "string",
                     "enum": [each.value for each in StatisticsGrouping],
                     "default": "office",
                 },
             ),
-            ApiParameter(name="type", meaning="One message type only", example="dossier"),
-            ApiParameter(name="office", meaning="One office only, by its code", example="H41"),
+            ApiParameter(
+                name="type", meaning="Count only messages of this type", example="dossier"
+            ),
+            ApiParameter(
+                name="office",
+                meaning="Count only messages of the office with this code",
+                example="H41",
+            ),
             ApiParameter(
                 name="format",
-                meaning="`csv`: a file for Excel, with a byte order mark",
+                meaning="Set to `csv` to download a CSV file for Excel, with a byte order mark",
                 schema={"type": "string", "enum": ["csv"]},
             ),
         ),
-        answers={200: ApiContent(meaning="The counts", shape=Statistics)},
+        answers={200: ApiContent(meaning="The message counts", shape=Statistics)},
         description=(
-            "At most 31 days; two where all offices have rows of their own. With "
-            "`Accept: text/csv` the same rows come as CSV in UTF-8."
+            "The maximum period is 31 days, or 2 days if the result has separate rows for "
+            "all offices. Send `Accept: text/csv` to get the same rows as UTF-8 CSV."
         ),
     ),
 )

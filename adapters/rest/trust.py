@@ -20,7 +20,9 @@ async def get_trust_statement(call: RestRequest) -> ApiResponse:
     """Return the signed trust statement."""
     nonce = call.get_query_text("nonce") or ""
     if not re.fullmatch(_NONCE_PATTERN, nonce):
-        raise AxisError("http.parameter", name="nonce", reason="32 lowercase hexadecimal digits")
+        raise AxisError(
+            "http.parameter", name="nonce", reason="expected 32 lower-case hexadecimal digits"
+        )
     office, certificate = call.get_query_text("office") or "", call.get_query_text("certificate")
     digest = None if certificate is None else parse_sha256_parameter("certificate", certificate)
     installation = call.installation
@@ -56,20 +58,23 @@ OPERATIONS: Final = (
         path="/trust",
         name="showTrustStatement",
         group="Trust",
-        summary="Get the trusted authorities, revocation data and an office's codes, signed",
+        summary="Get a signed statement of the trusted CAs, revocation data and an office's codes",
         handler=get_trust_statement,
         query=(
             ApiParameter(
                 name="nonce",
-                meaning="A new random value, which the signed note repeats",
+                meaning="A fresh random value that the axis includes in the signed statement",
                 schema={"type": "string", "pattern": f"^{_NONCE_PATTERN}$"},
                 required=True,
                 example="9f2c41d07b8e4a6c8d3e5f1a2b4c6d70",
             ),
-            ApiParameter(name="office", meaning="Code of the office whose other codes are wanted"),
+            ApiParameter(
+                name="office", meaning="Include the other codes of the office with this code"
+            ),
             ApiParameter(
                 name="certificate",
-                meaning="SHA-256 of the registered certificate whose OCSP responses are wanted",
+                meaning="Include the OCSP responses for the registered certificate with this "
+                "SHA-256 fingerprint",
                 schema={"type": "string", "pattern": "^[0-9a-fA-F]{64}$"},
             ),
         ),
@@ -85,6 +90,6 @@ OPERATIONS: Final = (
         path_examples={
             "sha256": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
         },
-        answers={200: ApiContent(meaning="The CRL in DER", media=(_CRL_MEDIA_TYPE,))},
+        answers={200: ApiContent(meaning="The CRL in DER format", media=(_CRL_MEDIA_TYPE,))},
     ),
 )

@@ -125,13 +125,15 @@ def _to_api_type(rules: MessageTypeRules) -> Type:
 
 XSD_MEDIA_TYPE: Final = "application/xml"
 _OFFICE_PARAMETER: Final = ApiParameter(
-    name="office", meaning="One office that the system serves; without it, all of them"
+    name="office",
+    meaning="Apply the change only to this office. Defaults to all offices that the system serves.",
 )
 _ACCEPTED_EXAMPLE: Final = {"type": "dossier/1", "takes": True, "changed": True}
 _DECLINED_EXAMPLE: Final = {"type": "dossier/1", "takes": False, "changed": True}
 _DECLARATION_DESCRIPTION: Final = (
-    "Recorded in the ledger, as what an operator says for the system. Senders see it within "
-    "seconds in `GET /v1/offices/{code}`. The scope `types` is given only where it is named."
+    "The change is recorded in the ledger in the same way as a change made by an operator. "
+    "Senders see it within seconds in `GET /v1/offices/{code}`. The `types` scope is "
+    "granted only when it is explicitly requested."
 )
 
 OPERATIONS: Final = (
@@ -140,17 +142,17 @@ OPERATIONS: Final = (
         path="/types",
         name="listTypes",
         group="Types",
-        summary="List the message types that the axis carries, with what each says",
+        summary="List the supported message types and their descriptions",
         handler=list_message_types,
         scope=AccessScope.DIRECTORY,
-        answers={200: ApiContent(meaning="The types", shape=Types)},
+        answers={200: ApiContent(meaning="The message types", shape=Types)},
     ),
     ApiOperation(
         method="GET",
         path="/types/{type}/{version}/schema",
         name="takeSchema",
         group="Types",
-        summary="Take the XML schema of a version",
+        summary="Download the XML schema of a message type version",
         handler=get_type_schema,
         scope=AccessScope.DIRECTORY,
         path_examples={"type": "dossier", "version": "1"},
@@ -161,12 +163,18 @@ OPERATIONS: Final = (
         path="/types/{type}/{version}/taken",
         name="takeType",
         group="Types",
-        summary="Say that the system takes messages of a version, for all its offices or for one",
+        summary="Start accepting a message type version for one or all of the system's offices",
         handler=accept_message_type,
         scope=AccessScope.TYPES,
         query=(_OFFICE_PARAMETER,),
         path_examples={"type": "dossier", "version": "1"},
-        answers={200: ApiContent(meaning="It does", shape=Taken, example=_ACCEPTED_EXAMPLE)},
+        answers={
+            200: ApiContent(
+                meaning="The system now accepts this version",
+                shape=Taken,
+                example=_ACCEPTED_EXAMPLE,
+            )
+        },
         description=_DECLARATION_DESCRIPTION,
     ),
     ApiOperation(
@@ -174,12 +182,18 @@ OPERATIONS: Final = (
         path="/types/{type}/{version}/taken",
         name="declineType",
         group="Types",
-        summary="Say that the system takes messages of a version no more",
+        summary="Stop accepting a message type version",
         handler=decline_message_type,
         scope=AccessScope.TYPES,
         query=(_OFFICE_PARAMETER,),
         path_examples={"type": "dossier", "version": "1"},
-        answers={200: ApiContent(meaning="It does not", shape=Taken, example=_DECLINED_EXAMPLE)},
-        description=f"What is on its way is still delivered. {_DECLARATION_DESCRIPTION}",
+        answers={
+            200: ApiContent(
+                meaning="The system no longer accepts this version",
+                shape=Taken,
+                example=_DECLINED_EXAMPLE,
+            )
+        },
+        description=f"Messages already in transit are still delivered. {_DECLARATION_DESCRIPTION}",
     ),
 )

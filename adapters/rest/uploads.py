@@ -59,7 +59,7 @@ async def start_upload(call: RestRequest) -> ApiResponse:
     _require_tus_version(call)
     length = _parse_upload_length(call)
     if length is None and call.get_header("upload-defer-length") != "1":
-        raise AxisError("http.header", name="Upload-Length", reason="a number of bytes")
+        raise AxisError("http.header", name="Upload-Length", reason="expected a number of bytes")
     upload = await call.installation.in_thread(
         create_upload,
         call.installation.engine,
@@ -195,7 +195,7 @@ def _parse_upload_length(call: RestRequest) -> int | None:
 
 def _parse_byte_count(name: str, text: str) -> int:
     if not _NUMBER_PATTERN.fullmatch(text):
-        raise AxisError("http.header", name=name, reason="a number of bytes")
+        raise AxisError("http.header", name=name, reason="expected a number of bytes")
     return int(text)
 
 
@@ -225,7 +225,9 @@ def _parse_metadata_digest(call: RestRequest) -> bytes | None:
                 )
             except (binascii.Error, UnicodeError) as error:
                 raise AxisError(
-                    "http.header", name="Upload-Metadata", reason="sha256 is Base64 of hex digits"
+                    "http.header",
+                    name="Upload-Metadata",
+                    reason="sha256 must be a hexadecimal digest encoded in Base64",
                 ) from error
     return None
 
@@ -233,13 +235,15 @@ def _parse_metadata_digest(call: RestRequest) -> bytes | None:
 _UPLOAD_EXAMPLE: Final = {"upload_id": "0b9f5f6e-7a44-4b63-9a39-55b1f1d3b7c1"}
 _TUS_VERSION_HEADER: Final = ApiParameter(
     name="Tus-Resumable",
-    meaning="Version of the protocol",
+    meaning="Version of the tus protocol",
     required=True,
     schema={"type": "string", "const": TUS_VERSION},
     example=TUS_VERSION,
 )
 EXTRA_DIGESTS_PARAMETER: Final = ApiParameter(
-    name="also", meaning="`sha384` or `sha512`, where the envelope names the part by that digest"
+    name="also",
+    meaning="Additional digest to compute (`sha384` or `sha512`), if the package refers to the "
+    "attachment by that digest",
 )
 
 OPERATIONS: Final = (
@@ -248,24 +252,37 @@ OPERATIONS: Final = (
         path="/uploads",
         name="showUploadProtocol",
         group="Large attachments",
-        summary="Ask which parts of tus are spoken",
+        summary="Get the supported tus version and extensions",
         handler=get_tus_options,
         scope=AccessScope.SEND,
-        answers={204: ApiContent(meaning="In the headers", media=())},
+        answers={
+            204: ApiContent(
+                meaning="The headers list the supported tus version and extensions", media=()
+            )
+        },
     ),
     ApiOperation(
         method="POST",
         path="/uploads",
         name="beginUpload",
         group="Large attachments",
-        summary="Begin an upload that can be resumed (tus 1.0)",
+        summary="Start a resumable upload (tus 1.0)",
         handler=start_upload,
         scope=AccessScope.SEND,
         headers=(
             _TUS_VERSION_HEADER,
-            ApiParameter(name="Upload-Length", meaning="Bytes that will come", example="52428800"),
-            ApiParameter(name="Upload-Defer-Length", meaning="`1`: not known yet"),
-            ApiParameter(name="Upload-Metadata", meaning="`sha256` and Base64 of the hex digits"),
+            ApiParameter(
+                name="Upload-Length",
+                meaning="Total size of the upload in bytes",
+                example="52428800",
+            ),
+            ApiParameter(
+                name="Upload-Defer-Length", meaning="Set to `1` if the total size is not known yet"
+            ),
+            ApiParameter(
+                name="Upload-Metadata",
+                meaning="The key `sha256` followed by the hexadecimal digest encoded in Base64",
+            ),
         ),
         answers={201: ApiContent(meaning="Begun", media=(), headers={"Location": "where"})},
     ),
@@ -274,13 +291,17 @@ OPERATIONS: Final = (
         path="/uploads/{upload_id}",
         name="showUpload",
         group="Large attachments",
-        summary="Ask how far an upload is",
+        summary="Get the progress of an upload",
         handler=get_upload_status,
         scope=AccessScope.SEND,
         path_examples=_UPLOAD_EXAMPLE,
         headers=(_TUS_VERSION_HEADER,),
         answers={
-            200: ApiContent(meaning="So far", media=(), headers={"Upload-Offset": "bytes kept"})
+            200: ApiContent(
+                meaning="The Upload-Offset header gives the progress of the upload",
+                media=(),
+                headers={"Upload-Offset": "Number of bytes stored so far"},
+            )
         },
     ),
     ApiOperation(
@@ -288,7 +309,7 @@ OPERATIONS: Final = (
         path="/uploads/{upload_id}",
         name="appendUpload",
         group="Large attachments",
-        summary="Send more bytes; what came before a break is kept",
+        summary="Append data to an upload. Data received before an interruption is kept.",
         handler=append_upload_chunk,
         scope=AccessScope.SEND,
         path_examples=_UPLOAD_EXAMPLE,
@@ -296,15 +317,23 @@ OPERATIONS: Final = (
         headers=(
             _TUS_VERSION_HEADER,
             ApiParameter(
-                name="Upload-Offset", meaning="Where these begin", required=True, example="0"
+                name="Upload-Offset",
+                meaning="Byte offset at which this chunk starts",
+                required=True,
+                example="0",
             ),
             ApiParameter(
-                name="Upload-Length", meaning="Bytes of the whole, where not known before"
+                name="Upload-Length",
+                meaning="Total size of the upload in bytes, if it was not given earlier",
             ),
         ),
-        body=ApiContent(meaning="The bytes from there on", media=(TUS_CHUNK_MEDIA_TYPE,)),
+        body=ApiContent(
+            meaning="The content starting at Upload-Offset", media=(TUS_CHUNK_MEDIA_TYPE,)
+        ),
         answers={
-            204: ApiContent(meaning="Kept", media=(), headers={"Upload-Offset": "bytes kept"})
+            204: ApiContent(
+                meaning="Kept", media=(), headers={"Upload-Offset": "Number of bytes stored so far"}
+            )
         },
     ),
     ApiOperation(
@@ -312,7 +341,7 @@ OPERATIONS: Final = (
         path="/uploads/{upload_id}",
         name="cancelUpload",
         group="Large attachments",
-        summary="Throw an upload away",
+        summary="Cancel an upload and delete its data",
         handler=delete_upload,
         scope=AccessScope.SEND,
         path_examples=_UPLOAD_EXAMPLE,
@@ -324,14 +353,14 @@ OPERATIONS: Final = (
         path="/uploads/{upload_id}/complete",
         name="completeUpload",
         group="Large attachments",
-        summary="Make an upload a part, where its length was not announced",
+        summary="Complete an upload whose size was not given in advance",
         handler=finish_upload,
         scope=AccessScope.SEND,
         path_examples=_UPLOAD_EXAMPLE,
         query=(
-            ApiParameter(name="sha256", meaning="SHA-256 that the bytes must have"),
+            ApiParameter(name="sha256", meaning="Expected SHA-256 digest of the uploaded content"),
             EXTRA_DIGESTS_PARAMETER,
         ),
-        answers={200: ApiContent(meaning="The part", shape=Part)},
+        answers={200: ApiContent(meaning="The stored attachment", shape=Part)},
     ),
 )

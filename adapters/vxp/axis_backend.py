@@ -64,7 +64,7 @@ R = TypeVar("R")
 API_NAME: Final = "vxp"
 SENT_PAGE_SIZE: Final = 200
 RECEIVED_PAGE_SIZE: Final = 500
-DUPLICATE_ID_TEXT: Final = "Nơi gửi đã gửi một văn bản cùng DocumentId trước đó"
+DUPLICATE_ID_TEXT: Final = "Nơi gửi đã gửi một văn bản có cùng DocumentId trước đó"
 VALIDATION_PENDING_TEXT: Final = "Đã tiếp nhận, đang kiểm tra"
 
 

@@ -46,7 +46,7 @@ async def list_qd20_agencies(request: VxpRequest) -> ApiResponse:
     """Return the offices that have a Decision 20/2020 code, optionally filtered by level."""
     text = request.signed.get_optional("level")
     if text is not None and not (text.isascii() and text.isdecimal() and 1 <= int(text[:3]) <= 9):
-        raise AxisError("vxp.parameter", name="level", reason="a whole number from 1 to 9")
+        raise AxisError("vxp.parameter", name="level", reason="expected a whole number from 1 to 9")
     rows = await request.backend.list_qd20_agencies(int(text) if text else None)
     return await make_list_response(_iter_pages(request, rows))
 
@@ -58,7 +58,7 @@ async def synchronize_units(request: VxpRequest) -> ApiResponse:
     """
     text = request.signed.get_optional("fromVersion")
     if text is not None and not (text.isascii() and text.isdecimal() and len(text) <= 18):
-        raise AxisError("vxp.parameter", name="fromVersion", reason="a whole number")
+        raise AxisError("vxp.parameter", name="fromVersion", reason="expected a whole number")
     return await make_list_response(
         _iter_pages(request, await request.backend.list_units(int(text or 0)))
     )
@@ -73,7 +73,9 @@ async def register_agency(request: VxpRequest) -> ApiResponse:
     if await _require_own_office_name(request, registering.code) != registering.name.strip():
         _log_change_request(request, "register", registering.code)
         raise AxisError(
-            "vxp.directory-closed", office=registering.code[:64], reason="its name is another"
+            "vxp.directory-closed",
+            office=registering.code[:64],
+            reason="the office is registered under a different name",
         )
     return make_success_response("Don vi da duoc dang ky")
 
@@ -84,7 +86,7 @@ async def delete_agency(request: VxpRequest) -> ApiResponse:
     await _require_own_office_name(request, code)
     _log_change_request(request, "delete", code)
     raise AxisError(
-        "vxp.directory-closed", office=code, reason="it is closed by the axis operator only"
+        "vxp.directory-closed", office=code, reason="only the axis operator can close an office"
     )
 
 
@@ -94,7 +96,9 @@ async def _require_own_office_name(request: VxpRequest, code: str) -> str:
     if name is None:
         _log_change_request(request, "register", code)
         raise AxisError(
-            "vxp.directory-closed", office=code[:64], reason="this system does not act for it"
+            "vxp.directory-closed",
+            office=code[:64],
+            reason="the system is not assigned to this office",
         )
     return name
 
@@ -107,16 +111,16 @@ async def _parse_registration(request: VxpRequest) -> RegisterAgencyRequest:
         raise AxisError("vxp.parameter", name="body", reason=describe_json_error(error)) from error
     for name in ("code", "name", "mail"):
         if not getattr(registering, name).strip():
-            raise AxisError("vxp.parameter", name=name, reason="it is missing")
+            raise AxisError("vxp.parameter", name=name, reason="a value is required")
     if not _EMAIL_PATTERN.fullmatch(registering.mail.strip()):
-        raise AxisError("vxp.parameter", name="mail", reason="an e-mail address")
+        raise AxisError("vxp.parameter", name="mail", reason="expected an email address")
     return registering
 
 
 def _log_change_request(request: VxpRequest, action: str, code: str) -> None:
     """Log a refused directory change request so that the operator can review it."""
     extra = {"system": request.system_id, "asked": action, "office": code[:64]}
-    log.info("a system asks for a change of the directory", extra=extra)
+    log.info("a system requested a directory change", extra=extra)
 
 
 async def _iter_pages(

@@ -67,7 +67,7 @@ async def update_delivery_status(request: VxpRequest) -> ApiResponse:
     except ValueError as error:
         # Business statuses (01 … 16) are separate packages, signed by the office.
         raise AxisError(
-            "vxp.parameter", name="status", reason="done, fail or processing"
+            "vxp.parameter", name="status", reason="expected done, fail or processing"
         ) from error
     await request.backend.record_result(
         request.system_id, delivery_id, result, _read_reason(request)

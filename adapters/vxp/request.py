@@ -131,7 +131,9 @@ class VxpRequest:
         if text is None:
             return None
         if not text.isascii() or not text.isdecimal() or not 1 <= int(text[:9]) <= most:
-            raise AxisError("vxp.parameter", name=name, reason=f"a whole number from 1 to {most}")
+            raise AxisError(
+                "vxp.parameter", name=name, reason=f"expected a whole number from 1 to {most}"
+            )
         return int(text)
 
     def _parse_time(self, name: str, *, end: bool) -> datetime | None:
@@ -145,4 +147,6 @@ class VxpRequest:
                 except (ValueError, OverflowError):
                     continue
                 return add_duration_clamped(at, length if end else timedelta(0))
-        raise AxisError("vxp.parameter", name=name, reason="a day such as 30/09/2026 or 2026-09-30")
+        raise AxisError(
+            "vxp.parameter", name=name, reason="expected a date such as 30/09/2026 or 2026-09-30"
+        )

@@ -29,21 +29,26 @@ VALIDATION_PENDING_TEXT: Final = "Da tiep nhan, dang kiem tra; ket qua xem tai g
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 DUPLICATE_ID_TEXT: Final = "Thanh cong; da co van ban cung DocumentId gui truoc do"
-UNCONFIRMED_EXPIRY_TEXT: Final = "Quá hạn: hệ thống nơi nhận đã lấy về nhưng không xác nhận"
+UNCONFIRMED_EXPIRY_TEXT: Final = (
+    "Quá hạn chuyển phát: hệ thống của nơi nhận đã tải về nhưng không xác nhận đã nhận"
+)
 
 #: A recipient's state: one of the three words that clients know, and a Vietnamese text.
 RECEIVE_STATUS_BY_STATE: Final[Mapping[DeliveryState, tuple[str, str]]] = {
-    DeliveryState.HELD: ("initial", "Chờ: hệ thống của đơn vị nhận chưa kết nối hoặc tạm dừng"),
-    DeliveryState.ROUTED: ("initial", "Chờ đơn vị nhận lấy về"),
-    DeliveryState.OFFERED: ("initial", "Chờ đơn vị nhận lấy về"),
-    DeliveryState.FETCHED: ("processing", "Đơn vị nhận đã lấy về, chưa xác nhận"),
-    DeliveryState.CONFIRMED: ("done", "Đơn vị nhận đã xác nhận"),
-    DeliveryState.REFUSED: ("fail", "Hệ thống của đơn vị nhận không tiếp nhận được"),
-    DeliveryState.EXPIRED: ("fail", "Quá hạn, không có hệ thống nào lấy về"),
-    DeliveryState.RECALLED: ("fail", "Đã thu hồi trước khi giao"),
-    DeliveryState.UNDELIVERABLE: ("fail", "Không giao được"),
-    DeliveryState.REDIRECTED: ("fail", "Đã chuyển tới đơn vị khác"),
-    DeliveryState.PARKED: ("initial", "Tạm gác, chờ đơn vị vận hành trục xử lý"),
+    DeliveryState.HELD: (
+        "initial",
+        "Tạm giữ: hệ thống của nơi nhận chưa kết nối hoặc đang tạm dừng",
+    ),
+    DeliveryState.ROUTED: ("initial", "Đang chờ nơi nhận tải về"),
+    DeliveryState.OFFERED: ("initial", "Đang chờ nơi nhận tải về"),
+    DeliveryState.FETCHED: ("processing", "Nơi nhận đã tải về, chưa xác nhận đã nhận"),
+    DeliveryState.CONFIRMED: ("done", "Nơi nhận đã xác nhận nhận được văn bản"),
+    DeliveryState.REFUSED: ("fail", "Hệ thống của nơi nhận không tiếp nhận được văn bản"),
+    DeliveryState.EXPIRED: ("fail", "Quá hạn chuyển phát: nơi nhận không tải văn bản về"),
+    DeliveryState.RECALLED: ("fail", "Đã thu hồi trước khi chuyển đến nơi nhận"),
+    DeliveryState.UNDELIVERABLE: ("fail", "Không chuyển được đến nơi nhận"),
+    DeliveryState.REDIRECTED: ("fail", "Đã chuyển hướng tới cơ quan khác"),
+    DeliveryState.PARKED: ("initial", "Tạm dừng, chờ đơn vị vận hành Trục xử lý"),
 }
 _STATUS_CODE_TEXTS: Final[Mapping[str, str]] = {
     "01": "Đã đến",

@@ -56,7 +56,7 @@ class SignedParameters:
             return None
         if len(values[0]) > most or not values[0].isprintable():
             raise AxisError(
-                "vxp.parameter", name=name, reason=f"at most {most} printable characters"
+                "vxp.parameter", name=name, reason=f"expected at most {most} printable characters"
             )
         return values[0]
 
@@ -69,7 +69,7 @@ class SignedParameters:
         """
         value = self.get_optional(name)
         if value is None:
-            raise AxisError("vxp.parameter", name=name, reason="it is missing")
+            raise AxisError("vxp.parameter", name=name, reason="a value is required")
         return value
 
 
@@ -99,7 +99,7 @@ def verify_signed_headers(headers: RawHeaders, secrets: SecretLookup) -> SignedP
         raise AxisError(
             "vxp.headers-differ",
             name="XroadVnpt-sign-header-key",
-            reason="sign-header has other names",
+            reason="it lists different header names from XroadVnpt-sign-header",
         )
     # 3. Compare it with every header sent under a signed name, in any letter case.
     values: dict[str, list[str]] = {}
@@ -108,9 +108,17 @@ def verify_signed_headers(headers: RawHeaders, secrets: SecretLookup) -> SignedP
     for key, expected in values.items():
         sent = [_decode_header(value) for value in found.get(key.encode("latin-1", "replace"), ())]
         if sorted(sent) != sorted(expected):
-            raise AxisError("vxp.headers-differ", name=key[:64], reason="sent and signed differ")
+            raise AxisError(
+                "vxp.headers-differ",
+                name=key[:64],
+                reason="the value sent differs from the signed value",
+            )
     if [system_id.strip()] != values.get(_SYSTEM_ID_HEADER.decode(), []):
-        raise AxisError("vxp.headers-differ", name="XroadVnpt-systemid", reason="it is not signed")
+        raise AxisError(
+            "vxp.headers-differ",
+            name="XroadVnpt-systemid",
+            reason="the header is not covered by the signature",
+        )
     start = len(HEADER_PREFIX)
     return SignedParameters(
         system_id=system_id,
@@ -151,20 +159,22 @@ def _require_single_header(found: Mapping[bytes, list[bytes]], name: bytes) -> b
 def _parse_signed_headers(text: bytes) -> dict[str, str]:
     def unique(pairs: list[tuple[str, object]]) -> dict[str, object]:
         if len({name for name, _ in pairs}) != len(pairs):
-            raise ValueError("a name stands twice")
+            raise ValueError("duplicate header name")
         return dict(pairs)
 
     try:
         headers = json.loads(_decode_header(text), object_pairs_hook=unique)
     except (ValueError, RecursionError) as error:
         raise AxisError(
-            "vxp.headers-differ", name="XroadVnpt-sign-header", reason="it is no JSON"
+            "vxp.headers-differ", name="XroadVnpt-sign-header", reason="the value is not valid JSON"
         ) from error
     if not isinstance(headers, dict) or not all(
         isinstance(value, str) for value in headers.values()
     ):
         raise AxisError(
-            "vxp.headers-differ", name="XroadVnpt-sign-header", reason="not names with texts"
+            "vxp.headers-differ",
+            name="XroadVnpt-sign-header",
+            reason="expected a JSON object with string values",
         )
     return headers
 

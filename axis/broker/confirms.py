@@ -29,7 +29,9 @@ class ConfirmWindow:
     def failures(self) -> list[BaseException | None]:
         """The publish errors in message order, with None for each confirmed message."""
         return [
-            TimeoutError("no answer") if isinstance(answer, _Unconfirmed) else answer
+            TimeoutError("timed out waiting for confirmation")
+            if isinstance(answer, _Unconfirmed)
+            else answer
             for answer in self._outcomes
         ]
 

@@ -95,5 +95,8 @@ async def open_channel(connection: AbstractConnection, *, confirms: bool) -> Cha
 def _describe_error(error: BaseException) -> str:
     if isinstance(error, aiormq.exceptions.InvalidFrameError):
         # The library provides only the repr of RabbitMQ's response to the handshake.
-        return "RabbitMQ closed the connection: the virtual host is absent or not for this user"
+        return (
+            "RabbitMQ closed the connection because the virtual host does not exist or this "
+            "user cannot access it"
+        )
     return str(error) or type(error).__name__

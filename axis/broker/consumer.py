@@ -226,7 +226,9 @@ class BatchConsumer:
 
     def _check_alive(self) -> None:
         if self._channel.is_closed or self._tag not in self._channel.consumers:
-            raise BusUnavailableError(reason=f"the consumer of {self._queue} is gone")
+            raise BusUnavailableError(
+                reason=f"the consumer for queue {self._queue} is no longer active"
+            )
 
     async def _receive(self, message: DeliveredMessage) -> None:
         deliver = message.delivery

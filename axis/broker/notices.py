@@ -89,7 +89,7 @@ def parse_notice(body: bytes, *, queue: str) -> Notice:
     except msgspec.MsgspecError as error:
         raise NoticeUnreadableError(queue=queue, reason=str(error)) from error
     except UnicodeDecodeError as error:
-        raise NoticeUnreadableError(queue=queue, reason="not UTF-8") from error
+        raise NoticeUnreadableError(queue=queue, reason="the message is not valid UTF-8") from error
 
 
 def parse_delivery_notice(body: bytes, *, queue: str) -> DeliveryNotice:
@@ -100,7 +100,7 @@ def parse_delivery_notice(body: bytes, *, queue: str) -> DeliveryNotice:
     """
     notice = parse_notice(body, queue=queue)
     if not isinstance(notice, DeliveryNotice):
-        raise NoticeUnreadableError(queue=queue, reason="another kind of notice")
+        raise NoticeUnreadableError(queue=queue, reason="expected a delivery notification")
     return notice
 
 

@@ -41,7 +41,8 @@ _DIGEST_PATTERN: Final = re.compile(r"(?:sha256:)?([0-9a-f]{64})", re.IGNORECASE
     type=click.Path(exists=True, file_okay=False, path_type=Path),
     required=True,
     metavar="DIR",
-    help="Folder with anchors/, intermediates/ and crls/, laid out like certs/.",
+    help="Folder with the subfolders anchors/, intermediates/ and crls/, in the same layout as "
+    "certs/.",
 )
 @click.option("--skip-revocation", is_flag=True, help="Do not check certificates for revocation.")
 @json_option
@@ -55,11 +56,11 @@ def check(
     skip_revocation: bool,
     as_json: bool,
 ) -> None:
-    """Check the signatures inside PDF files, and screen any file for executable content.
+    """Verify PDF signatures and scan files for executable content.
 
-    Each file is valid, invalid, unsigned or indeterminate. Certificates are validated at the time
-    of signing, and nothing is downloaded. The exit code is 0 if all files are valid, 1 if any is
-    invalid, unsigned or executable, and otherwise 3.
+    Each file is reported as valid, invalid, unsigned or indeterminate. Certificates are validated
+    as of the signing time, and nothing is downloaded. The exit code is 0 if all files are valid, 1
+    if any file is invalid, unsigned or executable, and 3 otherwise.
 
     \b
     Examples:
@@ -108,7 +109,9 @@ def _parse_digest(_context: click.Context, _parameter: click.Parameter, value: s
     if match := _DIGEST_PATTERN.fullmatch(value.strip()):
         return match[1].lower()
     if not Path(value).is_file():
-        raise click.BadParameter(translate("give the path of a file, or its SHA-256 (64 digits)"))
+        raise click.BadParameter(
+            translate("specify the path of a file or its SHA-256 digest (64 hexadecimal digits)")
+        )
     with Path(value).open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
@@ -118,18 +121,27 @@ _file_argument = click.argument("sha256", metavar="FILE|SHA256", callback=_parse
 
 @click.command
 @_file_argument
-@click.option("--why", help="The reason, for the ledger. Required with --yes.")
-@click.option("--yes", is_flag=True, help="Block the file. Without it, only list its deliveries.")
+@click.option(
+    "--why", help="Reason for blocking the file, recorded in the ledger. Required with --yes."
+)
+@click.option(
+    "--yes",
+    is_flag=True,
+    help="Block the file. Without this option, the command only lists the affected deliveries.",
+)
 @add_output_format_options
 @click.pass_obj
 def block(session: CommandSession, sha256: str, why: str | None, yes: bool, as_json: bool) -> None:
-    """List who has already received a file, and quarantine its remaining deliveries.
+    """Block a file and quarantine its pending deliveries.
 
-    The file is also found inside ZIP files. Packages that contain it later are quarantined too.
+    The command also lists the offices that have already received the file.
+
+    Copies of the file inside ZIP archives are also detected. Future packages that contain the file
+    are quarantined too.
 
     \b
     Examples:
-      axis attachment block "Chi thi.pdf"  # only lists
+      axis attachment block "Chi thi.pdf"  # preview only
       axis attachment block "Chi thi.pdf" --why "malware, ticket 41" --yes --csv > call.csv
     """
     from axis.services.accounts.os_account import get_os_account
@@ -165,7 +177,7 @@ def block(session: CommandSession, sha256: str, why: str | None, yes: bool, as_j
         print_rows(rows, as_json=as_json, columns=columns)
     received = sum(recipient.delivery.fetched_at is not None for recipient in found)
     print_message(
-        "deliveries with this file: {all}; already received: {received}",
+        "deliveries containing this file: {all}; already received: {received}",
         all=len(rows),
         received=received,
     )
@@ -173,7 +185,8 @@ def block(session: CommandSession, sha256: str, why: str | None, yes: bool, as_j
         print_message("the file is blocked; deliveries stopped: {count}", count=len(stopped))
     else:
         print_message(
-            "to stop the remaining and all future deliveries, repeat this with --why and --yes"
+            "to stop pending and future deliveries of this file, run the command again "
+            "with --why and --yes"
         )
 
 
@@ -181,7 +194,7 @@ def block(session: CommandSession, sha256: str, why: str | None, yes: bool, as_j
 @_file_argument
 @click.pass_obj
 def unblock(session: CommandSession, sha256: str) -> None:
-    """Stop quarantining new packages that contain a file.
+    """Unblock a file so that new packages containing it are not quarantined.
 
     Deliveries that are already in quarantine stay there until you run axis release.
 
@@ -194,7 +207,8 @@ def unblock(session: CommandSession, sha256: str) -> None:
 
     unblock_file(session.engine, bytes.fromhex(sha256))
     print_message(
-        "the file is no longer blocked; axis stuck --cause quarantined lists what to release"
+        "the file is no longer blocked; run `axis stuck --cause quarantined` to list the "
+        "deliveries that are still in quarantine"
     )
 
 

@@ -9,10 +9,13 @@ from axis.commands.support.session import CommandSession
 
 
 @click.command
-@click.option("--once", is_flag=True, help="Do once what is due, and end.")
+@click.option("--once", is_flag=True, help="Run the jobs that are due once, then exit.")
 @click.pass_obj
 def clock(session: CommandSession, once: bool) -> None:
-    """Run the clock: tell again, release, expire and remind when the time has come.
+    """Run the scheduler.
+
+    The scheduler resends notifications, releases and expires deliveries, and sends reminders when
+    they are due.
 
     \b
     Examples:

@@ -11,9 +11,9 @@ SHELLS = ("bash", "zsh", "fish")
 @click.argument("shell", type=click.Choice(SHELLS))
 @click.pass_context
 def completion(context: click.Context, shell: str) -> None:
-    """Print what makes a shell complete words and options: bash (4.4 or newer), zsh or fish.
+    """Print a completion script for bash (4.4 or later), zsh or fish.
 
-    Add it to the file that the shell reads at its start, as below; then open a new shell.
+    Add the script to your shell's startup file as shown below, then open a new shell.
 
     \b
     Examples:

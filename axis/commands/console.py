@@ -26,22 +26,33 @@ _ROLE_CHOICES = click.Choice(["operator", "auditor", "viewer"])
 @click.command
 @click.argument("name")
 @click.option(
-    "--role", "kind", type=_ROLE_CHOICES, required=True, help="What the console shows it."
+    "--role",
+    "kind",
+    type=_ROLE_CHOICES,
+    required=True,
+    help="Role of the account, which determines its permissions in the console.",
 )
-@click.option("--office", help="Code of the office whose documents a viewer sees.")
 @click.option(
-    "--openid", is_flag=True, help="It signs in by the OpenID provider, without password."
+    "--office",
+    help="Code of the office whose documents the account can see. Only for the viewer role.",
+)
+@click.option(
+    "--openid",
+    is_flag=True,
+    help="Use the OpenID provider instead of a password to sign in to this account.",
 )
 @json_option
 @click.pass_obj
 def add(
     session: CommandSession, name: str, kind: str, office: str | None, openid: bool, as_json: bool
 ) -> None:
-    """Let somebody sign in at the console: print a first password and the code for a telephone.
+    """Create a console account.
 
-    An operator sees everything and can act; an auditor sees everything and changes nothing; a
-    viewer sees the documents of one office. Where people are named (`axis admin`), an operator
-    is given the role operator there too, under the same name.
+    The command prints an initial password and a QR code for an authenticator app.
+
+    An operator can view everything and perform actions. An auditor has read-only access to
+    everything. A viewer can see the documents of one office. If roles are managed with `axis
+    admin`, a new operator is also granted the operator role there, under the same account name.
 
     \b
     Examples:
@@ -52,9 +63,14 @@ def add(
     from axis.services.accounts.os_account import get_os_account
 
     if (kind == "viewer") != (office is not None):
-        raise click.UsageError("--office goes with --role viewer, and with no other")
+        raise click.UsageError(
+            "--office is required with --role viewer and is not allowed with other roles"
+        )
     if not name.isprintable() or not 0 < len(name) <= 64 or name != name.strip():
-        raise click.UsageError("a name has 1 to 64 letters")
+        raise click.UsageError(
+            "the account name must have 1 to 64 printable characters, without leading or "
+            "trailing spaces"
+        )
     given = add_account(
         session.engine,
         name,
@@ -69,15 +85,17 @@ def add(
     elif as_json:
         print_json_object({"name": name, "openid": True})
     else:
-        provider = session.settings.console.openid_issuer or translate("no provider yet")
-        print_message("{name} signs in by {provider}", name=name, provider=provider)
+        provider = session.settings.console.openid_issuer or translate(
+            "an OpenID provider (not configured yet)"
+        )
+        print_message("account {name} signs in through {provider}", name=name, provider=provider)
 
 
 @click.command("list")
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, as_json: bool) -> None:
-    """List who may sign in at the console.
+    """List console accounts.
 
     \b
     Examples:
@@ -110,7 +128,10 @@ def list_(session: CommandSession, as_json: bool) -> None:
     if rows or as_json:
         print_rows(rows, as_json=as_json, columns=columns)
     else:
-        print_message("nobody; `axis console account add NAME --role operator` lets somebody in")
+        print_message(
+            "there are no console accounts; create one with `axis console account add NAME "
+            "--role operator`"
+        )
 
 
 @click.command
@@ -118,9 +139,10 @@ def list_(session: CommandSession, as_json: bool) -> None:
 @json_option
 @click.pass_obj
 def remove(session: CommandSession, name: str, as_json: bool) -> None:
-    """Let somebody sign in no more, and end their sessions.
+    """Remove a console account and end its sessions.
 
-    Roles under the same name stay; `axis admin remove` takes them.
+    Administrative roles granted to the same account name are kept. Revoke them with `axis admin
+    remove`.
 
     \b
     Examples:
@@ -134,7 +156,7 @@ def remove(session: CommandSession, name: str, as_json: bool) -> None:
     if as_json:
         print_json_object({"name": name, "removed": True})
         return
-    print_message("{name} can sign in no more", name=name)
+    print_message("account {name} can no longer sign in", name=name)
 
 
 @click.command
@@ -142,7 +164,9 @@ def remove(session: CommandSession, name: str, as_json: bool) -> None:
 @json_option
 @click.pass_obj
 def reset(session: CommandSession, name: str, as_json: bool) -> None:
-    """Give somebody a new password and a new code, and end their sessions.
+    """Reset an account's password and authenticator secret.
+
+    All sessions of the account are ended.
 
     \b
     Examples:
@@ -189,5 +213,8 @@ def _print_credentials(
         as_json=False,
         columns=("what", "value"),
     )
-    print_message("give it to its person only; it is shown once. An authenticator reads this:")
+    print_message(
+        "these credentials are shown only once; give them only to the account owner, who must "
+        "scan this QR code with an authenticator app:"
+    )
     segno.make(uri, error="l").terminal(compact=True, out=sys.stderr)

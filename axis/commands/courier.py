@@ -9,10 +9,13 @@ from axis.commands.support.session import CommandSession
 
 
 @click.command
-@click.option("--once", is_flag=True, help="Push once what is due, and end.")
+@click.option("--once", is_flag=True, help="Send the notifications that are due once, then exit.")
 @click.pass_obj
 def courier(session: CommandSession, once: bool) -> None:
-    """Push notices of deliveries to systems' webhooks until told to stop; more of them may run.
+    """Run the webhook sender.
+
+    The process sends delivery notifications to the systems' webhooks until it is stopped. Several
+    instances can run at the same time.
 
     \b
     Examples:

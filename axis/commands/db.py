@@ -11,7 +11,7 @@ from axis.commands.support.session import CommandSession
 @click.command
 @click.pass_obj
 def upgrade(session: CommandSession) -> None:
-    """Create the tables, or bring them to this version.
+    """Create the database schema or upgrade it to this version.
 
     \b
     Examples:
@@ -21,14 +21,14 @@ def upgrade(session: CommandSession) -> None:
     from axis.services.installation.resources import upgrade_database
 
     revision = upgrade_database(session.engine)
-    print_message("the tables are at revision {revision}", revision=revision)
+    print_message("the database schema is at revision {revision}", revision=revision)
 
 
 @click.command
 @json_option
 @click.pass_obj
 def check(session: CommandSession, as_json: bool) -> None:
-    """Check that the tables are those of this version and that a commit is durable.
+    """Check that the database schema is up to date and that commits are durable.
 
     \b
     Examples:
@@ -42,6 +42,6 @@ def check(session: CommandSession, as_json: bool) -> None:
         print_json_object({"revision": revision, "durable": True})
     else:
         print_message(
-            "the tables are at revision {head_revision}; commits are durable",
+            "the database schema is at revision {head_revision}; commits are durable",
             head_revision=revision,
         )

@@ -39,7 +39,7 @@ _MAX_LISTED_DELIVERIES: Final = 20
 @click.option(
     "--by",
     type=click.Choice(["cause", "system", "office", "province"]),
-    help="Count them by this, the most first, instead of listing each.",
+    help="Show totals grouped by this field, largest first, instead of individual deliveries.",
 )
 @add_delivery_filter_options
 @add_output_format_options
@@ -47,16 +47,17 @@ _MAX_LISTED_DELIVERIES: Final = 20
 def stuck(
     session: CommandSession, /, as_json: bool, limit: int, by: str | None, **words: Any
 ) -> None:
-    """List what needs a person, why it waits, who must act and what happens next.
+    """List stuck deliveries with their cause, responsible party and next step.
 
-    Without an option: what is held or set aside, what a system's queue does not take, and what
-    waits for too long ([clock] late_express_minutes and escalate_hours of the settings). With one:
-    everything that is not confirmed and fits. On a terminal, a long list is counted by cause first.
+    Without filters, the command lists deliveries that are held or parked, were rejected by a
+    system's queue, or have been pending too long. The time limits are late_express_minutes and
+    escalate_hours in the [clock] settings. With a filter, the command lists all matching
+    unconfirmed deliveries. On a terminal, a long list is summarised by cause.
 
     \b
     Examples:
       axis stuck --by cause
-      axis stuck --by office --limit 500 --csv > call.csv  # whom to call
+      axis stuck --by office --limit 500 --csv > call.csv  # offices to contact
       axis stuck --document 7816/VPCP-TTĐT
       axis stuck --older 2h --system vpubnd-h49 --json
     """
@@ -82,7 +83,8 @@ def stuck(
         more_than=_MAX_LISTED_DELIVERIES,
     ):
         print_message(
-            "each of a cause: axis stuck --cause CAUSE; whom to call: axis stuck --by office"
+            "to list the deliveries for one cause, run `axis stuck --cause CAUSE`; to list "
+            "the offices to contact, run `axis stuck --by office`"
         )
         return
     found = list_stuck_deliveries(session.engine, chosen, clock, now=now, lang=lang, limit=limit)
@@ -198,7 +200,7 @@ def _print_totals(
     }[by]
     print_rows(rows, as_json=as_json, columns=columns, spare=spare)
     print_message(
-        "in all: {deliveries} deliveries of {documents} documents, {urgent} of them urgent",
+        "total: {deliveries} deliveries ({urgent} urgent) of {documents} documents",
         deliveries=totals.all.deliveries,
         documents=totals.all.documents,
         urgent=totals.all.urgent,
@@ -212,11 +214,11 @@ def _print_in_transit_summary(found: StuckDeliveryReport, now: datetime) -> None
     The count prevents an empty list from being misread.
     """
     if found.oldest is None:
-        print_message("nothing is stuck; everything is confirmed")
+        print_message("no deliveries are stuck; all deliveries have been confirmed")
     else:
         print_message(
-            "nothing is stuck; deliveries on their way: {count}, the oldest for {age}"
-            " (axis stuck --older 0m lists them)",
+            "no deliveries are stuck; {count} are in transit, and the oldest has been "
+            "waiting for {age} (list them with `axis stuck --older 0m`)",
             count=found.under_way,
             age=format_timedelta(now - found.oldest),
         )
@@ -230,9 +232,17 @@ def _build_action_command(act: str, line: str, examples: str) -> click.Command:
 
     @click.argument("delivery_ids", metavar="[DELIVERY]…", type=DELIVERY_ID_TYPE, nargs=-1)
     @add_delivery_filter_options
-    @click.option("--why", required=True, help="The reason, for the ledger.")
-    @click.option("--by", "who", help="Who orders it; default: the account.")
-    @click.option("--yes", is_flag=True, help="Do it; without it, only show what would be done.")
+    @click.option("--why", required=True, help="Reason for the action, recorded in the ledger.")
+    @click.option(
+        "--by",
+        "who",
+        help="Name of the person who ordered the action. Default: the current account.",
+    )
+    @click.option(
+        "--yes",
+        is_flag=True,
+        help="Perform the action. Without this option, the command only shows a preview.",
+    )
     @json_option
     @click.pass_context
     def command(context: click.Context, /, **options: Any) -> None:
@@ -244,7 +254,7 @@ def _build_action_command(act: str, line: str, examples: str) -> click.Command:
             "--to",
             required=True,
             callback=validate_office_option,
-            help="Code of the office that gets it.",
+            help="Code of the office to redirect the deliveries to.",
         )(command)
     return click.command(act)(command)
 
@@ -277,7 +287,7 @@ def _run_operator_action(
     session: CommandSession = context.obj
     chosen = build_delivery_filter(session, filter_values, delivery_ids)
     if not chosen.to_facts():
-        raise click.UsageError("name deliveries, or choose them by an option")
+        raise click.UsageError("specify delivery IDs or at least one filter option")
     if delivery_ids:
         require_deliveries(session.engine, delivery_ids)
     matches = find_deliveries(session.engine, chosen, limit=limit)
@@ -307,7 +317,7 @@ def _run_operator_action(
         )
     else:
         print_message(
-            "{act}: {moved} done, {unchanged} were so already",
+            "{act}: {moved} deliveries updated, {unchanged} needed no change",
             act=act,
             moved=len(result.moved),
             unchanged=len(result.unchanged),
@@ -343,7 +353,9 @@ def _print_action_preview(
         columns=("to", "sign", "state", "why"),
     )
     print_message(
-        "{act} would concern {found} deliveries; repeat it with --yes", act=act, found=len(matches)
+        "{act} would affect {found} deliveries; run the command again with --yes to proceed",
+        act=act,
+        found=len(matches),
     )
     if act != "retry":
         return
@@ -352,14 +364,15 @@ def _print_action_preview(
     systems = {match.delivery.system_id for match in matches if match.delivery.system_id}
     if polling := filter_polling_systems(session.engine, systems):
         print_message(
-            "these systems fetch by themselves and are not told: {systems}; call whoever runs them",
+            "these systems poll for deliveries and do not receive notifications: "
+            "{systems}; contact their administrators",
             systems=", ".join(polling),
         )
 
 
 retry = _build_action_command(
     "retry",
-    "Tell systems again of deliveries that they have not taken.",
+    "Resend notifications for deliveries that have not been fetched.",
     "      axis retry --system vpubnd-h49 --why 'queue was wiped' --yes\n"
     "      axis retry 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --why 'asked by phone'  # only shows",
 )
@@ -371,19 +384,19 @@ release = _build_action_command(
 )
 park = _build_action_command(
     "park",
-    "Set deliveries aside; they are not given out until they are released.",
+    "Park deliveries so that they are not delivered until released.",
     "      axis park --document 7816/VPCP-TTĐT --why 'wrong attachment' --yes\n"
     "      axis park --system vpubnd-h49 --state offered --why 'system under repair'",
 )
 redirect = _build_action_command(
     "redirect",
-    "Give deliveries to another office in the place of the one addressed.",
+    "Redirect deliveries from the original recipient to another office.",
     "      axis redirect --office H14.3 --cause divided --to H14.9 --why 'QĐ 12/2026' --yes\n"
     "      axis redirect 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --to H14.9 --why 'closed'",
 )
 give_up = _build_action_command(
     "give-up",
-    "End deliveries that cannot be made, with evidence for their senders.",
+    "Abandon undeliverable deliveries and give their senders evidence of non-delivery.",
     "      axis give-up --cause no-successor --older 30d --why 'office was closed' --yes\n"
     "      axis give-up 0d4e2c5a-1c1e-5d7e-9a53-2b9f2f1c0a11 --why 'sent by post'",
 )

@@ -19,18 +19,24 @@ _STATUS_SYMBOLS = {"good": "✓", "remark": "·", "unknown": "?", "warning": "!"
 
 
 @click.command
-@click.option("--only", multiple=True, metavar="CHECK", help="Make only this check; repeatable.")
-@click.option("--list", "shows", is_flag=True, help="List the checks and what each looks at.")
-@click.option("--quiet", is_flag=True, help="Say only what needs somebody.")
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON object.")
+@click.option(
+    "--only", multiple=True, metavar="CHECK", help="Run only this check. Can be repeated."
+)
+@click.option(
+    "--list", "shows", is_flag=True, help="List the available checks with their descriptions."
+)
+@click.option("--quiet", is_flag=True, help="Show only the checks that need attention.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as a single JSON object.")
 @click.pass_context
 def doctor(
     context: click.Context, only: tuple[str, ...], shows: bool, quiet: bool, as_json: bool
 ) -> None:
-    """Check the whole installation and say what is wrong, why it matters and what to do.
+    """Check the installation for problems.
 
-    Exit 0: all is well. 1: something needs a person. 3: a check could not be made, and the others
-    found nothing.
+    Each problem is reported with its impact and a suggested fix.
+
+    The exit code is 0 if no problems were found and 1 if a problem needs attention. It is 3 if a
+    check could not be run and the other checks found no problems.
 
     \b
     Examples:
@@ -47,7 +53,7 @@ def doctor(
     lang: Lang = "vi" if session.lang == "vi" else "en"
     if shows:
         rows = [(check.name, check.vi if lang == "vi" else check.en) for check in ALL_CHECKS]
-        print_table(("check", "looks at"), rows)
+        print_table(("check", "check description"), rows)
         return
     results = run_checks(session.settings, only)
     verdict = get_worst_status(results)
@@ -114,7 +120,7 @@ def _print_check_results(results: list[CheckOutcome], lang: Lang, *, quiet: bool
     for line in _iter_advice_lines(shown, lang):
         print_line(line)
     if all(result.verdict is CheckStatus.GOOD for result in results):
-        print_message("all is well")
+        print_message("all checks passed")
 
 
 def _iter_advice_lines(results: list[CheckOutcome], lang: Lang) -> Iterator[str]:
@@ -138,7 +144,7 @@ def _iter_advice_lines(results: list[CheckOutcome], lang: Lang) -> Iterator[str]
             result.check.name for result in skipped if result.troubles[0].facts["needs"] == needs
         ]
         yield ""
-        words = translate("not looked at because of")
+        words = translate("skipped because of a problem with")
         yield f"? {words} {needs}: {', '.join(names)}"
 
 

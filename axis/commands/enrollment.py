@@ -36,14 +36,24 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 @click.command
 @click.argument("office")
-@click.option("--system", "system_id", help="Its system; default: made of the office's code.")
-@click.option("--url", required=True, help="Where the office reaches the axis.")
+@click.option(
+    "--system",
+    "system_id",
+    help="ID of the office's system. Default: derived from the office code.",
+)
+@click.option("--url", required=True, help="URL that the office uses to connect to the axis.")
 @click.option(
     "--ca",
     type=_EXISTING_FILE_TYPE,
-    help="Authority of the axis's own certificate (PEM), if private.",
+    help="CA certificate (PEM) for verifying the axis's TLS certificate, if a private CA issued "
+    "it.",
 )
-@click.option("--days", type=click.IntRange(1, 90), default=7, help="How long the code counts.")
+@click.option(
+    "--days",
+    type=click.IntRange(1, 90),
+    default=7,
+    help="Validity period of the enrollment code, in days.",
+)
 @click.option(
     "--output",
     "-o",
@@ -51,7 +61,7 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(dir_okay=False, path_type=Path),
-    help="File to write.",
+    help="File to write the enrollment bundle to.",
 )
 @recorded_by_option
 @json_option
@@ -67,10 +77,10 @@ def new(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Make a bundle by which the agent of OFFICE can ask for its place.
+    """Create an enrollment bundle for the agent of OFFICE.
 
-    It holds a one-time code; hand it over like a password. The code alone gives nothing: somebody
-    must approve what is asked with it.
+    The bundle contains a one-time code, so transfer it as securely as a password. The code alone
+    grants no access, because the enrollment request must still be approved.
 
     \b
     Examples:
@@ -116,21 +126,30 @@ def new(
         print_json_object({"id": code.id, "office": office, "system_id": system, "file": str(path)})
     else:
         print_message(
-            "{path}: bundle {id} for {office}, counts for {days} days",
+            "wrote enrollment bundle {id} for {office} to {path}; it is valid for {days} days",
             path=path,
             id=code.id,
             office=office,
             days=days,
         )
-        print_message("at the office: axis agent enroll {name}", name=path.name)
+        print_message(
+            "next, run this command at the office: axis agent enroll {name}", name=path.name
+        )
 
 
 @click.command("list")
-@click.option("--request", "show_request", metavar="ID", help="Print what was asked, for a CA.")
+@click.option(
+    "--request",
+    "show_request",
+    metavar="ID",
+    help="Print the certificate signing request (CSR) of this enrollment, for submission to a CA.",
+)
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, show_request: str | None, as_json: bool) -> None:
-    """List who has asked for a place, with the fingerprint to compare over the telephone.
+    """List enrollment requests and their key fingerprints.
+
+    Confirm the fingerprint with the office by telephone before you approve a request.
 
     \b
     Examples:
@@ -171,14 +190,20 @@ def list_(session: CommandSession, show_request: str | None, as_json: bool) -> N
 
 @click.command
 @click.argument("enrollment_id", metavar="ID", type=ENROLLMENT_ID_TYPE)
-@click.option("--fingerprint", required=True, help="As the office has read it out.")
 @click.option(
-    "--certificate", type=_EXISTING_FILE_TYPE, help="What an authority made of the request."
+    "--fingerprint",
+    required=True,
+    help="Key fingerprint, as read out by the office over the telephone.",
+)
+@click.option(
+    "--certificate",
+    type=_EXISTING_FILE_TYPE,
+    help="Certificate that a CA issued for the office's signing request.",
 )
 @click.option(
     "--authority",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
-    help="Folder of a trial authority (axis cert init-ca) that certifies the key here.",
+    help="Issue the certificate locally with the test CA in this folder (see `axis cert init-ca`).",
 )
 @recorded_by_option
 @json_option
@@ -192,7 +217,10 @@ def approve(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Let an office in: register its certificate, bind it, and connect its system.
+    """Approve an office's enrollment request.
+
+    The command registers the certificate, assigns it to the office and connects the office's
+    system.
 
     \b
     Examples:
@@ -240,28 +268,29 @@ def approve(
         )
         return
     print_message(
-        "{office_code} is approved as the system {system_id}; its agent collects the rest",
+        "approved office {office_code} with system {system_id}; the office's agent can now "
+        "complete the enrollment",
         office_code=approved.office_code,
         system_id=approved.system_id,
     )
     for earlier_id in earlier:
         print_message(
-            "an earlier agent still has access; if this one takes its place:"
-            " axis enrollment reject {id} --why REASON",
+            "a previously enrolled agent still has access; if the new agent replaces it, "
+            "run `axis enrollment reject {id} --why REASON`",
             id=earlier_id,
         )
 
 
 @click.command
 @click.argument("enrollment_id", metavar="ID", type=ENROLLMENT_ID_TYPE)
-@click.option("--why", required=True, help="The reason, which the office is told.")
+@click.option("--why", required=True, help="Reason for the rejection, shown to the office.")
 @recorded_by_option
 @json_option
 @click.pass_obj
 def reject(
     session: CommandSession, enrollment_id: str, why: str, recorded_by: str, as_json: bool
 ) -> None:
-    """Say no to who asks for a place, call a bundle back, or end the token of an office's agent.
+    """Reject an enrollment request, cancel a bundle or revoke an agent's access token.
 
     \b
     Examples:
@@ -277,9 +306,12 @@ def reject(
     if as_json:
         print_json_object({"id": enrollment_id, "state": "rejected", "certificate": digest})
         return
-    print_message("{enrollment_id} is rejected", enrollment_id=enrollment_id)
+    print_message("rejected enrollment {enrollment_id}", enrollment_id=enrollment_id)
     if digest is not None:
-        print_message("if its key was lost too: axis cert revoke {digest}", digest=digest)
+        print_message(
+            "if the agent's private key was also lost, run `axis cert revoke {digest}`",
+            digest=digest,
+        )
 
 
 def _get_display_state(enrollment: EnrollmentRecord, now: datetime) -> str:

@@ -29,11 +29,13 @@ from axis.formats.bounded import read_file
     formerly=["--out"],
     type=click.Path(dir_okay=False, path_type=Path),
     required=True,
-    help="File to write, such as 7816.asice.",
+    help="Output file, such as 7816.asice.",
 )
 @click.pass_obj
 def make(session: CommandSession, document: str, out: Path) -> None:
-    """Write one ASiC-E container with packages, proofs, time stamps, certificates and a seal.
+    """Export the evidence for a document as an ASiC-E container.
+
+    The container holds the packages, proofs, timestamps and certificates, and is digitally sealed.
 
     \b
     Examples:
@@ -54,13 +56,22 @@ def make(session: CommandSession, document: str, out: Path) -> None:
 
 @click.command
 @click.argument("file", type=click.Path(exists=True, dir_okay=False, path_type=Path))
-@click.option("--key", required=True, help="The log's verifier key, or a file of such keys.")
-@click.option("--witness", "witnesses", multiple=True, help="Key of a witness, or a file of keys.")
-@click.option("--seal", help="SHA-256 of the certificate that must have sealed it.")
+@click.option(
+    "--key", required=True, help="Verification key of the ledger, or a file of verification keys."
+)
+@click.option(
+    "--witness",
+    "witnesses",
+    multiple=True,
+    help="Public key of a witness, or a file of witness keys. Can be repeated.",
+)
+@click.option(
+    "--seal", help="Expected SHA-256 fingerprint of the certificate that sealed the container."
+)
 @click.option(
     "--tsa-roots",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="PEM file of the certificates that time stamps must lead to.",
+    help="PEM file with the trust anchors for verifying timestamps.",
 )
 @json_option
 def verify(
@@ -71,7 +82,7 @@ def verify(
     tsa_roots: Path | None,
     as_json: bool,
 ) -> None:
-    """Verify a container offline: its seal, every proof in it, every time stamp.
+    """Verify the seal, proofs and timestamps of an evidence container offline.
 
     \b
     Examples:
@@ -108,7 +119,7 @@ def verify(
         print_json_object(row)
         return
     print_result(
-        "good: sealed by {subject} ({digest})",
+        "the container is valid and was sealed by {subject} ({digest})",
         subject=evidence.seal_subject,
         digest=evidence.seal_sha256,
     )
@@ -118,5 +129,6 @@ def verify(
         print_line(f"  {format_vietnam_time(at)}  {name}")
     if seal is None:
         print_message(
-            "compare the seal's fingerprint with the published one, or give it with --seal"
+            "compare the seal's fingerprint with the published fingerprint, or pass the "
+            "published fingerprint with --seal"
         )

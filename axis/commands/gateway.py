@@ -8,11 +8,17 @@ from axis.commands.support.session import CommandSession
 
 
 @click.command
-@click.option("--host", help="Address to listen on; default: [gateway] host.")
-@click.option("--port", type=click.IntRange(0, 65535), help="Port; default: [gateway] port.")
+@click.option("--host", help="Address to listen on. Default: the [gateway] host setting.")
+@click.option(
+    "--port",
+    type=click.IntRange(0, 65535),
+    help="Port to listen on. Default: the [gateway] port setting.",
+)
 @click.pass_obj
 def gateway(session: CommandSession, host: str | None, port: int | None) -> None:
-    """Run the HTTP doors until told to stop; more of them may run behind a load balancer.
+    """Run the HTTP gateway.
+
+    The gateway runs until it is stopped. Several instances can run behind a load balancer.
 
     \b
     Examples:

@@ -26,17 +26,35 @@ from axis.commands.support.session import CommandSession
 
 @click.command("set")
 @click.argument("group_id")
-@click.option("--name", default="", help="What people call it.")
-@click.option("--rule", default="", help="Conditions such as: level=commune below=H44.")
-@click.option("--member", multiple=True, metavar="CODE", help="In it by hand.")
+@click.option("--name", default="", help="Display name of the group.")
+@click.option(
+    "--rule",
+    default="",
+    help='Conditions that select the member offices, such as "level=commune below=H44".',
+)
+@click.option(
+    "--member", multiple=True, metavar="CODE", help="Add this office to the group. Can be repeated."
+)
 @click.option(
     "--members",
     "list_",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="In it by hand: a list (CSV or Excel workbook) with the column code.",
+    help='Add the offices listed in this CSV file or Excel workbook, which must have a "code" '
+    "column.",
 )
-@click.option("--except", "left_out", multiple=True, metavar="CODE", help="Left out by hand.")
-@click.option("--from", "from_text", metavar="DAY", help="From when on; default: now.")
+@click.option(
+    "--except",
+    "left_out",
+    multiple=True,
+    metavar="CODE",
+    help="Exclude this office from the group. Can be repeated.",
+)
+@click.option(
+    "--from",
+    "from_text",
+    metavar="DAY",
+    help="Date on which the change takes effect. Default: now.",
+)
 @recorded_by_option
 @json_option
 @click.pass_obj
@@ -52,7 +70,7 @@ def set_(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Make a group, or make it be different from a day on.
+    """Create a recipient group, or change it from a given date.
 
     \b
     Examples:
@@ -83,14 +101,14 @@ def set_(
     if as_json:
         print_json_object({"group_id": group_id, "version": version})
     else:
-        print_message("recorded; directory version {version}", version=version)
+        print_message("saved the group; the directory is now at version {version}", version=version)
 
 
 @click.command("list")
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, as_json: bool) -> None:
-    """List the groups, with what they were and will be.
+    """List recipient groups, including past and future versions.
 
     \b
     Examples:
@@ -118,7 +136,7 @@ def list_(session: CommandSession, as_json: bool) -> None:
 @add_output_format_options
 @click.pass_obj
 def show(session: CommandSession, group_id: str, at_text: str | None, as_json: bool) -> None:
-    """List the offices that a letter to a group goes to at an instant.
+    """List the member offices of a group at a given time.
 
     \b
     Examples:

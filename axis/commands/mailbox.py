@@ -29,20 +29,22 @@ if TYPE_CHECKING:
 
 @click.command
 @click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
-@click.option("--office", "code", help="Only what is for the office with this code.")
+@click.option("--office", "code", help="Show only deliveries for the office with this code.")
 @click.option(
     "--limit",
     default=100,
     show_default=True,
     type=click.IntRange(min=1),
-    help="How many at most.",
+    help="Maximum number of deliveries to list.",
 )
 @add_output_format_options
 @click.pass_obj
 def inbox(
     session: CommandSession, system_id: str, code: str | None, limit: int, as_json: bool
 ) -> None:
-    """List what waits for SYSTEM: urgent first, then oldest.
+    """List the pending deliveries for SYSTEM.
+
+    Urgent deliveries are listed first, followed by the others from oldest to newest.
 
     \b
     Examples:
@@ -81,7 +83,7 @@ def inbox(
         as_json=as_json,
         columns=("delivery_id", "to", "from", "what", "sign", "subject", "lane", "state", "waits"),
         headings=(
-            *("delivery", "to", "from", "kind", "sign", "text of the subject"),
+            *("delivery", "to", "from", "kind", "sign", "document subject"),
             *("lane", "state", "waits"),
         ),
         spare=("state", "lane", "what", "from"),
@@ -97,19 +99,19 @@ def inbox(
     formerly=["--as"],
     callback=validate_system_option,
     required=True,
-    help="The system that takes it.",
+    help="ID of the system that fetches the delivery.",
 )
 @click.option(
     "--output",
     "-o",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="File to write; default: DELIVERY.edxml. A dash writes to standard output.",
+    help='Output file, or "-" for standard output. Default: DELIVERY.edxml.',
 )
 @click.option(
     "--parts",
     "folder",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Folder for attachments that came apart; default: DELIVERY.parts.",
+    help="Folder for detached attachments. Default: DELIVERY.parts.",
 )
 @json_option
 @click.pass_obj
@@ -121,9 +123,11 @@ def fetch(
     folder: Path | None,
     as_json: bool,
 ) -> None:
-    """Take the exact bytes of a delivery; it stays in the inbox until it is confirmed.
+    """Download the package of a delivery, exactly as it was sent.
 
-    Attachments that came apart are written beside it, under safe names.
+    The delivery stays in the inbox until it is confirmed.
+
+    Detached attachments are saved in a separate folder, with sanitised file names.
 
     \b
     Examples:
@@ -178,13 +182,14 @@ def fetch(
     else:
         for attachment in downloaded:
             print_message(
-                "wrote {file} ({size_bytes} bytes), {name}",
+                "saved attachment {file} ({size_bytes} bytes); original name: {name}",
                 file=attachment["file"],
                 size_bytes=attachment["size_bytes"],
-                name=attachment["name"] or translate("no name"),
+                name=attachment["name"] or translate("not specified"),
             )
         print_message(
-            "wrote {target} ({size_bytes} bytes); confirm it when it is safely stored",
+            "saved {target} ({size_bytes} bytes); confirm the delivery once the file is "
+            "safely stored",
             target=target,
             size_bytes=len(body),
         )
@@ -199,14 +204,16 @@ def fetch(
     formerly=["--as"],
     callback=validate_system_option,
     required=True,
-    help="The system that keeps it.",
+    help="ID of the system that received the deliveries.",
 )
 @json_option
 @click.pass_obj
 def confirm(
     session: CommandSession, delivery_ids: tuple[UUID, ...], system_id: str, as_json: bool
 ) -> None:
-    """Confirm that a system keeps what it fetched; confirming again is no news.
+    """Confirm that a system has stored the deliveries it fetched.
+
+    Confirming a delivery again has no effect.
 
     \b
     Examples:

@@ -8,11 +8,18 @@ from axis.commands.support.session import CommandSession
 
 
 @click.command
-@click.option("--host", help="Address to listen on; default: [metrics] host.")
-@click.option("--port", type=click.IntRange(1, 65535), help="Port; default: [metrics] port.")
+@click.option("--host", help="Address to listen on. Default: the [metrics] host setting.")
+@click.option(
+    "--port",
+    type=click.IntRange(1, 65535),
+    help="Port to listen on. Default: the [metrics] port setting.",
+)
 @click.pass_obj
 def metrics(session: CommandSession, host: str | None, port: int | None) -> None:
-    """Show figures to Prometheus until told to stop: one on each machine; `axis serve` has it.
+    """Serve metrics for Prometheus.
+
+    The process runs until it is stopped. Run one instance on each machine. `axis serve` already
+    includes one.
 
     \b
     Examples:
@@ -32,6 +39,6 @@ def metrics(session: CommandSession, host: str | None, port: int | None) -> None
     run_metrics_server(
         msgspec.structs.replace(settings, metrics=changed),
         told=lambda at: print_message(
-            "metrics at http://{host}:{port}/metrics", host=changed.host, port=at
+            "serving metrics at http://{host}:{port}/metrics", host=changed.host, port=at
         ),
     )

@@ -13,10 +13,14 @@ from axis.errors import AxisError
 
 
 @click.group(invoke_without_command=True)
-@click.option("--once", is_flag=True, help="Give places to what waits now, then end.")
+@click.option(
+    "--once", is_flag=True, help="Assign indexes to the pending ledger entries, then exit."
+)
 @click.pass_context
 def notary(context: click.Context, once: bool) -> None:
-    """Run the notary, or stand by for the one that runs.
+    """Run the notary, which orders and signs ledger entries.
+
+    If another notary is already active, this process waits on standby.
 
     \b
     Examples:
@@ -39,7 +43,7 @@ def _run_notary(session: CommandSession, *, once: bool) -> None:
     if once:
         check_database(engine)
         print_message(
-            "{sequence_pending} entries got their place",
+            "assigned indexes to {sequence_pending} ledger entries",
             sequence_pending=sequence_pending_entries(engine, session.settings),
         )
         return
@@ -53,9 +57,12 @@ def _run_notary(session: CommandSession, *, once: bool) -> None:
 @notary.command
 @click.pass_obj
 def init(session: CommandSession) -> None:
-    """Make the keys of the ledger, once; a key that is there is never replaced.
+    """Create the ledger's keys.
 
-    A signing key in a PKCS#11 token is made with the token's own tool, never here.
+    Existing keys are never overwritten.
+
+    This command does not create keys on a PKCS#11 token. To keep the signing key on a token, create
+    it with the token's own tool.
 
     \b
     Examples:
@@ -72,4 +79,7 @@ def init(session: CommandSession) -> None:
         raise AxisError("ledger.key-exists", path=str(session.settings.path(existing)))
     for path in made:
         print_message("made {path}", path=path)
-    print_message("keep copies where only you can read them: receipts depend on both")
+    print_message(
+        "back up the signing key and the salt key to a location that only you can read; "
+        "receipts depend on both keys"
+    )

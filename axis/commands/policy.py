@@ -43,9 +43,10 @@ def check(
     at_text: str | None,
     as_json: bool,
 ) -> None:
-    """Explain whether an office may send such a message to another; exit 0 yes, 1 no.
+    """Check whether one office may send a message to another.
 
-    TYPE is new, recall, update, replace or status.
+    TYPE is new, recall, update, replace or status. The output shows the rule that applies. Exits
+    with 0 if sending is allowed and with 1 if it is not.
 
     \b
     Examples:
@@ -61,9 +62,13 @@ def check(
         session.engine, rules, sender, recipient, PolicyAction(message), at=at
     )
     rule = checked.decision.rule
-    reason = rule.reason or None if rule else "no rule fits: an office may send to any office"
+    reason = (
+        rule.reason or None
+        if rule
+        else "no rule matches; by default, any office may send to any other office"
+    )
     if rule is None and not as_json:
-        reason = translate("no rule fits: an office may send to any office")
+        reason = translate("no rule matches; by default, any office may send to any other office")
     print_fields(
         {
             "allowed": checked.decision.is_allowed,
@@ -83,8 +88,12 @@ def check(
 @click.command
 @click.argument("system_id")
 @click.argument("policy", type=_SIGNATURE_POLICY_CHOICES)
-@click.option("--until", metavar="DAY", help="Last day of a legacy policy, which requires it.")
-@click.option("--why", help="The reason; needed for a legacy policy.")
+@click.option(
+    "--until",
+    metavar="DAY",
+    help="Last day on which the policy applies. Required for legacy policies.",
+)
+@click.option("--why", help="Reason for the exemption. Required for legacy policies.")
 @legacy_reason_option
 @json_option
 @click.pass_obj
@@ -97,9 +106,11 @@ def signing(
     reason: str | None,
     as_json: bool,
 ) -> None:
-    """Let one system send weakly signed packages until a date, or end that.
+    """Set the signature policy of a system.
 
-    Every such package is marked as weak in the ledger and in its receipt.
+    A legacy policy allows the system to send weakly signed packages until a given date, and the
+    strict policy ends this exemption. Each weakly signed package is marked as weak in the ledger
+    and in its receipt.
 
     \b
     Examples:
@@ -113,7 +124,7 @@ def signing(
     chosen = SignaturePolicy(policy)
     justification = reason or why or ""
     if chosen is not SignaturePolicy.STRICT and not (until and justification):
-        raise click.UsageError("a legacy policy needs --until and --why")
+        raise click.UsageError("a legacy policy requires --until and --why")
     end = parse_until_option(until) if until else now
     set_signature_policy(
         session.engine, system_id, chosen, until=end, reason=justification, now=now
@@ -131,7 +142,7 @@ def signing(
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, as_json: bool) -> None:
-    """List the rules of who may send what to whom, and the systems that may sign weakly.
+    """List the sending rules and weak-signature exemptions.
 
     \b
     Examples:

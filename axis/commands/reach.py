@@ -20,16 +20,24 @@ _RESPONSE_MARGIN_S = 30.0
 
 
 @click.command
-@click.option("--province", help="List the offices of the province with this code.")
+@click.option("--province", help="List the offices in the province with this code.")
 @click.option(
-    "--system", "system_id", callback=validate_system_option, help="List the offices of a system."
+    "--system",
+    "system_id",
+    callback=validate_system_option,
+    help="List the offices served by this system.",
 )
 @click.option(
     "--state",
     type=click.Choice(["silent", "unknown", "no-system", "reached"]),
-    help="List only the offices in this state, of all provinces.",
+    help="List only offices in this connection state. Covers all provinces by default.",
 )
-@click.option("--now", "check_now", is_flag=True, help="Check all systems now; takes a minute.")
+@click.option(
+    "--now",
+    "check_now",
+    is_flag=True,
+    help="Run a connection check on all systems first. This takes about a minute.",
+)
 @add_output_format_options
 @click.pass_obj
 def reach(
@@ -41,10 +49,12 @@ def reach(
     check_now: bool,
     as_json: bool,
 ) -> None:
-    """Tell which offices can be reached now: by province, or one by one.
+    """Show connection status by province or by office.
 
-    silent: the system did not answer the last connection check. unknown: it answers no such checks,
-    and did not call within the last hour. no-system: no connected system acts for the office.
+    The state `silent` means that the office's system did not respond to the last connection check.
+    The state `unknown` means that the system does not support connection checks and has made no
+    request in the last hour. The state `no-system` means that no connected system is assigned to
+    the office.
 
     \b
     Examples:
@@ -114,8 +124,8 @@ def _print_province_summary(
     print_rows(rows, as_json=as_json, columns=columns)
     if rows:
         print_message(
-            "of {offices} offices {reached} can be reached; {silent} are silent"
-            " (axis reach --state silent), {unknown} cannot be checked, {alone} have no system",
+            "{reached} of {offices} offices are connected; {silent} are disconnected (axis "
+            "reach --state silent), {unknown} cannot be checked and {alone} have no system",
             offices=all_.total(),
             reached=all_[SystemReachability.REACHED],
             silent=all_[SystemReachability.SILENT],
@@ -135,7 +145,7 @@ def _check_all_connections(session: CommandSession) -> timedelta:
     )
 
     count = check_all_connections(session.engine, now=datetime.now(UTC))
-    print_message("{count} systems are to answer a connection check", count=count)
+    print_message("waiting for {count} systems to respond to the connection check", count=count)
     within_s = session.settings.gateway.poll_s + _RESPONSE_MARGIN_S
     for _ in wait_for_check_responses(session.engine, within_s=within_s):
         pass

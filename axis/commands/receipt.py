@@ -31,13 +31,15 @@ from axis.formats.bounded import read_file, read_package
     cls=RenamedOption,
     formerly=["--as"],
     required=True,
-    help="Code of the office that asks.",
+    help="Code of the office that requests the receipts.",
 )
 @output_folder_option
 @add_output_format_options
 @click.pass_obj
 def get(session: CommandSession, document: str, office: str, folder: Path, as_json: bool) -> None:
-    """Write a proof file for each step of DOCUMENT that the office is a party to.
+    """Save the receipts for a document as proof files.
+
+    One file is written for each event of DOCUMENT that involves the office.
 
     \b
     Examples:
@@ -68,20 +70,32 @@ def get(session: CommandSession, document: str, office: str, folder: Path, as_js
         raise AxisError("ledger.unknown", name=f"{document} ({office})")
     print_rows(rows, as_json=as_json, columns=("index", "time", "event", "file"))
     if any(row["file"] is None for row in rows):
-        print_message("steps without a file are recorded and will be signed for within a second")
+        print_message(
+            "the events listed without a file are recorded, but not yet signed; their receipts "
+            "will be available within a second"
+        )
 
 
 @click.command
 @click.argument(
     "files", nargs=-1, required=True, type=click.Path(exists=True, dir_okay=False, path_type=Path)
 )
-@click.option("--key", required=True, help="The log's verifier key, or a file that holds it.")
-@click.option("--witness", "witnesses", multiple=True, help="Key of a witness, or a file of keys.")
-@click.option("--need", type=click.IntRange(min=0), default=0, help="How many must have cosigned.")
+@click.option(
+    "--key", required=True, help="Verifier key of the ledger, or a file that contains the key."
+)
+@click.option(
+    "--witness",
+    "witnesses",
+    multiple=True,
+    help="Verifier key of a witness, or a file of witness keys. Can be repeated.",
+)
+@click.option(
+    "--need", type=click.IntRange(min=0), default=0, help="Minimum number of witness cosignatures."
+)
 @click.option(
     "--body",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="The package that the receipt must be about.",
+    help="Also verify that the receipts refer to this package file.",
 )
 @json_option
 @click.pass_context
@@ -94,7 +108,9 @@ def verify(
     body: Path | None,
     as_json: bool,
 ) -> None:
-    """Verify proof files offline: without the axis, its database or a network.
+    """Verify proof files offline.
+
+    Verification does not require the axis, its database or a network connection.
 
     \b
     Examples:

@@ -19,14 +19,17 @@ from axis.commands.support.session import CommandSession
 @click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
 @click.argument("file", type=click.Path(exists=True, dir_okay=False, path_type=Path))
 @click.option(
-    "--from", "since", type=DATE_PARAM_TYPE, help="Only what was routed from this day on."
+    "--from",
+    "since",
+    type=DATE_PARAM_TYPE,
+    help="Include only deliveries routed on or after this date.",
 )
 @click.option(
     "--until",
     cls=RenamedOption,
     formerly=["--to"],
     type=DATE_PARAM_TYPE,
-    help="Only what was routed up to this day.",
+    help="Include only deliveries routed on or before this date.",
 )
 @add_output_format_options
 @click.pass_context
@@ -38,11 +41,11 @@ def reconcile(
     until: datetime | None,
     as_json: bool,
 ) -> None:
-    """Compare what SYSTEM has registered (FILE) with what the axis says that it got.
+    """Compare a system's register with the delivery records.
 
-    FILE is a list (CSV, text or Excel workbook) with the column delivery_id, sha256 or document_id,
-    or else the number and notation of each document (sign).
-    Exits 1 on a difference.
+    FILE lists the documents that SYSTEM has registered, as CSV, plain text or an Excel workbook. It
+    must have one of the columns delivery_id, sha256, document_id or sign (the document number).
+    Exits with 1 if there are differences.
 
     \b
     Examples:
@@ -80,7 +83,7 @@ def reconcile(
         columns=("difference", "name", "line", "state", "to", "delivery_id"),
     )
     print_message(
-        "{register} lines, {rows} deliveries, {found} differences",
+        "compared {register} register lines with {rows} deliveries; found {found} differences",
         register=found.lines,
         rows=found.deliveries,
         found=len(found.differences),

@@ -12,16 +12,22 @@ from axis.commands.support.session import CommandSession
 
 @click.command
 @click.argument("system_ids", metavar="[SYSTEM]…", nargs=-1)
-@click.option("--yes", is_flag=True, help="Do it; without it, only show what would be done.")
+@click.option(
+    "--yes",
+    is_flag=True,
+    help="Rebuild the queues. Without this option, the planned actions are only shown.",
+)
 @json_option
 @click.pass_context
 def requeue(context: click.Context, system_ids: tuple[str, ...], yes: bool, as_json: bool) -> None:
-    """Give back to the queues what they lost, and to the relay what was set aside.
+    """Rebuild delivery queues and resubmit pending packages.
 
-    Packages that systems, or all, sent and that have no verdict are judged again. The queues of
-    these systems are told of every delivery that is not confirmed; a notice that is there already
-    comes twice then, which receivers know by the delivery's id. Exits 3 where RabbitMQ did not take
-    a notice.
+    The command applies to the given systems, or to all systems if none is given. Their packages
+    that have no validation result are resubmitted to the relay. A notification is published to
+    their queues for each unconfirmed delivery.
+
+    A notification that is still in the queue arrives twice, and the recipient can detect the
+    duplicate by its delivery ID. Exits with 3 if RabbitMQ did not accept a notification.
 
     \b
     Examples:
@@ -42,17 +48,19 @@ def requeue(context: click.Context, system_ids: tuple[str, ...], yes: bool, as_j
         if packages and as_json:
             print_json_object({"packages": packages})
         elif packages:
-            print_message("packages that would be judged: {count}", count=packages)
+            print_message(
+                "packages that would be resubmitted for validation: {count}", count=packages
+            )
         for system_id, count in counts.items():
             if as_json:
                 print_json_object({"system_id": system_id, "open": count})
             else:
                 print_message(
-                    "{system_id}: would be told of {count} deliveries",
+                    "{system_id}: would be notified of {count} deliveries",
                     system_id=system_id,
                     count=count,
                 )
-        print_message("repeat it with --yes")
+        print_message("run the command again with --yes to proceed")
         return
     resubmission = PackageResubmitter(
         engine=engine, amqp=settings.amqp, clock=lambda: datetime.now(UTC)
@@ -61,7 +69,7 @@ def requeue(context: click.Context, system_ids: tuple[str, ...], yes: bool, as_j
     if packages and as_json:
         print_json_object({"packages": packages})
     elif packages:
-        print_message("packages that are judged now: {count}", count=packages)
+        print_message("packages resubmitted for validation: {count}", count=packages)
     size = sum(counts.values())
     with show_progress_bar(translate("requeue")) as progress:
         told = 0
@@ -83,7 +91,8 @@ def requeue(context: click.Context, system_ids: tuple[str, ...], yes: bool, as_j
             )
         else:
             print_message(
-                "{system_id}: told of {told} deliveries, {untold} not taken",
+                "{system_id}: {told} delivery notifications published, {untold} not "
+                "accepted by RabbitMQ",
                 system_id=rebuilt.system_id,
                 told=rebuilt.told,
                 untold=rebuilt.untold,

@@ -12,15 +12,26 @@ from axis.commands.support.session import CommandSession
 
 @click.command
 @click.argument("document")
-@click.option("--why", required=True, help="The reason, for the ledger.")
-@click.option("--by", "who", help="Who orders it; default: the account.")
-@click.option("--lift", "lifted", is_flag=True, help="Lift the hold instead.")
+@click.option(
+    "--why",
+    required=True,
+    help="Reason for placing or lifting the hold, which is recorded in the ledger.",
+)
+@click.option(
+    "--by",
+    "who",
+    help="Person who orders the action; default: the current operating system account.",
+)
+@click.option("--lift", "lifted", is_flag=True, help="Lift the legal hold instead of placing it.")
 @json_option
 @click.pass_obj
 def hold(
     session: CommandSession, document: str, why: str, who: str | None, lifted: bool, as_json: bool
 ) -> None:
-    """Keep the bytes of DOCUMENT whatever their age: a DocumentId, a number/notation, or an id.
+    """Place a legal hold on a document.
+
+    The content of a document under legal hold is kept even after its retention period ends.
+    DOCUMENT is a DocumentId, a document number or a package ID.
 
     \b
     Examples:
@@ -48,20 +59,28 @@ def hold(
         print_message(
             "{changed} packages {how}",
             changed=len(changed),
-            how=translate("need not be kept any more") if lifted else translate("are kept"),
+            how=translate("released from legal hold")
+            if lifted
+            else translate("placed under legal hold"),
         )
 
 
 @click.command
-@click.option("--yes", is_flag=True, help="Do it; without it, only show what would go.")
+@click.option(
+    "--yes",
+    is_flag=True,
+    help="Delete the expired data. Without this option, only a summary is shown.",
+)
 @json_option
 @click.pass_obj
 def purge(session: CommandSession, yes: bool, as_json: bool) -> None:
-    """Remove bodies and records of readers whose time is over; digests, entries, receipts stay.
+    """Delete expired package content and access log records.
 
-    How long each class is kept stands in [retention] of the settings; 0 keeps it for ever.
-    Attachments that came apart go with the last package that names them. A purge that was
-    interrupted is finished by the next one.
+    Digests, ledger entries and receipts are kept.
+
+    The retention period of each class is set in the [retention] section of the settings file, where
+    0 means forever. A detached attachment is deleted with the last package that refers to it. If a
+    purge is interrupted, the next run completes it.
 
     \b
     Examples:
@@ -87,11 +106,12 @@ def purge(session: CommandSession, yes: bool, as_json: bool) -> None:
             )
         else:
             print_message(
-                "{count} bodies of {size} MB would go; repeat it with --yes",
+                "the content of {count} packages ({size} MB) would be deleted; run the "
+                "command again with --yes to proceed",
                 count=would_go,
                 size=f"{size_bytes / 1e6:.1f}",
             )
-            print_message("{count} records of who looked at documents would go", count=readings)
+            print_message("{count} access log records would be deleted", count=readings)
         return
     with show_progress_bar(translate("purge")) as progress:
         result = purge_expired_bodies(
@@ -119,14 +139,15 @@ def purge(session: CommandSession, yes: bool, as_json: bool) -> None:
         )
     else:
         print_message(
-            "{recorded} bodies recorded, {removed} removed, {kept} still needed",
+            "{recorded} packages marked as purged; {removed} content files deleted, {kept} "
+            "kept because they are still needed",
             recorded=result.recorded,
             removed=result.removed,
             kept=result.kept,
         )
         print_message(
-            "{ended} attachments that came apart ended, {removed} removed",
+            "{ended} detached attachments expired; {removed} files deleted",
             ended=attachments.ended,
             removed=attachments.removed,
         )
-        print_message("{count} records of who looked at documents removed", count=readings)
+        print_message("{count} access log records deleted", count=readings)

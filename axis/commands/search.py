@@ -29,22 +29,33 @@ _POLL_INTERVAL_S: Final = 0.5
 
 @click.command
 @click.argument("words", nargs=-1)
-@click.option("--office", help="Sent by or addressed to it: a code, or words of its name.")
-@click.option("--from", "since", type=DATE_PARAM_TYPE, help="From this day on, such as 2026-11-01.")
+@click.option(
+    "--office",
+    help="Find only documents sent by or addressed to this office. Give its code or words from its "
+    "name.",
+)
+@click.option(
+    "--from", "since", type=DATE_PARAM_TYPE, help="Start of the date range, such as 2026-11-01."
+)
 @click.option(
     "--until",
     cls=RenamedOption,
     formerly=["--to"],
     type=DATE_PARAM_TYPE,
-    help="Up to and with this day.",
+    help="End of the date range (inclusive).",
 )
 @click.option(
     "--state",
     "standing",
     type=click.Choice(["under-way", "stuck", "delivered", "refused"]),
-    help="Only how far it got.",
+    help="Find only documents in this delivery state.",
 )
-@click.option("--limit", default=20, show_default=True, help="At most so many, the newest.")
+@click.option(
+    "--limit",
+    default=20,
+    show_default=True,
+    help="Maximum number of documents to show, newest first.",
+)
 @add_output_format_options
 @click.pass_context
 def search(
@@ -57,9 +68,10 @@ def search(
     limit: int,
     as_json: bool,
 ) -> None:
-    """Find documents by number, words of the subject (marks do not matter), office and days.
+    """Search for documents by number, subject, office or date.
 
-    Exit 1 where nothing is found. `axis trace` tells the story of what is found.
+    Words from the subject can be typed with or without diacritics. Exits with 1 if no document is
+    found. Use `axis trace` to see the history of a document.
 
     \b
     Examples:
@@ -117,11 +129,12 @@ def search(
         )
     if matches.looked_back_to is not None:
         print_message(
-            "looked back to {instant}; --until an earlier day goes on",
+            "the search stopped at {instant}; to search older documents, set --until to an "
+            "earlier date",
             instant=format_vietnam_time(matches.looked_back_to),
         )
     if not rows:
-        print_message("nothing is found; try fewer words, or other days")
+        print_message("no documents found; try fewer words or a different date range")
         context.exit(1)
 
 

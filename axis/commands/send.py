@@ -42,16 +42,24 @@ _EXTRA_DIGEST_ALGORITHMS: Final = {"sha384": b"xmldsig-more#sha384", "sha512": b
     "--system",
     "system_id",
     callback=validate_system_option,
-    help="The system that sends; default: that of From.",
+    help="Sending system; default: the system assigned to the office in the package's From "
+    "element.",
 )
 @click.option(
     "--attachment",
     "attachments",
     multiple=True,
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="An attachment that a package signs and does not hold; brought first. Repeatable.",
+    help="Detached attachment to upload before sending. The package's signature covers the "
+    "file, but the package does not contain it. Can be repeated.",
 )
-@click.option("--timeout", "timeout_s", default=30.0, show_default=True, help="Seconds to wait.")
+@click.option(
+    "--timeout",
+    "timeout_s",
+    default=30.0,
+    show_default=True,
+    help="Number of seconds to wait for the validation results.",
+)
 @json_option
 @click.pass_context
 def send(
@@ -62,11 +70,14 @@ def send(
     timeout_s: float,
     as_json: bool,
 ) -> None:
-    """Send signed packages and print each one's answer: a receipt or a rejection.
+    """Send signed packages and print the result for each one.
 
-    Files that cannot be sent are listed at the end, and do not stop the others.
+    The result is either a receipt or a refusal.
 
-    Exits 0 if all were accepted, 1 if one was refused or not sent, 3 if an answer is still to come.
+    Files that cannot be sent are listed at the end. The remaining files are still sent.
+
+    Exits with 0 if all packages were accepted, with 1 if any package was refused or not sent, and
+    with 3 if a result is still pending.
 
     \b
     Examples:
@@ -143,7 +154,7 @@ def _print_send_result(
 ) -> None:
     if package is None:
         print_message(
-            "{file}: no answer yet; ask again with: axis trace {package_id}",
+            "{file}: no result yet; check later with: axis trace {package_id}",
             file=file,
             package_id=ticket.package_id,
         )
@@ -249,7 +260,7 @@ def _store_attachments(
                 )
             )
         print_message(
-            "{file}: brought ({size_bytes} bytes, sha256 {digest})",
+            "{file}: uploaded ({size_bytes} bytes, sha256 {digest})",
             file=file,
             size_bytes=attachment.size_bytes,
             digest=attachment.digest.hex()[:12],

@@ -25,11 +25,13 @@ _MAX_PORT_ATTEMPTS: Final = 20
 @click.option(
     "--private-broker",
     is_flag=True,
-    help="Start a RabbitMQ of its own under the home folder, and stop it at the end.",
+    help="Start a private RabbitMQ server in the axis home folder, and stop it on exit.",
 )
 @click.pass_obj
 def serve(session: CommandSession, private_broker: bool) -> None:
-    """Run a whole axis in one process tree until it is told to stop.
+    """Run all axis processes until stopped.
+
+    The processes run in a single process tree.
 
     \b
     Examples:
@@ -75,7 +77,10 @@ def serve(session: CommandSession, private_broker: bool) -> None:
         )
         supervisor.start()
         stack.callback(supervisor.stop)
-        print_message("the axis serves: {names}", names=", ".join(supervisor.process_ids()))
+        print_message(
+            "the axis is running these processes: {names}",
+            names=", ".join(supervisor.process_ids()),
+        )
         told = False
 
         def tell_address() -> None:
@@ -89,15 +94,20 @@ def serve(session: CommandSession, private_broker: bool) -> None:
             if listening.is_set():
                 told = True
                 print_message(
-                    "the console is at {console_url}", console_url=get_console_url(settings)
+                    "the console is available at {console_url}",
+                    console_url=get_console_url(settings),
                 )
                 if config is not None:
-                    print_message("use it with: AXIS_CONFIG={config} axis …", config=config)
+                    print_message(
+                        "to run commands against this installation, use: AXIS_CONFIG={config} "
+                        "axis …",
+                        config=config,
+                    )
             elif "gateway" not in supervisor.process_ids():
                 session.adapters.check_gateway_address(settings)
 
         supervisor.watch(stop, also=tell_address)
-    print_message("stopped; nothing that was accepted is lost")
+    print_message("the axis has stopped; no accepted packages were lost")
 
 
 def _check_queues_if_reachable(settings: Settings) -> None:
@@ -161,7 +171,9 @@ def _avoid_default_port_conflict(settings: Settings, adapters: AdapterProcesses)
             adapters.check_gateway_address(candidate)
             if port != default_port:
                 print_message(
-                    "port {usual} is taken; the axis uses {port}", usual=default_port, port=port
+                    "port {usual} is in use; using port {port} instead",
+                    usual=default_port,
+                    port=port,
                 )
             return candidate
     return settings
@@ -191,16 +203,23 @@ def _assign_free_ports(settings: Settings, lang: str) -> Settings:
             metrics = msgspec.structs.replace(metrics, port=find_free_ports(1)[0])
             check_metrics_address(metrics)  # fails again if the host was the problem
             print_message(
-                "metrics at http://{host}:{port}/metrics", host=metrics.host, port=metrics.port
+                "metrics are available at http://{host}:{port}/metrics",
+                host=metrics.host,
+                port=metrics.port,
             )
     return msgspec.structs.replace(settings, gateway=gateway, metrics=metrics)
 
 
 @click.command
-@click.option("--workers", type=click.IntRange(min=1), help="How many processes; default: 1.")
+@click.option(
+    "--workers", type=click.IntRange(min=1), help="Number of relay processes; default: 1."
+)
 @click.pass_obj
 def relay(session: CommandSession, workers: int | None) -> None:
-    """Run the relay: examine, record, publish, acknowledge, answer.
+    """Run the relay, which validates and routes packages.
+
+    The relay validates and records each submitted package, publishes its deliveries, acknowledges
+    the queue message and sends the result to the sender.
 
     \b
     Examples:

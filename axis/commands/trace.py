@@ -37,17 +37,26 @@ _MAX_NAMED_ADDRESSEES: Final = 5
 
 @click.command
 @click.argument("document")
-@click.option("--all", "every", is_flag=True, help="Tell every addressee's story, however many.")
+@click.option(
+    "--all",
+    "every",
+    is_flag=True,
+    help="Show the history for every recipient, even if the document has many recipients.",
+)
 @json_option
 @pager_option
 @click.pass_obj
 def trace(session: CommandSession, document: str, every: bool, as_json: bool) -> None:
-    """Tell the story of DOCUMENT: a DocumentId, a number/notation, an id, or the key of a story.
+    """Show the history of a document or case.
 
-    Where several documents have the number they are listed, to ask again by DocumentId. A circular
-    to many offices is summed up, with those who have not confirmed it. The number of a dossier, the
-    template and period of a report, and the code of a task are keys: all that belongs to one of
-    them is one story, documents that answer a task too.
+    DOCUMENT is a DocumentId, a document number, a package ID or a case key.
+
+    If several documents have the same number, they are listed so that you can repeat the command
+    with a DocumentId. For a document with many recipients, the output is a summary that lists the
+    recipients that have not confirmed it.
+
+    A case key is a dossier number, a report template and period, or a task code. All messages with
+    the same key are shown as one case, including documents sent in response to a task.
 
     \b
     Examples:
@@ -142,13 +151,13 @@ def _print_unconfirmed_reasons(
     unconfirmed = [delivery for delivery in chapter.deliveries if delivery.id in why]
     if not unconfirmed:
         return
-    template = translate("not confirmed by {count} of {all}:")
+    template = translate("{count} of {all} recipients have not confirmed receipt:")
     print_line(f"  {template.format(count=len(unconfirmed), all=len(chapter.deliveries))}", out=out)
     due = compute_lateness(chapter.deliveries, session.settings, now=datetime.now(UTC))
     if due is not None:
-        template = translate("late: {count}; due at {at}")
+        template = translate("{count} overdue; confirmation was due at {at}")
         if not due.late:
-            template = translate("not late yet; due at {at}")
+            template = translate("not yet overdue; confirmation is due at {at}")
         print_line(
             f"    {template.format(count=due.late, at=format_vietnam_time(due.due_at))}", out=out
         )
@@ -168,7 +177,7 @@ def _print_unconfirmed_reasons(
         for code in codes[:_MAX_NAMED_ADDRESSEES]:
             print_line(f"      {name_of(code)}", out=out)
         if len(codes) > _MAX_NAMED_ADDRESSEES:
-            template = translate("… and {count} more: --all tells of each")
+            template = translate("… and {count} more; use --all to show every recipient")
             print_line(
                 f"      {template.format(count=len(codes) - _MAX_NAMED_ADDRESSEES)}", out=out
             )

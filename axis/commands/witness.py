@@ -16,7 +16,9 @@ from axis.commands.support.session import CommandSession
 @click.command
 @click.pass_obj
 def init(session: CommandSession) -> None:
-    """Make the witness's key, once, and print the verifier key that logs must know.
+    """Create the witness key and print its verifier key.
+
+    Run this command once. The operator of each witnessed ledger needs the verifier key.
 
     \b
     Examples:
@@ -29,7 +31,7 @@ def init(session: CommandSession) -> None:
     settings = session.settings
     path = settings.path(settings.witness.key)
     create_notary_key(path)
-    print_message("made {path}; the log's operator needs this line:", path=path)
+    print_message("created {path}; send this verifier key to the ledger's operator:", path=path)
     click.echo(str(read_signer(path, settings.witness.name, COSIGNATURE).verifier))
 
 
@@ -38,7 +40,10 @@ def init(session: CommandSession) -> None:
 @click.option("--port", type=int, help="Port to listen on; default: [witness] port.")
 @click.pass_obj
 def serve(session: CommandSession, host: str | None, port: int | None) -> None:
-    """Answer add-checkpoint requests (C2SP tlog-witness) for the logs in [witness] logs.
+    """Run the witness server.
+
+    The server handles add-checkpoint requests (C2SP tlog-witness) for the ledgers listed in the
+    [witness] logs setting.
 
     \b
     Examples:
@@ -67,7 +72,7 @@ def serve(session: CommandSession, host: str | None, port: int | None) -> None:
         lambda: datetime.now(UTC),
     )
     print_message(
-        "witness {verifier} follows {logs} logs",
+        "witness {verifier} is monitoring {logs} ledgers",
         verifier=signer.verifier,
         logs=len(configured.logs),
     )
@@ -83,7 +88,7 @@ def serve(session: CommandSession, host: str | None, port: int | None) -> None:
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, as_json: bool) -> None:
-    """List the logs that were cosigned, and how far.
+    """List the cosigned ledgers and their latest cosigned sizes.
 
     \b
     Examples:
@@ -105,7 +110,9 @@ def list_(session: CommandSession, as_json: bool) -> None:
 @click.command
 @click.pass_context
 def suspects(context: click.Context) -> None:
-    """Print what contradicted an earlier checkpoint, a JSON object a line; exit 1 if there is any.
+    """Print checkpoints that contradict an earlier checkpoint.
+
+    Each contradiction is printed as one line of JSON. Exits with 1 if there are any contradictions.
 
     \b
     Examples:

@@ -175,10 +175,10 @@ def verify_signed_listing(
     verify_note(note, keys)
     lines = note.text.splitlines()
     if len(lines) != 5 or lines[0] != _TITLE:
-        raise AxisError("directory.seal-broken", reason="it is no list of the directory")
+        raise AxisError("directory.seal-broken", reason="the file is not a directory listing")
     if hashlib.sha256(body).hexdigest() != lines[2]:
         raise AxisError(
-            "directory.seal-broken", reason="the entries are not those that were signed"
+            "directory.seal-broken", reason="the entries do not match the signed digest"
         )
     valid_until = datetime.fromisoformat(lines[4])
     if now >= valid_until:

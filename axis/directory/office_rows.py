@@ -134,7 +134,7 @@ def _parse_row(line: TableLine, problems: TableErrorCollector) -> OfficeRow | No
             "code",
             "directory.unknown-value",
             got=cells["code"],
-            expected=f"≤ {_MAX_CODE_LENGTH} characters",
+            expected=f"at most {_MAX_CODE_LENGTH} characters",
         )
     if len(problems) > before or not (level and kind and state and scheme):
         return None

@@ -352,6 +352,6 @@ def parse_timestamp(text: str) -> datetime:
     at = datetime.fromisoformat(text)
     if at.tzinfo is None:
         if len(text) != len("2025-07-01"):
-            raise ValueError("an hour needs an offset such as +07:00")
+            raise ValueError("a time of day requires a UTC offset such as +07:00")
         at = at.replace(tzinfo=VIETNAM_TIMEZONE)
     return at.astimezone(UTC)

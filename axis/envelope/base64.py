@@ -31,7 +31,7 @@ def decode_with_stdlib(text: str | bytes | memoryview) -> bytes:
         ValueError: the text has a character that is not ASCII.
     """
     if len(text) % 4:  # the standard library accepts "QUJD="
-        raise binascii.Error("4 × n characters are needed")
+        raise binascii.Error("the length must be a multiple of 4")
     return base64.b64decode(text, validate=True)
 
 

@@ -23,68 +23,80 @@ class PackageLimits:
 
     package_bytes: int = _define_limit(
         64 * 1024 * 1024,
-        "bytes of a package, inline attachments included",
-        "số byte của gói tin, kể cả tệp đính kèm bên trong",
+        "package size in bytes, including inline attachments",
+        "dung lượng gói tin (byte), gồm cả tệp đính kèm trong gói",
         "envelope.too-large",
     )
     envelope_bytes: int = _define_limit(
         1024 * 1024,
-        "bytes of the envelope part: everything but the text of attachments",
-        "số byte của phần phong bì: mọi thứ trừ nội dung tệp đính kèm",
+        "package size in bytes, excluding attachment content",
+        "dung lượng gói tin (byte), không tính nội dung tệp đính kèm",
         "envelope.part-too-large",
     )
     elements: int = _define_limit(
-        20_000, "elements in a package", "số phần tử trong gói tin", "envelope.too-many-elements"
+        20_000,
+        "number of XML elements per package",
+        "số phần tử XML trong một gói tin",
+        "envelope.too-many-elements",
     )
     children: int = _define_limit(
         6_000,
-        "children of one element",
+        "number of child elements per element",
         "số phần tử con của một phần tử",
         "envelope.too-many-elements",
     )
     attributes: int = _define_limit(
         4_000,
-        "attributes in a package, namespace declarations not counted",
-        "số thuộc tính trong gói tin, không kể khai báo không gian tên",
+        "number of attributes per package, excluding namespace declarations",
+        "số thuộc tính trong một gói tin, không tính khai báo không gian tên",
         "envelope.too-many-attributes",
     )
     namespace_declarations: int = _define_limit(
         64,
-        "namespace declarations in a package",
+        "number of namespace declarations per package",
         "số khai báo không gian tên trong gói tin",
         "envelope.namespace-declarations",
     )
     depth: int = _define_limit(
-        32, "levels of nested elements", "số mức phần tử lồng nhau", "envelope.too-deep"
+        32,
+        "nesting depth of XML elements",
+        "số cấp lồng nhau của các phần tử XML",
+        "envelope.too-deep",
     )
     recipients: int = _define_limit(
-        5_000, "recipients (To) of a package", "số nơi nhận (To)", "envelope.too-many-recipients"
+        5_000,
+        "number of recipients (To) per package",
+        "số nơi nhận (To) của một gói tin",
+        "envelope.too-many-recipients",
     )
     attachments: int = _define_limit(
-        500, "attachments of a package", "số tệp đính kèm của gói tin", "attachment.too-many"
+        500,
+        "number of attachments per package",
+        "số tệp đính kèm của gói tin",
+        "attachment.too-many",
     )
     attachment_name_bytes: int = _define_limit(
         200,
-        "bytes of an attachment's name (NFC, UTF-8)",
-        "số byte của tên tệp đính kèm (NFC, UTF-8)",
+        "length of an attachment name in bytes (NFC, UTF-8)",
+        "độ dài tên tệp đính kèm, tính bằng byte (NFC, UTF-8)",
         "attachment.name-too-long",
     )
     key_characters: int = _define_limit(
         255,
-        "characters of a code, identifier, number or telephone number",
-        "số ký tự của mã, định danh, số hiệu, số điện thoại",
+        "length of a code, identifier, number or telephone number, in characters",
+        "số ký tự của mã, mã định danh, số, ký hiệu hoặc số điện thoại",
         "schema.too-long",
     )
     line_characters: int = _define_limit(
         2_000,
-        "characters of a name, address or place",
-        "số ký tự của tên, địa chỉ, địa danh",
+        "length of a name, address or place name, in characters",
+        "số ký tự của tên, địa chỉ hoặc địa danh",
         "schema.too-long",
     )
     prose_characters: int = _define_limit(
         10_000,
-        "characters of a subject, summary, reason or description",
-        "số ký tự của trích yếu, nội dung, lý do, mô tả",
+        "length of a subject, summary, reason or description, in characters",
+        "số ký tự của trích yếu, nội dung, lý do hoặc mô tả",
         "schema.too-long",
     )
 

@@ -47,143 +47,197 @@ def build_lint_warning(code: str, at: etree._Element | None, **facts: Fact) -> L
 #: Every warning in English and Vietnamese; ``{got}`` is the value in the package.
 LINT_MESSAGES: Final[Mapping[str, tuple[str, str]]] = {
     "lint.attachment-apart": (
-        "attachment {got} is in the manifest and not in the package: it must travel apart",
-        "tệp {got} có trong manifest nhưng không nằm trong gói: phải gửi riêng",
+        (
+            "attachment {got} is listed in the manifest but is not in the package; it must be "
+            "uploaded separately"
+        ),
+        (
+            "tệp đính kèm {got} được khai báo trong manifest nhưng không có trong gói tin; cần "
+            "tải lên riêng tệp này"
+        ),
     ),
     "lint.attachment-empty": (
-        "attachment {got} has no bytes",
+        "attachment {got} is empty",
         "tệp đính kèm {got} không có nội dung",
     ),
     "lint.attachment-executable": (
         "attachment {got} is or contains an executable file; the axis may quarantine the package",
-        "tệp đính kèm {got} là hoặc chứa tệp thực thi; trục có thể cách ly gói tin",
+        "tệp đính kèm {got} là tệp thực thi hoặc có chứa tệp thực thi; Trục có thể cách ly gói tin",
     ),
     "lint.attachment-zipped": (
-        "attachment {got} is wrapped in a ZIP against its name; receivers may store it broken",
-        "tệp {got} được bọc trong ZIP dù tên thuộc loại khác; nơi nhận có thể lưu tệp hỏng",
+        (
+            "attachment {got} is ZIP-compressed, but its name indicates another file type; "
+            "recipients may save an unreadable file"
+        ),
+        (
+            "tệp đính kèm {got} được nén ZIP nhưng tên tệp lại thuộc định dạng khác; nơi nhận "
+            "có thể không mở được tệp"
+        ),
     ),
     "lint.base64-line-breaks": (
-        "the Base64 text has line breaks or spaces; some decoders refuse them",
-        "chuỗi Base64 có xuống dòng hoặc khoảng trắng; một số bộ giải mã không nhận",
+        "the Base64 text contains line breaks or spaces, which some decoders reject",
+        (
+            "chuỗi Base64 chứa ký tự xuống dòng hoặc khoảng trắng; một số bộ giải mã không "
+            "chấp nhận các ký tự này"
+        ),
     ),
     "lint.business-missing": (
-        "there is no Bussiness element; the package is read as a new document",
-        "không có phần tử Bussiness; gói tin được hiểu là văn bản mới",
+        "the Bussiness element is missing, so the package is treated as a new document",
+        "thiếu phần tử Bussiness nên gói tin được coi là văn bản mới",
     ),
     "lint.business-extra": (
-        "{got} stands in a package of another BussinessDocType and has no effect",
-        "{got} nằm trong gói có BussinessDocType khác nên không có tác dụng",
+        "{got} is ignored because it does not apply to the package's BussinessDocType",
+        "{got} bị bỏ qua vì không áp dụng cho loại nghiệp vụ (BussinessDocType) của gói tin",
     ),
     "lint.byte-order-mark": (
-        "the package begins with a byte order mark; some parsers stumble over it",
-        "gói tin bắt đầu bằng BOM; một số bộ phân tích sẽ lỗi",
+        "the package begins with a byte order mark, which some parsers cannot handle",
+        "gói tin bắt đầu bằng ký tự BOM; một số bộ phân tích XML có thể báo lỗi",
     ),
     "lint.cdata": (
-        "the package uses CDATA; canonicalisation turns it into text",
-        "gói tin dùng CDATA; khi chuẩn hóa sẽ thành văn bản thường",
+        "the package contains CDATA sections, which canonicalisation converts to plain text",
+        (
+            "gói tin có đoạn CDATA; khi chuẩn hóa XML, đoạn này sẽ được chuyển thành chuỗi ký "
+            "tự thông thường"
+        ),
     ),
     "lint.content-id-mixed": (
-        "ContentId {got} is written with cid: in one place and without it in the other",
-        "ContentId {got} có cid: ở một nơi và không có ở nơi kia",
+        "ContentId {got} is written both with and without the cid: prefix",
+        "ContentId {got} được ghi không thống nhất: chỗ có, chỗ không có tiền tố cid:",
     ),
     "lint.content-type": (
-        "the declared type {got} is not what the attachment's first bytes say ({expected})",
-        "kiểu khai báo {got} không khớp với các byte đầu của tệp ({expected})",
+        (
+            "the declared content type {got} does not match the type detected in the "
+            "attachment ({expected})"
+        ),
+        "định dạng khai báo {got} không khớp với định dạng thực tế của tệp đính kèm ({expected})",
     ),
     "lint.date-form": (
-        "the date {got} has another form than {expected}",
-        "ngày {got} không theo dạng {expected}",
+        "the date {got} is not in the format {expected}",
+        "ngày {got} không đúng định dạng {expected}",
     ),
     "lint.date-impossible": (
-        "no calendar has the date {got}; it is kept as written and nothing is computed from it",
-        "không có ngày {got} trong lịch; giữ nguyên như đã ghi và không dùng để tính toán",
+        (
+            "{got} is not a valid calendar date; the value is kept as written but is not used "
+            "in calculations"
+        ),
+        "ngày {got} không tồn tại; giá trị này được giữ nguyên nhưng không dùng để tính toán",
     ),
     "lint.document-id-differs": (
-        "the DocumentId says {got} and the header says {expected}",
-        "DocumentId ghi {got} nhưng phần tiêu đề ghi {expected}",
+        "the value {got} in DocumentId does not match the value {expected} in the header",
+        (
+            "giá trị {got} trong DocumentId không khớp với giá trị {expected} trong phần thông "
+            "tin văn bản"
+        ),
     ),
     "lint.document-id-form": (
-        "the DocumentId {got} has not the form OrganId,yyyy/MM/dd,Number/Notation",
-        "DocumentId {got} không theo dạng OrganId,yyyy/MM/dd,Số/Ký hiệu",
+        "DocumentId {got} is not in the format OrganId,yyyy/MM/dd,Number/Notation",
+        "DocumentId {got} không đúng định dạng OrganId,yyyy/MM/dd,Số/Ký hiệu",
     ),
     "lint.due-before-issue": (
-        "the document is due on {got}, before it was issued ({expected})",
-        "hạn trả lời {got} sớm hơn ngày ban hành ({expected})",
+        "the due date ({got}) is earlier than the date of issue ({expected})",
+        "hạn xử lý ({got}) sớm hơn ngày ban hành ({expected})",
     ),
     "lint.name-invisible": (
-        "the name {got} holds characters that cannot be seen",
-        "tên {got} có ký tự không nhìn thấy",
+        "the file name {got} contains invisible characters",
+        "tên tệp {got} chứa ký tự ẩn",
     ),
     "lint.name-not-nfc": (
-        "the name {got} is not in Unicode form NFC; two systems may not find it equal",
-        "tên {got} không ở dạng Unicode NFC; hai hệ thống có thể coi là khác nhau",
+        (
+            "the file name {got} is not normalised to Unicode NFC, so other systems may fail "
+            "to match it"
+        ),
+        "tên tệp {got} chưa được chuẩn hóa theo Unicode NFC nên hệ thống khác có thể so khớp sai",
     ),
     "lint.name-slash": (
-        "the name {got} holds a slash; systems that use it as a path fail",
-        "tên {got} có dấu gạch chéo; hệ thống dùng làm đường dẫn sẽ lỗi",
+        (
+            "the file name {got} contains a slash, which causes errors in systems that use the "
+            "name as a path"
+        ),
+        "tên tệp {got} chứa dấu gạch chéo, sẽ gây lỗi ở những hệ thống dùng tên tệp làm đường dẫn",
     ),
     "lint.name-unlisted": (
-        "the manifest does not name attachment {got}; a manifest signature leaves its name out",
-        "manifest không nêu tên tệp {got}; chữ ký theo manifest sẽ không bao gồm tên",
+        (
+            "the manifest does not give the name of attachment {got}, so a manifest signature "
+            "will not cover the name"
+        ),
+        (
+            "manifest không ghi tên của tệp đính kèm {got} nên chữ ký số trên manifest sẽ "
+            "không bảo vệ tên tệp"
+        ),
     ),
     "lint.organ-id-form": (
-        "the code {got} has neither the form of QCVN 102:2016 nor that of QĐ 20/2020",
-        "mã {got} không theo dạng QCVN 102:2016 hay QĐ 20/2020",
+        "the office code {got} does not follow the format of QCVN 102:2016 or QĐ 20/2020",
+        "mã định danh {got} không đúng cấu trúc theo QCVN 102:2016 hoặc QĐ 20/2020",
     ),
     "lint.organ-id-null": (
-        "the code reads {got}: a program wrote an empty variable; the directory will not know it",
-        "mã ghi là {got}: chương trình đã ghi biến rỗng; danh mục sẽ không có mã này",
+        (
+            "the office code {got} comes from an unset variable in the sending software and "
+            "will not be found in the directory"
+        ),
+        (
+            "mã định danh {got} là giá trị rỗng do phần mềm gửi tạo ra nên không có trong danh "
+            "mục cơ quan"
+        ),
     ),
     "lint.organ-name-missing": (
-        "the name of {got} is absent; clerks see the code only",
-        "thiếu tên của {got}; văn thư chỉ thấy mã",
+        "the name of office {got} is missing, so clerks will see only the office code",
+        "thiếu tên của cơ quan {got} nên văn thư chỉ thấy mã định danh",
     ),
     "lint.reason-missing": (
-        "{got} gives no reason",
-        "{got} không nêu lý do",
+        "{got} is missing or empty, so no reason is given",
+        "chưa ghi lý do trong phần tử {got}",
     ),
     "lint.recipient-repeated": (
-        "{got} is addressed more than once; it receives the package once",
-        "{got} được ghi nhiều lần trong nơi nhận; chỉ nhận gói tin một lần",
+        "recipient {got} is listed more than once but will receive the package only once",
+        "nơi nhận {got} bị ghi trùng; cơ quan này chỉ nhận gói tin một lần",
     ),
     "lint.response-for-empty": (
-        "ResponseFor is empty; some systems look for the document that it should name",
-        "ResponseFor rỗng; một số hệ thống sẽ tìm văn bản mà phần này cần nêu",
+        "ResponseFor is empty; some systems expect it to refer to a document",
+        (
+            "phần tử ResponseFor để trống; một số hệ thống vẫn tìm văn bản được trả lời theo "
+            "phần tử này"
+        ),
     ),
     "lint.signature-missing": (
-        "the package is not signed; systems under the strict policy refuse it",
-        "gói tin chưa ký; hệ thống theo chính sách nghiêm ngặt sẽ từ chối",
+        "the package is not signed and will be refused under the strict signing policy",
+        "gói tin chưa được ký số nên sẽ bị từ chối nếu áp dụng chính sách ký số nghiêm ngặt",
     ),
     "lint.signature-placeholder": (
-        "the Signature is not in the XML-DSig namespace and counts as none",
-        "Signature không thuộc không gian tên XML-DSig nên coi như chưa ký",
+        (
+            "the Signature element is not in the XML-DSig namespace, so the package is treated "
+            "as unsigned"
+        ),
+        "phần tử Signature không thuộc không gian tên XML-DSig nên gói tin được coi là chưa ký số",
     ),
     "lint.signature-weak": (
-        "the signature uses {got}; only systems under a dated legacy policy accept it",
-        "chữ ký dùng {got}; chỉ được chấp nhận theo chính sách tạm thời",
+        (
+            "the signature uses {got}, which is accepted only under a time-limited legacy "
+            "signing policy"
+        ),
+        "chữ ký số dùng {got} nên chỉ được chấp nhận theo chính sách chuyển tiếp có thời hạn",
     ),
     "lint.size": (
-        "the package has {got} bytes; several eOffice systems stop at {expected}",
-        "gói tin có {got} byte; nhiều hệ thống eOffice chỉ nhận tới {expected}",
+        "the package is {got} bytes long; several eOffice systems accept at most {expected}",
+        "gói tin có dung lượng {got} byte; nhiều hệ thống eOffice chỉ nhận tối đa {expected}",
     ),
     "lint.steering-type": (
-        "SteeringType {got} is read differently by different systems",
-        "SteeringType {got} được các hệ thống hiểu khác nhau",
+        "systems interpret SteeringType {got} in different ways",
+        "giá trị SteeringType {got} không được hiểu thống nhất giữa các hệ thống",
     ),
     "lint.text-invisible": (
-        "the text holds invisible or direction-changing characters: {got}",
-        "văn bản có ký tự ẩn hoặc đổi hướng chữ: {got}",
+        "the text contains invisible or bidirectional control characters: {got}",
+        "nội dung chứa ký tự ẩn hoặc ký tự điều khiển chiều viết: {got}",
     ),
     "lint.text-not-nfc": (
-        "the text is not in Unicode form NFC; searches may miss it",
-        "văn bản không ở dạng Unicode NFC; tìm kiếm có thể bỏ sót",
+        "the text is not normalised to Unicode NFC, so searches may miss it",
+        "nội dung chưa được chuẩn hóa theo Unicode NFC nên có thể bị bỏ sót khi tìm kiếm",
     ),
     "lint.trace-missing": (
-        "there is no TraceHeader; some receivers take the sending time from it",
-        "không có TraceHeader; một số hệ thống lấy thời điểm gửi từ đây",
+        "TraceHeader is missing; some recipients read the sending time from this element",
+        "thiếu phần tử TraceHeader; một số hệ thống lấy thời điểm gửi từ phần tử này",
     ),
     "lint.trace-organ-missing": (
-        "a TraceHeader has no OrganId",
-        "một TraceHeader không có OrganId",
+        "a TraceHeader element is missing its OrganId",
+        "có phần tử TraceHeader thiếu OrganId",
     ),
 }

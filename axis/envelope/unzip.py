@@ -51,22 +51,24 @@ def _define_limit(number: int, en: str, vi: str) -> int:
 class ZipLimits:
     """The maximum entry count, unpacked size and nesting depth of a ZIP archive."""
 
-    entries: int = _define_limit(200, "entries of an archive", "số mục trong tệp nén")
+    entries: int = _define_limit(200, "number of entries per archive", "số mục trong một tệp nén")
     entry_bytes: int = _define_limit(
-        1024 * 1024 * 1024, "bytes of one entry, unpacked", "số byte của một mục sau khi giải nén"
+        1024 * 1024 * 1024,
+        "uncompressed size of a single entry, in bytes",
+        "dung lượng của một mục sau khi giải nén (byte)",
     )
     total_bytes: int = _define_limit(
         2 * 1024 * 1024 * 1024,
-        "bytes of all entries, unpacked",
-        "tổng số byte sau khi giải nén",
+        "total uncompressed size of all entries, in bytes",
+        "tổng dung lượng sau khi giải nén (byte)",
     )
     ratio: int = _define_limit(
         100,
-        "unpacked bytes for each packed one, beyond the first MiB of an entry",
-        "số byte giải nén trên mỗi byte nén, sau MiB đầu tiên của một mục",
+        "compression ratio of an entry, not counting its first MiB",
+        "tỷ lệ nén của một mục, không tính 1 MiB đầu tiên",
     )
     depth: int = _define_limit(
-        1, "archives within each other that are opened", "số lớp tệp nén lồng nhau được mở"
+        1, "nesting depth to which archives are opened", "số cấp tệp nén lồng nhau được giải nén"
     )
 
 

@@ -410,5 +410,5 @@ PRIORITY_NAMES: Final = (
     ("urgent", "khẩn"),
     ("very urgent", "thượng khẩn"),
     ("express", "hỏa tốc"),
-    ("express at a set hour", "hỏa tốc hẹn giờ"),
+    ("express with a deadline", "hỏa tốc hẹn giờ"),
 )

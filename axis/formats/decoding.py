@@ -33,7 +33,7 @@ class UndecodableError(ValueError):
     """
 
     def __init__(self, offset: int) -> None:
-        super().__init__("not saved as UTF-8")
+        super().__init__("the file is not encoded in UTF-8")
         self.offset = offset
 
 

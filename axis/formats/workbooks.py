@@ -75,7 +75,7 @@ def read_workbook(data: bytes) -> WorkbookContent:
     """
     if data.startswith(_OLE_MAGIC):
         if "EncryptedPackage".encode("utf-16-le") in data:
-            raise AxisError("table.other-file", kind="Excel + password")
+            raise AxisError("table.other-file", kind="password-protected Excel workbook")
         return WorkbookContent(kind="xls", sheets=_read_in_subprocess(data, "Word / Excel 97-2003"))
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
@@ -116,7 +116,7 @@ def _read_in_subprocess(data: bytes, fallback_kind: str) -> list[tuple[str, Shee
         kind = (
             fallback_kind
             if process.returncode == sheets.EXIT_NOT_A_WORKBOOK
-            else "Excel + password"
+            else "password-protected Excel workbook"
         )
         raise AxisError("table.other-file", kind=kind)
     if process.returncode:

@@ -48,23 +48,27 @@ def parse_checkpoint(text: str) -> Checkpoint:
     """
     lines = text.split("\n")
     if len(lines) <= _REQUIRED_LINES or lines[-1]:
-        raise AxisError("ledger.checkpoint-malformed", reason="three lines are needed")
+        raise AxisError("ledger.checkpoint-malformed", reason="at least three lines are required")
     origin, size, root = lines[:_REQUIRED_LINES]
     if not origin or any(not line for line in lines[:-1]):
-        raise AxisError("ledger.checkpoint-malformed", reason="an empty line")
+        raise AxisError(
+            "ledger.checkpoint-malformed", reason="the checkpoint contains an empty line"
+        )
     if not (size.isascii() and size.isdecimal()) or (size[0] == "0" and size != "0"):
         raise AxisError(
             "ledger.checkpoint-malformed",
-            reason="the size is a decimal number without leading zero",
+            reason="the tree size must be a decimal number without leading zeros",
         )
     if len(size) > len(str(MAX_TREE_SIZE)) or int(size) > MAX_TREE_SIZE:
-        raise AxisError("ledger.checkpoint-malformed", reason="the size is too large")
+        raise AxisError("ledger.checkpoint-malformed", reason="the tree size is too large")
     try:
         root_bytes = base64.b64decode(root, validate=True)
     except (binascii.Error, ValueError) as error:
-        raise AxisError("ledger.checkpoint-malformed", reason="the root is base64") from error
+        raise AxisError(
+            "ledger.checkpoint-malformed", reason="the root hash is not valid Base64"
+        ) from error
     if len(root_bytes) != HASH_BYTES or base64.b64encode(root_bytes).decode() != root:
-        raise AxisError("ledger.checkpoint-malformed", reason="the root has 32 bytes")
+        raise AxisError("ledger.checkpoint-malformed", reason="the root hash must be 32 bytes long")
     return Checkpoint(origin=origin, size=int(size), root=root_bytes)
 
 
@@ -83,11 +87,15 @@ def verify_checkpoint(
     verified = verify_note(parsed, (log_key, *others))
     if not any(signature.key == log_key for signature in verified):
         raise AxisError(
-            "ledger.note-signature", name=log_key.name, reason="the log's own signature is absent"
+            "ledger.note-signature",
+            name=log_key.name,
+            reason="the checkpoint is not signed with the ledger's key",
         )
     checkpoint = parse_checkpoint(parsed.text)
     if checkpoint.origin != log_key.name:
-        raise AxisError("ledger.checkpoint-malformed", reason=f"the origin is {checkpoint.origin}")
+        raise AxisError(
+            "ledger.checkpoint-malformed", reason=f"unexpected origin {checkpoint.origin}"
+        )
     return VerifiedCheckpoint(
         checkpoint=checkpoint,
         log_key=log_key,

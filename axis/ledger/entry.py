@@ -236,9 +236,9 @@ def parse_leaf(leaf: bytes) -> LedgerLeaf:
     except (msgspec.DecodeError, UnicodeError) as error:
         raise AxisError("ledger.entry-malformed", reason=describe_json_error(error)) from error
     if value.v != ENTRY_VERSION:
-        raise AxisError("ledger.entry-malformed", reason=f"version {value.v}")
+        raise AxisError("ledger.entry-malformed", reason=f"unsupported version {value.v}")
     if encode_canonical(value) != leaf:
-        raise AxisError("ledger.entry-malformed", reason="not in canonical form")
+        raise AxisError("ledger.entry-malformed", reason="the entry is not in canonical form")
     return value
 
 
@@ -278,6 +278,6 @@ def _collect_committed_values(entry: LedgerEntry) -> dict[str, str | UUID]:
 
 def _format_timestamp(at: datetime) -> str:
     if at.tzinfo is None:
-        raise ValueError("an instant must be aware")
+        raise ValueError("the timestamp must include a time zone")
     text = at.astimezone(UTC).isoformat(timespec="milliseconds")
     return text.removesuffix("+00:00") + "Z"

@@ -29,9 +29,11 @@ class IncrementalMerkleTree:
         self._entries = list(entries)
         widths = [size >> 8 * level & TILE_WIDTH - 1 for level in range(len(self._rows))]
         if [len(row) for row in self._rows] != widths or size >> 8 * len(self._rows):
-            raise ValueError("the rows are not the right edge of a log of this size")
+            raise ValueError("the rows do not match the right edge of a Merkle tree of this size")
         if len(self._entries) != size % TILE_WIDTH:
-            raise ValueError("the entries are not the partial bundle of a log of this size")
+            raise ValueError(
+                "the number of entries in the partial bundle does not match the tree size"
+            )
         self._full: list[tuple[LedgerTile, bytes]] = []
 
     def append(self, entry: bytes) -> bytes:

@@ -172,19 +172,22 @@ def parse_note(note: str | bytes) -> SignedNote:
             a malformed line, or lacks the text or a signature.
     """
     if len(note) > MAX_NOTE_BYTES:
-        raise AxisError("ledger.note-malformed", reason="too long")
+        raise AxisError("ledger.note-malformed", reason="the note is too long")
     try:
         whole = note.decode() if isinstance(note, bytes) else note
     except UnicodeDecodeError as error:
-        raise AxisError("ledger.note-malformed", reason="not UTF-8") from error
+        raise AxisError("ledger.note-malformed", reason="the note is not valid UTF-8") from error
     if any(ord(sign) < 0x20 and sign != "\n" for sign in whole):
-        raise AxisError("ledger.note-malformed", reason="a control character")
+        raise AxisError("ledger.note-malformed", reason="the note contains a control character")
     text, gap, lines = whole.rpartition("\n\n")
     if not gap or not text or not lines.endswith("\n"):
-        raise AxisError("ledger.note-malformed", reason="no signatures after an empty line")
+        raise AxisError(
+            "ledger.note-malformed",
+            reason="the text must be followed by an empty line and at least one signature",
+        )
     signatures = tuple(_parse_signature_line(line) for line in lines[:-1].split("\n"))
     if len(signatures) > MAX_SIGNATURES:
-        raise AxisError("ledger.note-malformed", reason="too many signatures")
+        raise AxisError("ledger.note-malformed", reason="the note has too many signatures")
     return SignedNote(text=text + "\n", signatures=signatures)
 
 
@@ -204,7 +207,9 @@ def verify_note(note: SignedNote, keys: Iterable[VerifierKey]) -> list[VerifiedN
         if key is not None and (line.name, line.key_id) not in verified:
             verified[line.name, line.key_id] = _verify_signature_line(note.text, line, key)
     if not verified:
-        raise AxisError("ledger.note-signature", name="–", reason="no signature by a known key")
+        raise AxisError(
+            "ledger.note-signature", name="–", reason="the note is not signed with any known key"
+        )
     return list(verified.values())
 
 
@@ -220,29 +225,36 @@ def _verify_signature_line(
             at = datetime.fromtimestamp(seconds, UTC)
         except (OverflowError, ValueError, OSError) as error:
             raise AxisError(
-                "ledger.note-signature", name=line.name, reason="the time is no time"
+                "ledger.note-signature",
+                name=line.name,
+                reason="the signature's timestamp is out of range",
             ) from error
     if len(signature) != _SIGNATURE_BYTES:
-        raise AxisError("ledger.note-signature", name=line.name, reason="a signature has 64 bytes")
+        raise AxisError(
+            "ledger.note-signature", name=line.name, reason="the signature must be 64 bytes long"
+        )
     try:
         Ed25519PublicKey.from_public_bytes(key.public).verify(signature, message)
     except InvalidSignature as error:
         raise AxisError(
-            "ledger.note-signature", name=line.name, reason="it is not over this text"
+            "ledger.note-signature", name=line.name, reason="the signature does not match the text"
         ) from error
     return VerifiedNoteSignature(key=key, at=at)
 
 
 def _parse_signature_line(line: str) -> SignatureLine:
     if not line.startswith(_SIGNATURE_PREFIX):
-        raise AxisError("ledger.note-malformed", reason="a signature line begins with an em dash")
+        raise AxisError(
+            "ledger.note-malformed", reason="a signature line must begin with an em dash"
+        )
     name, _, encoded = line.removeprefix(_SIGNATURE_PREFIX).partition(" ")
     try:
         blob = base64.b64decode(encoded, validate=True)
         _check_key_name(name)
     except (binascii.Error, ValueError, VerifierKeyError) as error:
         raise AxisError(
-            "ledger.note-malformed", reason="a signature line is name and base64"
+            "ledger.note-malformed",
+            reason="a signature line must consist of a key name and a Base64 signature",
         ) from error
     if len(blob) <= 4:
         raise AxisError("ledger.note-malformed", reason="a signature is too short")

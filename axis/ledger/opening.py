@@ -50,7 +50,8 @@ def verify_leaf_opening(leaf: LedgerLeaf, salt: bytes, opening: bytes) -> Mappin
         values = _OPENING_DECODER.decode(opening)
     except (msgspec.DecodeError, UnicodeError) as error:
         raise AxisError(
-            "ledger.entry-malformed", reason=f"opening: {describe_json_error(error)}"
+            "ledger.entry-malformed",
+            reason=f"invalid commitment opening: {describe_json_error(error)}",
         ) from error
     # The fast encoder does not sort keys, so its output is canonical only if the names are in
     # order. ``_shape`` checks the order.
@@ -70,7 +71,9 @@ def _verify_field_by_field(
     leaf: LedgerLeaf, salt: bytes, opening: bytes, values: Mapping[str, str]
 ) -> Mapping[str, str]:
     if encode_canonical(values) != opening:
-        raise AxisError("ledger.entry-malformed", reason="the opening is not in canonical form")
+        raise AxisError(
+            "ledger.entry-malformed", reason="the commitment opening is not in canonical form"
+        )
     for name in COMMITMENT_NAMES:
         expected = getattr(leaf, LEAF_FIELDS[name])
         value = values.get(name)

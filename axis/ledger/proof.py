@@ -44,27 +44,27 @@ def parse_proof(content: bytes) -> InclusionProof:
         AxisError: ``ledger.proof-malformed``: the file is not in the C2SP tlog-proof format.
     """
     if len(content) > MAX_PROOF_BYTES:
-        raise AxisError("ledger.proof-malformed", reason="too long")
+        raise AxisError("ledger.proof-malformed", reason="the file is too long")
     try:
         head, gap, checkpoint = content.decode().partition("\n\n")
     except UnicodeDecodeError as error:
-        raise AxisError("ledger.proof-malformed", reason="not UTF-8") from error
+        raise AxisError("ledger.proof-malformed", reason="the file is not valid UTF-8") from error
     lines = head.split("\n")
     if not gap or lines.pop(0) != PROOF_HEADER or not lines:
-        raise AxisError("ledger.proof-malformed", reason=f"the first line is {PROOF_HEADER}")
+        raise AxisError("ledger.proof-malformed", reason=f"the first line must be {PROOF_HEADER}")
     extra = None
     if lines[0].startswith("extra "):
         extra = _decode_base64(lines.pop(0).removeprefix("extra "))
     if not lines or not lines[0].startswith("index "):
-        raise AxisError("ledger.proof-malformed", reason="a line says the index")
+        raise AxisError("ledger.proof-malformed", reason="the index line is missing")
     index = lines.pop(0).removeprefix("index ")
     if not (index.isascii() and index.isdecimal()) or (index[0] == "0" and index != "0"):
-        raise AxisError("ledger.proof-malformed", reason="the index is a decimal number")
+        raise AxisError("ledger.proof-malformed", reason="the index must be a decimal number")
     if len(lines) > _MAX_PATH_LENGTH or len(index) > len(str(2**63)):
-        raise AxisError("ledger.proof-malformed", reason="the path is too long")
+        raise AxisError("ledger.proof-malformed", reason="the inclusion proof has too many hashes")
     path = tuple(_decode_base64(line) for line in lines)
     if any(len(value) != HASH_BYTES for value in path):
-        raise AxisError("ledger.proof-malformed", reason="a hash has 32 bytes")
+        raise AxisError("ledger.proof-malformed", reason="each hash must be 32 bytes long")
     return InclusionProof(index=int(index), path=path, checkpoint=checkpoint, extra=extra)
 
 
@@ -92,7 +92,7 @@ def _decode_base64(text: str) -> bytes:
     try:
         value = base64.b64decode(text, validate=True)
     except (binascii.Error, ValueError) as error:
-        raise AxisError("ledger.proof-malformed", reason="not base64") from error
+        raise AxisError("ledger.proof-malformed", reason="invalid Base64 encoding") from error
     if base64.b64encode(value).decode() != text:
-        raise AxisError("ledger.proof-malformed", reason="not the one form of base64")
+        raise AxisError("ledger.proof-malformed", reason="non-canonical Base64 encoding")
     return value

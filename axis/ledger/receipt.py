@@ -55,7 +55,7 @@ def make_receipt(
         ValueError: the entry has no log index yet.
     """
     if entry.leaf_index is None:
-        raise ValueError("the entry has no log index yet")
+        raise ValueError("the entry has not been assigned a ledger index yet")
     values = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
     opened = {name: (derive_field_salt(entry.salt, name), value) for name, value in values.items()}
     extra = encode_canonical({"entry": entry.leaf.decode(), "open": opened})
@@ -82,12 +82,14 @@ def verify_receipt(
     # 1. Parse. Nothing is verified yet.
     proof = parse_proof(content)
     if proof.extra is None:
-        raise AxisError("ledger.proof-malformed", reason="it has no entry in it")
+        raise AxisError(
+            "ledger.proof-malformed", reason="the proof does not contain a ledger entry"
+        )
     try:
         extra = msgspec.json.decode(proof.extra, type=prepare_struct_type(_ReceiptExtraData))
     except (msgspec.DecodeError, UnicodeError) as error:
         raise AxisError(
-            "ledger.proof-malformed", reason="its extra data are not those of a receipt"
+            "ledger.proof-malformed", reason="the proof's extra data is not in the receipt format"
         ) from error
     # 2. The entry is in the log.
     entry = extra.entry.encode()

@@ -66,7 +66,9 @@ def parse_split_view(content: bytes) -> SplitViewProof:
     try:
         file = msgspec.json.decode(content, type=prepare_struct_type(_SplitViewFile))
         if file.kind != SPLIT_VIEW_FORMAT:
-            raise AxisError("ledger.proof-malformed", reason=f"the kind is not {SPLIT_VIEW_FORMAT}")
+            raise AxisError(
+                "ledger.proof-malformed", reason=f"the kind field must be {SPLIT_VIEW_FORMAT}"
+            )
         return SplitViewProof(
             a=file.a,
             b=file.b,
@@ -74,7 +76,9 @@ def parse_split_view(content: bytes) -> SplitViewProof:
             path=tuple(base64.b64decode(value, validate=True) for value in file.path),
         )
     except (msgspec.DecodeError, ValueError) as error:
-        raise AxisError("ledger.proof-malformed", reason="not a proof of a split view") from error
+        raise AxisError(
+            "ledger.proof-malformed", reason="the file is not a split-view proof"
+        ) from error
 
 
 def prove_split_view(

@@ -46,24 +46,29 @@ def parse_token_uri(uri: str) -> TokenUri:
     for name, _, value in (piece.partition("=") for piece in pieces if piece):
         if name == "pin-value":
             raise AxisError(
-                "notary.key-uri", reason="pin-value would write the PIN into the settings"
+                "notary.key-uri",
+                reason="pin-value is not allowed because it would store the PIN in the settings "
+                "file",
             )
         if name not in _KNOWN_ATTRIBUTES:
             raise AxisError(
                 "notary.key-uri",
-                reason="an attribute is none of " + ", ".join(sorted(_KNOWN_ATTRIBUTES)),
+                reason="unknown attribute; the supported attributes are "
+                + ", ".join(sorted(_KNOWN_ATTRIBUTES)),
             )
         if name in attributes:
-            raise AxisError("notary.key-uri", reason=f"{name} stands twice")
+            raise AxisError("notary.key-uri", reason=f"the attribute {name} appears more than once")
         attributes[name] = unquote(value)
     for name in _REQUIRED_ATTRIBUTES:
         if not attributes.get(name):
-            raise AxisError("notary.key-uri", reason=f"{name} is missing")
+            raise AxisError("notary.key-uri", reason=f"the attribute {name} is missing")
     if attributes.get("type", "private") != "private":
-        raise AxisError("notary.key-uri", reason="type must be private")
+        raise AxisError("notary.key-uri", reason="the type attribute must be set to private")
     pin = attributes["pin-source"].removeprefix("file:").removeprefix("//")
     if not pin.startswith("/"):
-        raise AxisError("notary.key-uri", reason="pin-source must be file: with an absolute path")
+        raise AxisError(
+            "notary.key-uri", reason="pin-source must be a file: URI with an absolute path"
+        )
     return TokenUri(
         module=Path(attributes["module-path"]),
         token=attributes["token"],

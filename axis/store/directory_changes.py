@@ -203,7 +203,7 @@ def _retire_facts(
                 where.append(table.c[name] == value)
         result = connection.execute(sa.update(table).where(*where).values(until_version=version))
         if result.rowcount != 1:
-            raise LookupError(f"{result.rowcount} rows say {fact!r}")
+            raise LookupError(f"expected one row for {fact!r}, found {result.rowcount}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -16,17 +16,17 @@ from axis.trust.pdf.values import PdfSignature, SignatureReport
 PENDING_STATUS: Final = "pending"  #: the status of a PDF file that has not been checked yet
 
 _TRANSLATIONS: Final[Mapping[str, tuple[str, str]]] = {
-    PENDING_STATUS: ("the signatures are being checked", "đang kiểm tra chữ ký số"),
+    PENDING_STATUS: ("signature verification is in progress", "đang kiểm tra chữ ký số"),
     "valid": ("valid", "hợp lệ"),
     "invalid": ("invalid", "không hợp lệ"),
     "unsigned": ("unsigned", "chưa ký số"),
     "indeterminate": ("indeterminate", "chưa xác định được"),
     "intact": ("{intact} of {count} signatures intact", "{intact}/{count} chữ ký nguyên vẹn"),
-    "unchecked": ("revocation was not checked", "chưa kiểm tra trạng thái thu hồi"),
+    "unchecked": ("revocation status was not checked", "chưa kiểm tra trạng thái thu hồi"),
     "seal": ("office seal", "chữ ký số của cơ quan"),
-    "timestamp": ("time stamp", "dấu thời gian"),
-    "signer": ("stated by the signer", "theo máy của người ký"),
-    "weak": ("weak: SHA-1 in the certificate path", "yếu: chuỗi chứng thư dùng SHA-1"),
+    "timestamp": ("timestamp", "dấu thời gian"),
+    "signer": ("stated by the signer", "theo đồng hồ trên máy của người ký"),
+    "weak": ("weak: the certificate chain uses SHA-1", "chữ ký yếu: chuỗi chứng thư số dùng SHA-1"),
     "unknown": ("unknown signer", "không rõ người ký"),
 }
 

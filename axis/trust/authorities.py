@@ -113,18 +113,29 @@ class AuthorityIndex:
         named = [] if link.is_self_issued else self.list_named(link.issuer)
         weak = next((candidate for candidate in named if candidate.key is None), None)
         if weak is not None:
-            return AxisError("certificate.weak-key", got=f"that of {weak.name}")
+            return AxisError(
+                "certificate.weak-key", got=f"an unsupported key in the certificate {weak.name}"
+            )
         if link.issuer in self._unreadable:
             problem = "certificate.issuer-unusable"
             reason = str(self._unreadable[link.issuer].facts["reason"])
         elif link.is_self_issued:
-            problem, reason = "certificate.root-not-trusted", "it is not a trust anchor"
+            problem, reason = (
+                "certificate.root-not-trusted",
+                "the root certificate is not a trust anchor",
+            )
         elif not named:
-            problem, reason = "certificate.no-issuer", "no issuer of it is known"
+            problem, reason = "certificate.no-issuer", "the issuer's certificate was not found"
         elif has_weak_hash(link.certificate):
-            problem, reason = "certificate.weak-hash", "it is signed with a weak hash function"
+            problem, reason = (
+                "certificate.weak-hash",
+                "the certificate is signed with a weak hash algorithm",
+            )
         else:
-            problem, reason = "certificate.other-issuer-key", "its issuer's key did not sign it"
+            problem, reason = (
+                "certificate.other-issuer-key",
+                "the certificate's signature does not match the issuer's key",
+            )
         return NoCertificatePathError(
             problem=problem, subject=link.name, issuer=issuer, reason=reason
         )

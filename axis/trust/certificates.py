@@ -78,7 +78,7 @@ def parse_der_certificate(der: bytes) -> Certificate:
         raise AxisError(
             "certificate.unreadable",
             source="X509Certificate",
-            reason=f"over {MAX_CERTIFICATE_BYTES} bytes",
+            reason=f"the certificate is larger than {MAX_CERTIFICATE_BYTES} bytes",
         )
     try:
         parsed = x509.load_der_x509_certificate(der)

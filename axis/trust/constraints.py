@@ -37,19 +37,24 @@ class NameConstraintState:
         if not self._permitted and not self._excluded:
             return None
         if link.has_malformed_names:
-            return "its alternative names are malformed, so name constraints cannot be checked"
+            return (
+                "the subject alternative names are malformed, so name constraints cannot be checked"
+            )
         try:
             for kind, value in _iter_certificate_names(link):
                 if any(_matches_constraint(kind, value, excluded) for excluded in self._excluded):
-                    return f"the name {_format_name(value)} is excluded"
+                    return f"the name {_format_name(value)} is excluded by a name constraint"
                 for permitted in self._permitted:
                     same_type = [subtree for subtree in permitted if type(subtree) is kind]
                     if same_type and not any(
                         _matches_constraint(kind, value, subtree) for subtree in same_type
                     ):
-                        return f"the name {_format_name(value)} is not permitted"
+                        return (
+                            f"the name {_format_name(value)} is not permitted by the name "
+                            "constraints"
+                        )
         except UnknownConstraintError as error:
-            return f"a constraint cannot be judged: {error}"
+            return f"a name constraint cannot be evaluated: {error}"
         return None
 
 

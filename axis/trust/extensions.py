@@ -60,7 +60,7 @@ def read_extensions(
     der = signed.public_bytes(Encoding.DER)
     encoded = _list_encoded_extensions(der)
     if len(encoded) > _MAX_EXTENSIONS:
-        raise MalformedExtensionError(f"it has more than {_MAX_EXTENSIONS} extensions")
+        raise MalformedExtensionError(f"the certificate has more than {_MAX_EXTENSIONS} extensions")
     oids = [_read_extension_oid(element) for element in encoded]
     counts = Counter(oids)
     readable: list[x509.Extension[x509.ExtensionType]] = []
@@ -73,7 +73,7 @@ def read_extensions(
         if parsed is not None and counts[oid] == 1:
             readable += parsed
         elif is_critical or oid in required:
-            raise MalformedExtensionError(f"its extension {oid.dotted_string} is malformed")
+            raise MalformedExtensionError(f"the extension {oid.dotted_string} is malformed")
         else:
             skipped.add(oid)
     return ParsedExtensions(x509.Extensions(readable), frozenset(skipped))

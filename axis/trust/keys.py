@@ -102,9 +102,9 @@ def write_key(path: Path, key: PrivateKey) -> None:
             path.unlink()  # a partial file would block the next attempt
             raise
     except FileExistsError as error:
-        reason = "it exists already and is not overwritten"
+        reason = "the file already exists and will not be overwritten"
         raise AxisError("key.unreadable", path=str(path), reason=reason) from error
     except OSError as error:
         raise AxisError(
-            "key.unreadable", path=str(path), reason=error.strerror or "not written"
+            "key.unreadable", path=str(path), reason=error.strerror or "could not write the file"
         ) from error

@@ -72,7 +72,9 @@ def verify_legacy_signature(root: etree._Element) -> VerifiedSignature:
     def child(parent: etree._Element, name: str) -> etree._Element:
         children = parent.findall(f"{{{namespace}}}{name}")
         if len(children) != 1:
-            raise AxisError("signature.form", expected=f"one {name}", got=str(len(children)))
+            raise AxisError(
+                "signature.form", expected=f"exactly one {name} element", got=str(len(children))
+            )
         return children[0]
 
     info = child(signature, "SignedInfo")
@@ -80,16 +82,23 @@ def verify_legacy_signature(root: etree._Element) -> VerifiedSignature:
     method = child(info, "SignatureMethod").get("Algorithm", "")
     if method not in _METHODS:
         raise AxisError(
-            "signature.algorithm", got=method, reason="not among those of today's packages"
+            "signature.algorithm",
+            got=method,
+            reason="the legacy signature profile does not support this algorithm",
         )
     reference = child(info, "Reference")
     if reference.get("URI") != "":
-        raise AxisError("signature.reference", reason=f"it is to {reference.get('URI')!r}")
+        raise AxisError(
+            "signature.reference",
+            reason=f"the reference URI must be empty but is {reference.get('URI')!r}",
+        )
     content_exclusive = _check_transforms(reference, namespace)
     digest_method = child(reference, "DigestMethod").get("Algorithm", "")
     if digest_method not in _DIGESTS:
         raise AxisError(
-            "signature.algorithm", got=digest_method, reason="not among those of today's packages"
+            "signature.algorithm",
+            got=digest_method,
+            reason="the legacy signature profile does not support this algorithm",
         )
     certificates = signature.findall(
         f"{{{namespace}}}KeyInfo/{{{namespace}}}X509Data/{{{namespace}}}X509Certificate"
@@ -100,7 +109,9 @@ def verify_legacy_signature(root: etree._Element) -> VerifiedSignature:
     key = certificate.key
     if not isinstance(key, rsa.RSAPublicKey):
         raise AxisError(
-            "signature.algorithm", got=method, reason="the certificate's key is of another kind"
+            "signature.algorithm",
+            got=method,
+            reason="the algorithm does not match the certificate's key type",
         )
     signed = _canonicalize(info, exclusive=exclusive)
     try:
@@ -181,7 +192,10 @@ def _find_legacy_signature(root: etree._Element) -> etree._Element:
     refuse_foreign_nodes(root)
     headers = root.findall(f"{ENVELOPE_TAG}/{HEADER_TAG}")
     if len(headers) != 1 or sum(1 for _ in root.iter(ENVELOPE_TAG, HEADER_TAG)) != 2:
-        raise AxisError("signature.misplaced", reason="there is not one envelope with one header")
+        raise AxisError(
+            "signature.misplaced",
+            reason="the package must have exactly one edXMLEnvelope with exactly one edXMLHeader",
+        )
     signatures = [
         element
         for element in root.iter(
@@ -194,7 +208,7 @@ def _find_legacy_signature(root: etree._Element) -> etree._Element:
     if len(signatures) > 1:
         raise AxisError("signature.more-than-one", got=len(signatures) - 1)
     if signatures[0].getparent() is not headers[0]:
-        raise AxisError("signature.misplaced", reason="it stands elsewhere")
+        raise AxisError("signature.misplaced", reason="the signature is in a different element")
     return signatures[0]
 
 
@@ -220,7 +234,9 @@ def _check_transforms(reference: etree._Element, namespace: str) -> bool:
         or (uris[1:] and uris[1] not in _IS_EXCLUSIVE_BY_URI)
     ):
         raise AxisError(
-            "signature.transforms", expected="enveloped-signature and one C14N", got=" ".join(uris)
+            "signature.transforms",
+            expected="enveloped-signature and one C14N transform",
+            got=" ".join(uris),
         )
     return _IS_EXCLUSIVE_BY_URI[uris[1]] if len(uris) == 2 else False
 

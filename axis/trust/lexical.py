@@ -89,7 +89,7 @@ class NamespaceScope:
     def _parse_tag(self, text: bytes) -> StartTag:
         match = _TAG.fullmatch(text)
         if match is None:
-            raise LexicalError("a tag cannot be read")
+            raise LexicalError("malformed tag")
         prefix, local, rest, empty = match.groups()
         declared = dict(self.declared)
         plain: list[tuple[bytes, bytes]] = []
@@ -224,7 +224,7 @@ def _rejoin_tag(tag: bytes, closed: bytes, text: bytes) -> tuple[bytes, bytes, b
         more, closed, text = text.partition(b">")
         tag += b">" + more
     if not closed:
-        raise LexicalError("a tag without an end")
+        raise LexicalError("unterminated tag")
     return tag, closed, text
 
 
@@ -262,15 +262,15 @@ def _expand_reference(match: re.Match[bytes]) -> bytes:
         return _NAMED_ENTITIES[named]
     digits = decimal or hexadecimal
     if not digits or len(digits) > 8:
-        raise LexicalError("a reference cannot be read")
+        raise LexicalError("malformed character or entity reference")
     try:
         return chr(int(digits, 10 if decimal else 16)).encode()
     except (ValueError, UnicodeEncodeError) as error:
-        raise LexicalError("a reference to no character") from error
+        raise LexicalError("reference to an invalid character") from error
 
 
 def _resolve_prefix(declared: dict[bytes, bytes], prefix: bytes) -> bytes:
     uri = declared.get(prefix)
     if not uri:
-        raise LexicalError("a prefix that is not declared")
+        raise LexicalError("undeclared namespace prefix")
     return uri

@@ -130,7 +130,11 @@ def parse_path_certificate(certificate: x509.Certificate) -> PathCertificate:
         return _build_path_certificate(certificate)
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
         is_explained = isinstance(error, MalformedExtensionError)
-        reason = str(error) if is_explained else "one of its names, dates or policies is malformed"
+        reason = (
+            str(error)
+            if is_explained
+            else "the certificate contains a malformed name, date or policy"
+        )
         raise NoCertificatePathError(subject=format_subject(certificate), reason=reason) from error
 
 
@@ -263,7 +267,7 @@ def _parse_policy_mappings(der: bytes) -> tuple[tuple[str, str], ...]:
     """Parse the PolicyMappings extension (RFC 5280 §4.2.1.5) into pairs of OIDs."""
     outer = split_elements(der)
     if len(outer) != 1 or outer[0][0] != SEQUENCE:
-        raise ValueError("not one sequence")
+        raise ValueError("expected exactly one ASN.1 sequence")
     pairs = []
     for pair in read_children(outer[0]):
         first, second = map(read_oid, read_children(pair))

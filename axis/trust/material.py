@@ -100,7 +100,7 @@ def read_crl(data: bytes, *, source: str) -> x509.CertificateRevocationList:
             return x509.load_pem_x509_crl(data)
         return x509.load_der_x509_crl(data)
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
-        reason = "it is not a complete CRL in PEM or DER form"
+        reason = "the file is not a complete CRL in PEM or DER format"
         raise AxisError("certificate.unreadable", source=source, reason=reason) from error
 
 
@@ -288,7 +288,7 @@ def read_trust_file(path: Path) -> bytes:
     """
     try:
         if path.stat().st_size > MAX_FILE_BYTES:
-            raise _build_unreadable_error(path, f"it has more than {MAX_FILE_BYTES} bytes")
+            raise _build_unreadable_error(path, f"the file is larger than {MAX_FILE_BYTES} bytes")
         return path.read_bytes()
     except OSError as error:
         raise _build_unreadable_error(path, error.strerror) from error

@@ -70,7 +70,7 @@ def parse_ocsp_response(data: bytes, *, source: str) -> list[OcspStatus]:
             for single in response.responses
         ]
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
-        reason = "it is not a complete OCSP response in DER form"
+        reason = "the data is not a complete OCSP response in DER format"
         raise AxisError("certificate.unreadable", source=source, reason=reason) from error
 
 

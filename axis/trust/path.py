@@ -155,7 +155,7 @@ class PathValidator:
         if search.dead_end is not None:
             raise self.authorities.explain_missing_issuer(search.dead_end)
         raise NoCertificatePathError(
-            subject=link.name, reason="its issuers form a loop or too long a chain"
+            subject=link.name, reason="the certificate chain contains a loop or is too long"
         )
 
     def _iter_candidate_paths(
@@ -223,18 +223,19 @@ class PathValidator:
                         raise NoCertificatePathError(subject=link.name, reason=refusal)
                 if not policies.process(link, depth):
                     raise NoCertificatePathError(
-                        subject=link.name, reason="no certificate policy is valid"
+                        subject=link.name, reason="the chain has no valid certificate policy"
                     )
                 if not last:
                     remaining_length = _check_authority(link, remaining_length)
                     if not policies.prepare(link, depth):
                         raise NoCertificatePathError(
-                            subject=link.name, reason="anyPolicy is mapped"
+                            subject=link.name,
+                            reason="a policy mapping refers to anyPolicy, which is not allowed",
                         )
                     constraints.add(link.constraints)
             if not policies.finish(links[-1], rules.policies):
                 raise NoCertificatePathError(
-                    subject=links[-1].name, reason="no certificate policy is valid"
+                    subject=links[-1].name, reason="the chain has no valid certificate policy"
                 )
         except PolicyTreeTooLargeError as error:
             raise NoCertificatePathError(subject=links[-1].name, reason=str(error)) from error
@@ -328,24 +329,26 @@ def check_path_certificate(link: PathCertificate, at: datetime) -> None:
     """
     check_validity(link.certificate, at)
     if link.key is None:
-        raise AxisError("certificate.weak-key", got=f"that of {link.name}")
+        raise AxisError(
+            "certificate.weak-key", got=f"an unsupported key in the certificate {link.name}"
+        )
     if link.unprocessed:
-        reason = f"critical extension {link.unprocessed[0]} is not understood"
+        reason = f"the critical extension {link.unprocessed[0]} is not supported"
         raise NoCertificatePathError(subject=link.name, reason=reason)
 
 
 def _check_authority(link: PathCertificate, remaining_length: int) -> int:
     """Check a CA certificate and return the remaining path length (RFC 5280 §6.1.4 k–n)."""
     if not link.is_authority:
-        raise NoCertificatePathError(subject=link.name, reason="its issuer is not an authority")
+        raise NoCertificatePathError(subject=link.name, reason="an issuer in the chain is not a CA")
     if link.usage is not None and not link.usage.key_cert_sign:
         raise NoCertificatePathError(
-            subject=link.name, reason="its issuer may not sign certificates"
+            subject=link.name, reason="an issuer in the chain is not allowed to sign certificates"
         )
     if not link.is_self_issued:
         if remaining_length <= 0:
             raise NoCertificatePathError(
-                subject=link.name, reason="the path is longer than allowed"
+                subject=link.name, reason="the chain exceeds the path length constraint"
             )
         remaining_length -= 1
     return remaining_length if link.path_length is None else min(remaining_length, link.path_length)
@@ -353,7 +356,7 @@ def _check_authority(link: PathCertificate, remaining_length: int) -> int:
 
 def _explain_key_usage(link: PathCertificate) -> str:
     if link.is_authority:
-        return "it is an authority's"
+        return "this is a CA certificate"
     if link.extended_usage is not None and (link.usage is None or link.usage.digital_signature):
-        return "its extended key usage names other purposes"
-    return "its key usage has neither digitalSignature nor nonRepudiation"
+        return "the extended key usage allows only other purposes"
+    return "the key usage includes neither digitalSignature nor nonRepudiation"

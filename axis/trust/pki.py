@@ -134,7 +134,11 @@ def certify_public_key(
     try:
         key = load_der_public_key(spki)
     except (ValueError, UnsupportedAlgorithm) as error:
-        raise AxisError("key.unreadable", path="request", reason="no public key") from error
+        raise AxisError(
+            "key.unreadable",
+            path="request",
+            reason="the request does not contain a valid public key",
+        ) from error
     issuing_key = load_key(folder / "issuing.key")
     issuing = _read_certificate(folder / "intermediates/issuing.pem")
     until = now + timedelta(days=days)

@@ -83,16 +83,16 @@ def _build_plan(tags: Sequence[bytes], shape: SignatureShape) -> Canonicalizatio
     for number, text in enumerate(tags):
         if text[:1] == b"/":
             if not stack:
-                raise LexicalError("an end without a start")
+                raise LexicalError("end tag without a start tag")
             tag, scope, spans, start = stack.pop()
             if text != tag.close and text.rstrip(b" \t\r\n") != tag.close:
-                raise LexicalError("an end that is not of the start")
+                raise LexicalError("end tag does not match the start tag")
             plan.tags.append(tag.end)
             if spans is not None:
                 spans.append((start, number))
             continue
         if not stack and number:
-            raise LexicalError("not one element at the top")
+            raise LexicalError("the document must have exactly one root element")
         tag = scope.tag(text)
         spans = None
         if tag.local in _TRACKED_ELEMENTS:
@@ -108,7 +108,7 @@ def _build_plan(tags: Sequence[bytes], shape: SignatureShape) -> Canonicalizatio
             stack.append((tag, scope, spans, number))
             scope = tag.inner
     if stack or not plan.tags:
-        raise LexicalError("not one element at the top")
+        raise LexicalError("the document must have exactly one root element")
     return plan
 
 

@@ -167,5 +167,7 @@ class PolicyState:
         for _ in range(depth):
             nodes = [child for node in nodes for child in node.children]
             if len(nodes) > MAX_POLICY_NODES:
-                raise PolicyTreeTooLargeError(f"over {MAX_POLICY_NODES} policies")
+                raise PolicyTreeTooLargeError(
+                    f"the policy tree has more than {MAX_POLICY_NODES} nodes"
+                )
         return iter(nodes)

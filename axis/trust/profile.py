@@ -125,7 +125,7 @@ def parse_signature_element(
             "signature.algorithm",
             place=_get_element_location(infos[1]),
             got=algorithm,
-            reason="not in the profile",
+            reason="the signature profile does not include this algorithm",
         )
     shape, content, attachments = _parse_references(root, envelope, infos[2:])
     return ParsedSignature(
@@ -168,7 +168,7 @@ def _find_enclosing_envelope(root: etree._Element, signature: etree._Element) ->
         raise AxisError(
             "signature.misplaced",
             place=_get_element_location(root),
-            reason="the root is not edXML of QCVN 102",
+            reason="the root element is not the edXML element defined by QCVN 102",
         )
     if (
         header is None
@@ -179,19 +179,20 @@ def _find_enclosing_envelope(root: etree._Element, signature: etree._Element) ->
         raise AxisError(
             "signature.misplaced",
             place=_get_element_location(signature),
-            reason="it stands elsewhere",
+            reason="the signature is in a different element",
         )
     if envelope.getparent() is not root:
         raise AxisError(
             "signature.misplaced",
             place=_get_element_location(envelope),
-            reason="the envelope is not at the top",
+            reason="edXMLEnvelope is not a direct child of the root element",
         )
     for kind in (ENVELOPE_TAG, HEADER_TAG):
         count = sum(1 for _ in root.iter(kind))
         if count != 1:
             raise AxisError(
-                "signature.misplaced", reason=f"{count} elements {etree.QName(kind).localname}"
+                "signature.misplaced",
+                reason=f"found {count} {etree.QName(kind).localname} elements instead of one",
             )
     return envelope
 
@@ -212,14 +213,16 @@ def refuse_foreign_nodes(root: etree._Element) -> None:
             got=kinds.get(node.tag, "processing instruction"),
         )
     if root.getroottree().docinfo.internalDTD is not None:
-        raise AxisError("signature.foreign-node", got="document type")
+        raise AxisError("signature.foreign-node", got="document type declaration")
 
 
 def _parse_references(
     root: etree._Element, envelope: etree._Element, elements: Sequence[etree._Element]
 ) -> tuple[SignatureShape, ParsedReference, tuple[ParsedReference, ...]]:
     if len(elements) > MAX_REFERENCES:
-        raise AxisError("signature.reference", reason=f"over {MAX_REFERENCES} of them")
+        raise AxisError(
+            "signature.reference", reason=f"the signature has more than {MAX_REFERENCES} references"
+        )
     claims = [_parse_reference(element) for element in elements]
     uris = [reference.uri for reference in claims]
     if uris == [""]:
@@ -231,13 +234,13 @@ def _parse_references(
         raise AxisError(
             "signature.reference",
             place=_get_element_location(elements[0]),
-            reason=f"{len(claims)} references, one of them to {unexpected!r}",
+            reason=f"found {len(claims)} references, including one to {unexpected!r}",
         )
     if len(set(uris)) != len(uris):
         raise AxisError(
             "signature.reference",
             place=_get_element_location(elements[0]),
-            reason="two references to one thing",
+            reason="two references have the same URI",
         )
     name = envelope.get("Id")
     if name is None or contents[0].uri != f"#{name}" or not _ID_PATTERN.fullmatch(name):
@@ -274,7 +277,7 @@ def _parse_reference(element: etree._Element) -> ParsedReference:
         raise AxisError(
             "signature.reference",
             place=_get_element_location(element),
-            reason=f"the attributes are {sorted(attributes)}",
+            reason=f"a Reference element has an invalid set of attributes: {sorted(attributes)}",
         )
     uri = element.get("URI") or ""
     parts = _get_xmldsig_children(element, "signature.reference")
@@ -304,7 +307,7 @@ def _parse_reference(element: etree._Element) -> ParsedReference:
         raise AxisError(
             "signature.reference",
             place=_get_element_location(element),
-            reason=f"it holds {_join_local_names(parts)}",
+            reason=f"a Reference element has unexpected children: {_join_local_names(parts)}",
         )
     method = _get_algorithm_uri(parts[0], "signature.algorithm")
     if method not in DIGEST_METHODS:
@@ -312,7 +315,7 @@ def _parse_reference(element: etree._Element) -> ParsedReference:
             "signature.algorithm",
             place=_get_element_location(parts[0]),
             got=method,
-            reason="not in the profile",
+            reason="the signature profile does not include this algorithm",
         )
     digest = _decode_base64_element(parts[1], limit=64)
     if len(digest) != DIGEST_BYTES[DIGEST_METHODS[method]]:
@@ -329,7 +332,7 @@ def _extract_certificate(key_info: etree._Element) -> bytes:
         raise AxisError(
             "signature.key-info",
             place=_get_element_location(key_info),
-            reason=f"it holds {_join_local_names(datas)}",
+            reason=f"KeyInfo contains {_join_local_names(datas)}",
         )
     _require_no_attributes(datas[0], "signature.key-info")
     certificates = []
@@ -346,7 +349,7 @@ def _extract_certificate(key_info: etree._Element) -> bytes:
                         raise AxisError(
                             "signature.key-info",
                             place=_get_element_location(part),
-                            reason=f"it holds {_get_local_name(part)}",
+                            reason=f"found the unexpected element {_get_local_name(part)}",
                         )
                     _require_no_attributes(part, "signature.key-info")
                     _require_no_children(part, "signature.key-info")
@@ -354,7 +357,7 @@ def _extract_certificate(key_info: etree._Element) -> bytes:
                 raise AxisError(
                     "signature.key-info",
                     place=_get_element_location(element),
-                    reason=f"X509Data holds {name}",
+                    reason=f"X509Data contains {name}",
                 )
     if len(certificates) != 1:
         raise AxisError(
@@ -388,14 +391,16 @@ def _get_xmldsig_children(element: etree._Element, code: str) -> list[etree._Ele
             raise AxisError(
                 code,
                 place=_get_element_location(element),
-                **_build_mismatch_facts("elements only", f"text in {_get_local_name(element)}"),
+                **_build_mismatch_facts(
+                    "only child elements", f"text in {_get_local_name(element)}"
+                ),
             )
     for child in children:
         if not isinstance(child.tag, str) or not child.tag.startswith(f"{{{XMLDSIG_NAMESPACE}}}"):
             raise AxisError(
                 code,
                 place=_get_element_location(element),
-                **_build_mismatch_facts("elements of ds", str(child.tag)),
+                **_build_mismatch_facts("elements in the XML-DSig namespace", str(child.tag)),
             )
     return children
 
@@ -417,7 +422,7 @@ def _get_algorithm_uri(element: etree._Element, code: str) -> str:
         raise AxisError(
             code,
             place=_get_element_location(element),
-            **_build_mismatch_facts("Algorithm only", str(element.attrib.keys())),
+            **_build_mismatch_facts("only the Algorithm attribute", str(element.attrib.keys())),
         )
     if len(element) or (element.text and element.text.strip(_XML_WHITESPACE)):
         inner = _get_local_name(element[0]) if len(element) else "text"
@@ -444,7 +449,7 @@ def _require_no_children(element: etree._Element, code: str) -> None:
         raise AxisError(
             code,
             place=_get_element_location(element),
-            **_build_mismatch_facts("text only", _join_local_names(list(element))),
+            **_build_mismatch_facts("only text", _join_local_names(list(element))),
         )
 
 

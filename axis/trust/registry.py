@@ -218,7 +218,7 @@ def _build_inactive_error(known: RegisteredCertificate, state: CertificateState)
     match state:
         case CertificateState.REVOKED:
             at = known.revoked_at.isoformat() if known.revoked_at else "–"
-            reason = known.revocation_reason or "at the axis"
+            reason = known.revocation_reason or "revoked on the axis"
             return CertificateRevokedError(subject=known.subject, at=at, reason=reason)
         case CertificateState.EXPIRED:
             return AxisError(

@@ -167,7 +167,7 @@ class RevocationChecker:
                 "certificate.revocation-unknown",
                 problem="certificate.revocation-no-list",
                 subject=link.name,
-                reason="there is no CRL of its issuer and no current OCSP response",
+                reason="no CRL from the issuer and no current OCSP response is available",
             )
         return NotRevokedPeriod(since=state.since, until=state.until, sources=tuple(state.sources))
 
@@ -194,7 +194,7 @@ class RevocationChecker:
                     "certificate.revocation-unknown",
                     problem="certificate.revocation-old-list",
                     subject=link.name,
-                    reason=f"the list of {until} is out of date",
+                    reason=f"the CRL expired at {until}",
                     until=until,
                 )
                 continue
@@ -206,7 +206,8 @@ class RevocationChecker:
                     "certificate.revocation-unknown",
                     problem="certificate.revocation-foreign-list",
                     subject=link.name,
-                    reason="the list at hand is not signed by an authority for it",
+                    reason="the stored CRL is not signed by a CA that is responsible for this "
+                    "certificate",
                 )
                 continue
             newest = self._find_delta_crl(crl, link, issuer, anchor, at, busy)

@@ -98,8 +98,9 @@ class _TokenizedPackage:
         one_envelope = len(self.plan.envelopes) == (shape is SignatureShape.MANIFEST)
         if len(self.plan.signatures) != 1 or len(self.plan.signed_infos) != 1 or not one_envelope:
             raise LexicalError(
-                f"{len(self.plan.signatures)} signatures, {len(self.plan.signed_infos)} SignedInfo,"
-                f" {len(self.plan.envelopes)} signed envelopes"
+                f"found {len(self.plan.signatures)} signatures, "
+                f"{len(self.plan.signed_infos)} SignedInfo elements and "
+                f"{len(self.plan.envelopes)} signed envelopes"
             )
         self.whole: TagSpan = (
             self.plan.envelopes[0]
@@ -119,7 +120,7 @@ class _TokenizedPackage:
         """Return the canonical form of the content that the digest covers."""
         (first, last), (start, end) = self.whole, self.plan.signatures[0]
         if not first < start <= end < last:
-            raise LexicalError("the signature stands outside of what it signs")
+            raise LexicalError("the signature is outside the element that it signs")
         return b"".join(
             self._pieces[2 * first : 2 * start] + self._pieces[2 * end + 1 : 2 * last + 1]
         )
@@ -145,7 +146,7 @@ class _TokenizedPackage:
             if local == b"ContentId":
                 name = decode_xml_text(text).strip().removeprefix("cid:")
             elif name in contents:
-                raise LexicalError("an attachment that came twice")
+                raise LexicalError("duplicate attachment")
             else:
                 mark = self.skeleton.number(text)
                 contents[name] = decode_xml_text(text) if mark is None else mark
@@ -157,13 +158,13 @@ def _find_difference(
 ) -> str | None:
     """Describe the first difference between the two verifiers, or return None."""
     if package.list_certificates() != [verified.certificate_der]:
-        return "another certificate"
+        return "the certificate differs"
     if package.get_signature_value() != first.value:
-        return "another value"
+        return "the signature value differs"
     if package.get_signed_info() != first.signed_info:
-        return "another canonical form of SignedInfo"
+        return "the canonical form of SignedInfo differs"
     if package.get_covered_content() != first.covered:
-        return "another canonical form of what is signed"
+        return "the canonical form of the signed content differs"
     references = _REFERENCE.findall(first.signed_info)
     if len(references) != 1 + len(verified.attachments):
         return f"{len(references)} references"
@@ -172,12 +173,12 @@ def _find_difference(
         f"cid:{attachment.content_id}" for attachment in verified.attachments
     }
     if digests[content_uri] != first.digest:
-        return "another digest of what is signed"
+        return "the digest of the signed content differs"
     if verified.shape is not SignatureShape.MANIFEST:
         return None
     contents = package.get_attachment_contents()
     if contents.keys() != first.contents.keys():
-        return "other attachments"
+        return "the list of attachments differs"
     for attachment in verified.attachments:
         content = contents.get(attachment.content_id)
         if content is None:
@@ -187,20 +188,20 @@ def _find_difference(
         else:
             actual = _compute_attachment_digest(package, content, attachment.digest_name)
         if actual != attachment.digest or digests[f"cid:{attachment.content_id}"] != actual:
-            return f"another digest of cid:{attachment.content_id}"
+            return f"the digest of attachment cid:{attachment.content_id} differs"
     return None
 
 
 def _find_signature_error(package: _TokenizedPackage, verified: VerifiedSignature) -> str | None:
     """Return the second verifier's reason for rejecting a signature, or None."""
     if package.list_certificates() != [verified.certificate_der]:
-        return "another certificate"
+        return "the certificate differs"
     signed_info = package.get_signed_info()
     key = parse_der_certificate(verified.certificate_der).key
     if not is_valid_signature(
         SIGNATURE_METHODS[verified.algorithm], key, package.get_signature_value(), signed_info
     ):
-        return "the value does not fit SignedInfo"
+        return "the signature value does not match SignedInfo"
     references = _REFERENCE.findall(signed_info)
     if len(references) != 1 + len(verified.attachments):
         return f"{len(references)} references"
@@ -216,7 +217,7 @@ def _find_signature_error(package: _TokenizedPackage, verified: VerifiedSignatur
         else:
             actual = hashlib.new(name, package.get_covered_content()).digest()
         if actual != _decode_base64(value):
-            return f"another digest of {uri.decode(errors='replace')}"
+            return f"the digest of {uri.decode(errors='replace')} differs"
     return None
 
 

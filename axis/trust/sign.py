@@ -160,11 +160,14 @@ def sign_package(
     for placeholder in [child for child in header if child.tag in _PLACEHOLDER_TAGS]:
         if placeholder.tail and placeholder.tail.strip():
             raise AxisError(
-                "signature.not-signable", reason="text stands between the elements of edXMLHeader"
+                "signature.not-signable",
+                reason="edXMLHeader contains text between its child elements",
             )
         header.remove(placeholder)
     if next(root.iter(f"{{{algorithms.XMLDSIG_NAMESPACE}}}*"), None) is not None:
-        raise AxisError("signature.not-signable", reason="a signature stands outside edXMLHeader")
+        raise AxisError(
+            "signature.not-signable", reason="the package has a signature outside edXMLHeader"
+        )
     references: list[tuple[str, bytes | None]] = [("", None)]
     if shape is SignatureShape.MANIFEST:
         references = [(f"#{_ensure_envelope_id(root, envelope)}", None)]
@@ -249,7 +252,7 @@ def _parse_for_signing(unsigned: bytes) -> etree._Element:
     try:
         root = etree.fromstring(unsigned, parser=_PARSER)
     except (etree.XMLSyntaxError, ValueError) as error:
-        facts: dict[str, Fact] = {"reason": "it is not well-formed XML"}
+        facts: dict[str, Fact] = {"reason": "the package is not well-formed XML"}
         place = None
         try:
             prescan_package(unsigned)
@@ -260,16 +263,20 @@ def _parse_for_signing(unsigned: bytes) -> etree._Element:
         raise AxisError("signature.not-signable", place=place, **facts) from error
     document = root.getroottree()
     if document.docinfo.internalDTD is not None:
-        raise AxisError("signature.not-signable", reason="it has a document type")
+        raise AxisError(
+            "signature.not-signable", reason="the package contains a DOCTYPE declaration"
+        )
     # Comments are removed, and the texts around them are joined, as in C14N.
     etree.strip_tags(document, etree.Comment)
     if next(root.iter(etree.ProcessingInstruction, etree.Entity), None) is not None:
         raise AxisError(
             "signature.not-signable",
-            reason="it has a processing instruction or an entity reference",
+            reason="the package contains a processing instruction or an entity reference",
         )
     if root.getprevious() is not None or root.getnext() is not None:
-        raise AxisError("signature.not-signable", reason="something stands beside its root element")
+        raise AxisError(
+            "signature.not-signable", reason="the package has content outside its root element"
+        )
     return root
 
 
@@ -278,7 +285,8 @@ def _find_envelope_and_header(root: etree._Element) -> tuple[etree._Element, etr
     headers = root.findall(f"{ENVELOPE_TAG}/{HEADER_TAG}")
     if root.tag != ROOT_TAG or len(headers) != 1 or len(elements) != 2:
         raise AxisError(
-            "signature.not-signable", reason="it has not one edXML/edXMLEnvelope/edXMLHeader"
+            "signature.not-signable",
+            reason="the package must have exactly one edXML/edXMLEnvelope/edXMLHeader element",
         )
     return elements[0], elements[1]
 
@@ -290,7 +298,8 @@ def _ensure_envelope_id(root: etree._Element, envelope: etree._Element) -> str:
     if len(ids) != 1:
         raise AxisError(
             "signature.not-signable",
-            reason="another element has an Id, which this shape does not allow",
+            reason="this signature format does not allow an Id attribute on any element other "
+            "than edXMLEnvelope",
         )
     return ids[0]
 

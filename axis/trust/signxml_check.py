@@ -104,7 +104,7 @@ def check_with_signxml(body: bytes, verified: VerifiedSignature) -> None:
         ) from error
     if (len(results) if isinstance(results, list) else 1) != count:
         raise AxisError(
-            "signature.verifiers-disagree", reason="another number of references", got=count
+            "signature.verifiers-disagree", reason="the number of references differs", got=count
         )
 
 

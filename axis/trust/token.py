@@ -66,7 +66,9 @@ def open_token_key(
         TokenUnavailableError: module, token or PIN cannot be used now, or the extra is missing.
     """
     if find_spec("pkcs11") is None:
-        raise TokenUnavailableError(reason="pip install python-pkcs11")
+        raise TokenUnavailableError(
+            reason="PKCS#11 support is not installed; run pip install python-pkcs11"
+        )
     connection = _TokenConnection(module, token, label, pin_file, state_folder)
     with _LOCK:
         key = connection.open()
@@ -110,11 +112,13 @@ class _TokenConnection:
             public = session.get_key(object_class=ObjectClass.PUBLIC_KEY, label=self._label)
             key = _build_token_key(private, public, self._label)
             if self._public is not None and key.public != self._public:
-                raise TokenUnavailableError(reason="it has another key now")
+                raise TokenUnavailableError(
+                    reason="the key on the token has changed since it was first opened"
+                )
         except (RuntimeError, AxisError) as error:  # the library's errors are RuntimeErrors
             self._close()
             if isinstance(error, NoSuchKey):
-                reason = "the token has no such key"
+                reason = "the key was not found on the token"
                 raise AxisError("key.unreadable", path=self._label, reason=reason) from error
             if isinstance(error, RuntimeError):
                 raise _explain_failure(error) from error
@@ -162,11 +166,13 @@ class _TokenConnection:
         with guard.lock():
             flags = token.slot.get_token().flags  # another process may just have used an attempt
             if flags & TokenFlag.USER_PIN_LOCKED:
-                raise TokenUnavailableError(problem="key.pin-locked", reason="PIN locked")
+                raise TokenUnavailableError(problem="key.pin-locked", reason="the PIN is locked")
             guard.check(pin)
             has_failed = flags & TokenFlag.USER_PIN_COUNT_LOW
             if flags & TokenFlag.USER_PIN_FINAL_TRY or (has_failed and not guard.can_record()):
-                raise TokenUnavailableError(problem="key.pin-at-risk", reason="PIN may lock")
+                raise TokenUnavailableError(
+                    problem="key.pin-at-risk", reason="another wrong PIN could lock the token"
+                )
             try:
                 session = token.open(user_pin=pin)
             except exceptions.UserAlreadyLoggedIn:  # a login applies to the whole process
@@ -180,7 +186,7 @@ class _TokenConnection:
                 raise guard.build_error() from error
             except exceptions.PinLocked as error:
                 raise TokenUnavailableError(
-                    problem="key.pin-locked", reason="PIN locked"
+                    problem="key.pin-locked", reason="the PIN is locked"
                 ) from error
             except exceptions.PKCS11Error as error:
                 # Some libraries report a wrong PIN as a general failure, but count the attempt.
@@ -246,7 +252,9 @@ def _build_token_key(private: Any, public: Any, label: str) -> TokenKey:
             )
             method, mechanism = algorithms.ED25519, Mechanism.EDDSA
         case other:
-            raise AxisError("key.unreadable", path=label, reason=f"{other} is not allowed")
+            raise AxisError(
+                "key.unreadable", path=label, reason=f"the key type {other} is not allowed"
+            )
     if not algorithms.is_strong_key(loaded):
         raise AxisError(
             "key.unreadable", path=label, reason=f"{algorithms.describe_key(loaded)} is not allowed"
@@ -268,7 +276,9 @@ def _parse_curve(parameters: bytes) -> ec.EllipticCurve:
         bytes.fromhex("06052b81040022"): ec.SECP384R1(),
     }
     if parameters not in known:
-        raise AxisError("key.unreadable", path="token", reason="its curve is not allowed")
+        raise AxisError(
+            "key.unreadable", path="token", reason="the key's elliptic curve is not allowed"
+        )
     return known[parameters]
 
 
@@ -288,7 +298,7 @@ def _read_pin_file(path: Path) -> str:
         pin = read_text(path)
     except (OSError, ValueError) as error:
         raise AxisError(
-            "key.unreadable", path=str(path), reason=getattr(error, "strerror", "no text")
+            "key.unreadable", path=str(path), reason=getattr(error, "strerror", "not a text file")
         ) from error
     if not pin:  # an editor may be saving it
         raise TokenUnavailableError(reason=f"the PIN file {path} is empty")

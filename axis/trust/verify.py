@@ -159,17 +159,27 @@ def compute_attachment_digests(
     for attachment in [] if envelope is None else _list_inline_attachments(root, envelope):
         content_id = _get_content_id(attachment)
         if content_id not in names or content_id in digests:
-            reason = "it came twice" if content_id in digests else "it is not listed"
+            reason = (
+                "the attachment appears more than once"
+                if content_id in digests
+                else "the attachment is not listed in the manifest"
+            )
             raise AxisError("signature.attachment", content_id=content_id, reason=reason)
         digests[content_id] = _compute_attachment_digest(attachment, content_id, "sha256", None)
     for content_id, value in (apart or {}).items():
         if content_id not in names or content_id in digests:
-            reason = "it is inside too" if content_id in digests else "it is not listed"
+            reason = (
+                "the attachment is both inline and detached"
+                if content_id in digests
+                else "the attachment is not listed in the manifest"
+            )
             raise AxisError("signature.attachment", content_id=content_id, reason=reason)
         digests[content_id] = value
     for content_id in names.keys() - digests.keys():
         raise AxisError(
-            "signature.attachment", content_id=content_id, reason="it is listed and absent"
+            "signature.attachment",
+            content_id=content_id,
+            reason="the attachment is listed in the manifest but is missing",
         )
     return {content_id: digests[content_id] for content_id in names}
 
@@ -181,7 +191,7 @@ def _verify_signature_value(
         raise AxisError(
             "signature.algorithm",
             got=claim.algorithm,
-            reason="the certificate's key is of another kind",
+            reason="the algorithm does not match the certificate's key type",
         )
     if not is_valid_signature(claim.method, certificate.key, claim.value, signed_info):
         raise AxisError("signature.value-mismatch")
@@ -211,20 +221,28 @@ def _verify_attachments(
     names = _read_manifest_names(claim.envelope)
     signed = {reference.uri.removeprefix("cid:"): reference for reference in claim.attachments}
     for content_id in names.keys() ^ signed.keys():
-        reason = "it is listed and not signed" if content_id in names else "it is not listed"
+        reason = (
+            "the attachment is listed in the manifest but is not signed"
+            if content_id in names
+            else "the attachment is not listed in the manifest"
+        )
         raise AxisError("signature.attachment", content_id=content_id, reason=reason)
     inline: set[str] = set()
     for attachment in _list_inline_attachments(root, claim.envelope):
         content_id = _get_content_id(attachment)
         if content_id not in signed or content_id in inline:
-            reason = "it came twice" if content_id in inline else "it is neither listed nor signed"
+            reason = (
+                "the attachment appears more than once"
+                if content_id in inline
+                else "the attachment is neither listed in the manifest nor signed"
+            )
             raise AxisError("signature.attachment", content_id=content_id, reason=reason)
         inline_name = attachment.findtext(_ATTACHMENT_NAME_TAG)
         if inline_name is not None and inline_name != names[content_id]:
             raise AxisError(
                 "signature.attachment",
                 content_id=content_id,
-                reason="its name differs from the signed one",
+                reason="the attachment name differs from the signed name",
             )
         inline.add(content_id)
         reference = signed[content_id]
@@ -299,7 +317,9 @@ def _read_manifest_names(envelope: etree._Element) -> dict[str, str | None]:
         content_id = _get_content_id(reference)
         if content_id in names:
             raise AxisError(
-                "signature.attachment", content_id=content_id, reason="it is listed twice"
+                "signature.attachment",
+                content_id=content_id,
+                reason="the attachment is listed twice in the manifest",
             )
         names[content_id] = reference.findtext(_ATTACHMENT_NAME_TAG)
     return names
@@ -309,7 +329,11 @@ def _get_content_id(element: etree._Element) -> str:
     ids = element.findall(_CONTENT_ID_TAG)
     text = (ids[0].text or "").strip() if len(ids) == 1 and not len(ids[0]) else ""
     if not text:
-        raise AxisError("signature.attachment", content_id="–", reason="it has not one ContentId")
+        raise AxisError(
+            "signature.attachment",
+            content_id="–",
+            reason="the attachment must have exactly one ContentId",
+        )
     return text.removeprefix("cid:")
 
 
@@ -320,7 +344,9 @@ def _compute_attachment_digest(
     contents = attachment.findall(_CONTENT_TAG)
     if len(contents) != 1 or len(contents[0]):
         raise AxisError(
-            "signature.attachment", content_id=content_id, reason="it has not one content"
+            "signature.attachment",
+            content_id=content_id,
+            reason="the attachment must have exactly one content element, containing only text",
         )
     text = contents[0].text or ""
     number = None if skeleton is None else skeleton.number(text)

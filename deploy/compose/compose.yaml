@@ -1,5 +1,5 @@
-# A whole axis on one machine with containers. In this folder: put DATABASE_PASSWORD and
-# BROKER_PASSWORD into .env (letters and digits), then: docker compose up -d
+# Runs a complete installation in containers on one machine. Set DATABASE_PASSWORD and
+# BROKER_PASSWORD (letters and digits only) in .env in this folder, then run: docker compose up -d
 name: axis
 
 x-axis: &axis
@@ -38,9 +38,9 @@ services:
     stop_grace_period: 60s
 
   rabbitmq:
-    # Not to be raised without looking: docs/operate/rabbitmq.md says from which version to which.
+    # Before changing this version, check the supported upgrade paths in docs/operate/rabbitmq.md.
     image: docker.io/library/rabbitmq:4.3-management
-    hostname: rabbitmq  # its data are kept under its name
+    hostname: rabbitmq  # RabbitMQ stores its data under the host name
     environment:
       RABBITMQ_DEFAULT_USER: axis
       RABBITMQ_DEFAULT_PASS: ${BROKER_PASSWORD:?}
@@ -59,7 +59,7 @@ services:
     depends_on:
       postgresql: {condition: service_healthy}
       rabbitmq: {condition: service_healthy}
-    # The door is for a reverse proxy on this machine; see ../nginx/axis.conf.
+    # The gateway port is published for a reverse proxy on this machine. See ../nginx/axis.conf.
     ports: ["127.0.0.1:8040:8040", "127.0.0.1:8049:8049"]
     healthcheck:
       test:

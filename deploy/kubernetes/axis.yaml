@@ -1,7 +1,8 @@
-# The processes of an axis as plain manifests: kubectl apply -k deploy/kubernetes
-# PostgreSQL and RabbitMQ (three nodes, quorum queues) are run by operators of their own; the secret
-# "axis-urls" names them (AXIS_DATABASE_URL, AXIS_AMQP_URL). The keys stand on the volume, where
-# "axis notary init" made them: kubectl exec into axis-relay once, before the first document.
+# Manifests for the axis processes. To apply them, run: kubectl apply -k deploy/kubernetes
+# Deploy PostgreSQL and RabbitMQ (three nodes, quorum queues) with their own Kubernetes operators,
+# and put their URLs in the secret "axis-urls" (AXIS_DATABASE_URL, AXIS_AMQP_URL).
+# The keys are stored on the volume. To create them, run "axis notary init" once in axis-relay
+# with kubectl exec, before the first document is sent.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -21,12 +22,12 @@ data:
     [metrics]
     host = "0.0.0.0"
     port = 8049
-    folder = "/tmp/metrics"  # of each pod; what records and queues show comes from axis-metrics
+    folder = "/tmp/metrics"  # per pod; axis-metrics reports the database and queue metrics
 
     [logs]
     format = "json"
 ---
-# Contents and tiles: a shared disk that keeps what was synced.
+# Shared volume for package content and ledger tiles. Data must be durable after fsync.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -48,7 +49,7 @@ spec:
   ports:
     - {name: http, port: 8040, targetPort: http}
 ---
-# The tables are brought to the version of the image before its processes start.
+# Upgrades the database schema to the image's version before the processes start.
 apiVersion: batch/v1
 kind: Job
 metadata:

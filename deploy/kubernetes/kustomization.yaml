@@ -1,4 +1,4 @@
-# kubectl apply -k deploy/kubernetes; say here which image and which namespace.
+# Set the image and the namespace here, then run: kubectl apply -k deploy/kubernetes
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: axis

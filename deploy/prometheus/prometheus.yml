@@ -1,4 +1,4 @@
-# What Prometheus reads of an axis; one target for each machine that runs processes of it.
+# Prometheus configuration for the axis. Add one target for each machine that runs axis processes.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

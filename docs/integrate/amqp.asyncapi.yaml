@@ -1,11 +1,11 @@
-# *Written from the code; renew with `.venv/bin/python -m tests.project.pages`.*
+# Generated from the code; update with `.venv/bin/python -m tests.project.pages`.
 asyncapi: 3.0.0
 info:
-  title: 'Document interconnection axis: the AMQP door'
+  title: 'Document interconnection axis: AMQP API'
   version: 1.0.0
-  description: For systems that keep a connection open. Every system has a user and a virtual host
-    of its own, both named `system.SYSTEM`; what stands in it is declared by the axis. See amqp.md
-    for examples that run.
+  description: This API is for systems that keep a connection open. Each system has its own user and
+    virtual host, both named `system.SYSTEM`. The axis declares the exchanges and queues in the virtual
+    host. See amqp.md for runnable examples.
   license:
     name: Apache-2.0
 defaultContentType: application/json
@@ -17,14 +17,14 @@ servers:
     protocolVersion: 0.9.1
     variables:
       account:
-        description: '`system.` and the system''s id, percent-encoded'
+        description: '`system.` followed by the system ID, percent-encoded'
     security:
     - $ref: '#/components/securitySchemes/password'
     - $ref: '#/components/securitySchemes/certificate'
 channels:
   submit:
     address: submit
-    description: Packages to be relayed.
+    description: Packages submitted for delivery.
     messages:
       Package:
         $ref: '#/components/messages/Package'
@@ -39,7 +39,8 @@ channels:
           durable: true
   events:
     address: axis.events
-    description: What became of them. Bound to axis.out under event.
+    description: Results of submitted packages. The queue is bound to the exchange axis.out with the
+      routing key event.
     messages:
       Accepted:
         $ref: '#/components/messages/Accepted'
@@ -55,7 +56,8 @@ channels:
           durable: true
   deliveries-express:
     address: axis.deliveries.express
-    description: What waits for the system, express lane. Bound to axis.out under axis.deliveries.express.
+    description: The system's pending deliveries in the express lane. The queue is bound to the exchange
+      axis.out with the routing key axis.deliveries.express.
     messages:
       Delivery:
         $ref: '#/components/messages/Delivery'
@@ -67,7 +69,8 @@ channels:
           durable: true
   deliveries-normal:
     address: axis.deliveries.normal
-    description: What waits for the system, normal lane. Bound to axis.out under axis.deliveries.normal.
+    description: The system's pending deliveries in the normal lane. The queue is bound to the exchange
+      axis.out with the routing key axis.deliveries.normal.
     messages:
       Delivery:
         $ref: '#/components/messages/Delivery'
@@ -133,8 +136,8 @@ channels:
           durable: true
   answers:
     address: null
-    description: 'RabbitMQ''s direct reply: consume amq.rabbitmq.reply-to without acknowledgement
-      and name it in reply_to.'
+    description: Responses use RabbitMQ's direct reply-to. Consume from amq.rabbitmq.reply-to in no-ack
+      mode, and set reply_to to that name in each request.
     messages:
       Piece:
         $ref: '#/components/messages/Piece'
@@ -149,7 +152,7 @@ operations:
     action: send
     channel:
       $ref: '#/channels/submit'
-    summary: Submit a package; it is answered by an event, however long that takes.
+    summary: Submit a package. The result arrives as an event, however long validation takes.
     messages:
     - $ref: '#/channels/submit/messages/Package'
     - $ref: '#/channels/submit/messages/Reference'
@@ -157,17 +160,19 @@ operations:
     action: receive
     channel:
       $ref: '#/channels/events'
-    summary: 'Learn what became of packages: receipts and refusals.'
+    summary: Receive the receipts and refusals for submitted packages.
   take-express:
     action: receive
     channel:
       $ref: '#/channels/deliveries-express'
-    summary: Learn of a delivery; acknowledge it when it is confirmed or refused.
+    summary: Receive a delivery notification. Acknowledge the message after confirming or refusing
+      the delivery.
   take-normal:
     action: receive
     channel:
       $ref: '#/channels/deliveries-normal'
-    summary: Learn of a delivery; acknowledge it when it is confirmed or refused.
+    summary: Receive a delivery notification. Acknowledge the message after confirming or refusing
+      the delivery.
   request-fetch:
     action: send
     channel:
@@ -225,7 +230,7 @@ operations:
 components:
   messages:
     Package:
-      summary: A package as its exact bytes; the answer is an event.
+      summary: The exact content of a package. The result is returned as an event.
       contentType: application/xml
       headers:
         type: object
@@ -233,25 +238,26 @@ components:
           sha256:
             type: string
             pattern: ^[0-9a-f]{64}$
-            description: Optional; compared with the body
+            description: Optional SHA-256 digest that the axis checks against the message body
       payload:
         type: string
         format: binary
       correlationId:
-        description: What the answer is named by; message_id where it is not set
+        description: Matches the response to this message. Defaults to message_id.
         location: $message.header#/correlation_id
       x-amqp-properties:
         user_id:
           required: true
-          description: The user of the connection. RabbitMQ refuses a message that names another;
-            the door refuses one that names none.
+          description: The user name of the connection. RabbitMQ refuses a message with a different
+            user name, and the AMQP hub refuses a message without a user name.
         delivery_mode:
           required: true
           const: 2
         content_encoding:
-          description: 'Empty: nothing is decompressed'
+          description: Must be empty. Compressed content is not supported.
     Piece:
-      summary: Bytes of a delivery; ask again until size_bytes are there.
+      summary: A chunk of a delivery's content. Request further chunks until you have received size_bytes
+        bytes.
       contentType: application/xml
       headers:
         type: object
@@ -270,10 +276,10 @@ components:
             format: uuid
           sha256:
             type: string
-            description: Of the whole package
+            description: SHA-256 digest of the whole package
           size_bytes:
             type: integer
-            description: Of the whole package
+            description: Size of the whole package in bytes
           offset:
             type: integer
       payload:
@@ -290,18 +296,18 @@ components:
       payload:
         $ref: '#/components/schemas/Reference'
       correlationId:
-        description: What the answer is named by; message_id where it is not set
+        description: Matches the response to this message. Defaults to message_id.
         location: $message.header#/correlation_id
       x-amqp-properties:
         user_id:
           required: true
-          description: The user of the connection. RabbitMQ refuses a message that names another;
-            the door refuses one that names none.
+          description: The user name of the connection. RabbitMQ refuses a message with a different
+            user name, and the AMQP hub refuses a message without a user name.
         delivery_mode:
           required: true
           const: 2
         content_encoding:
-          description: 'Empty: nothing is decompressed'
+          description: Must be empty. Compressed content is not supported.
     Fetch:
       summary: "A request for a delivery's content.\n\n    Large content is requested one chunk at\
         \ a time."
@@ -309,36 +315,36 @@ components:
       payload:
         $ref: '#/components/schemas/Fetch'
       correlationId:
-        description: What the answer is named by; message_id where it is not set
+        description: Matches the response to this message. Defaults to message_id.
         location: $message.header#/correlation_id
       x-amqp-properties:
         user_id:
           required: true
-          description: The user of the connection. RabbitMQ refuses a message that names another;
-            the door refuses one that names none.
+          description: The user name of the connection. RabbitMQ refuses a message with a different
+            user name, and the AMQP hub refuses a message without a user name.
         delivery_mode:
           required: true
           const: 2
         content_encoding:
-          description: 'Empty: nothing is decompressed'
+          description: Must be empty. Compressed content is not supported.
     Confirm:
       summary: A confirmation that the receiving system has stored a fetched delivery.
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Confirm'
       correlationId:
-        description: What the answer is named by; message_id where it is not set
+        description: Matches the response to this message. Defaults to message_id.
         location: $message.header#/correlation_id
       x-amqp-properties:
         user_id:
           required: true
-          description: The user of the connection. RabbitMQ refuses a message that names another;
-            the door refuses one that names none.
+          description: The user name of the connection. RabbitMQ refuses a message with a different
+            user name, and the AMQP hub refuses a message without a user name.
         delivery_mode:
           required: true
           const: 2
         content_encoding:
-          description: 'Empty: nothing is decompressed'
+          description: Must be empty. Compressed content is not supported.
     Refuse:
       summary: "A report that the receiving system cannot accept a delivery.\n\n    If a clerk rejects\
         \ the document, send status 02 instead."
@@ -346,36 +352,36 @@ components:
       payload:
         $ref: '#/components/schemas/Refuse'
       correlationId:
-        description: What the answer is named by; message_id where it is not set
+        description: Matches the response to this message. Defaults to message_id.
         location: $message.header#/correlation_id
       x-amqp-properties:
         user_id:
           required: true
-          description: The user of the connection. RabbitMQ refuses a message that names another;
-            the door refuses one that names none.
+          description: The user name of the connection. RabbitMQ refuses a message with a different
+            user name, and the AMQP hub refuses a message without a user name.
         delivery_mode:
           required: true
           const: 2
         content_encoding:
-          description: 'Empty: nothing is decompressed'
+          description: Must be empty. Compressed content is not supported.
     Receipt:
       summary: A request for the receipt of a sent package.
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Receipt'
       correlationId:
-        description: What the answer is named by; message_id where it is not set
+        description: Matches the response to this message. Defaults to message_id.
         location: $message.header#/correlation_id
       x-amqp-properties:
         user_id:
           required: true
-          description: The user of the connection. RabbitMQ refuses a message that names another;
-            the door refuses one that names none.
+          description: The user name of the connection. RabbitMQ refuses a message with a different
+            user name, and the AMQP hub refuses a message without a user name.
         delivery_mode:
           required: true
           const: 2
         content_encoding:
-          description: 'Empty: nothing is decompressed'
+          description: Must be empty. Compressed content is not supported.
     Delivery:
       summary: "A notice that a package is waiting for one of the receiving system's offices.\n\n\
         \    To download the package, send ``request.fetch``."
@@ -447,7 +453,7 @@ components:
       type: object
       properties:
         sha256:
-          description: SHA-256, lower-case hex
+          description: SHA-256 digest in lower-case hexadecimal
           type: string
           pattern: ^[0-9a-f]{64}$
         size_bytes:
@@ -467,12 +473,12 @@ components:
           type: string
           format: uuid
         offset:
-          description: Where the piece begins, in bytes
+          description: Byte offset at which the chunk starts
           type: integer
           minimum: 0
           default: 0
         part:
-          description: 'content_id of an attachment that came apart; null: the package itself'
+          description: The content_id of a detached attachment, or null to fetch the package itself
           anyOf:
           - type: string
           - type: 'null'
@@ -535,19 +541,19 @@ components:
           type: string
           format: uuid
         kind:
-          description: 'Message type: document, status, or one declared'
+          description: 'Message type: `document`, `status` or another registered type'
           type: string
         sender:
-          description: OrganId as written
+          description: The sender's OrganId as it appears in the package
           type: string
         address:
-          description: OrganId as the sender wrote it
+          description: The recipient's OrganId as it appears in the package
           type: string
         office_id:
-          description: The office that is served
+          description: ID of the office that receives the delivery
           type: string
         sha256:
-          description: SHA-256, lower-case hex
+          description: SHA-256 digest in lower-case hexadecimal
           type: string
           pattern: ^[0-9a-f]{64}$
         size_bytes:
@@ -599,13 +605,13 @@ components:
         content_id:
           type: string
         sha256:
-          description: SHA-256, lower-case hex
+          description: SHA-256 digest in lower-case hexadecimal
           type: string
           pattern: ^[0-9a-f]{64}$
         size_bytes:
           type: integer
         name:
-          description: As signed; for people, never a path
+          description: File name from the signed package. Use it for display only, never as a path.
           anyOf:
           - type: string
           - type: 'null'
@@ -631,7 +637,7 @@ components:
           type: string
           format: uuid
         sha256:
-          description: SHA-256, lower-case hex
+          description: SHA-256 digest in lower-case hexadecimal
           type: string
           pattern: ^[0-9a-f]{64}$
         size_bytes:
@@ -649,13 +655,14 @@ components:
           - type: 'null'
           default: null
         receipt:
-          description: 'C2SP tlog-proof; null where it is not signed for yet: request.receipt'
+          description: The receipt in C2SP tlog-proof format. It is null if the receipt has not been
+            signed yet; use request.receipt to get it later.
           anyOf:
           - type: string
           - type: 'null'
           default: null
         earlier_package_id:
-          description: the sender's latest package before it with the same DocumentId
+          description: ID of the sender's most recent earlier package with the same DocumentId
           anyOf:
           - type: string
             format: uuid
@@ -686,7 +693,7 @@ components:
           default: null
         sha256:
           anyOf:
-          - description: SHA-256, lower-case hex
+          - description: SHA-256 digest in lower-case hexadecimal
             type: string
             pattern: ^[0-9a-f]{64}$
           - type: 'null'
@@ -712,7 +719,8 @@ components:
         code:
           type: string
         fault:
-          description: 'input: correct it; outage: send again later; axis: tell the operator'
+          description: Error category. For `input`, correct the message. For `outage`, retry later.
+            For `axis`, contact the operator.
           enum:
           - axis
           - input
@@ -822,7 +830,7 @@ components:
   securitySchemes:
     password:
       type: userPassword
-      description: SASL PLAIN, over TLS
+      description: SASL PLAIN over TLS
     certificate:
       type: X509
-      description: 'SASL EXTERNAL: the common name is the name of the user'
+      description: SASL EXTERNAL. The certificate's common name must be the user name.

@@ -1,7 +1,7 @@
-/* What a page does beyond HTML: mark all, a slider in the place of a list of days. Pages work without. */
+/* Optional enhancements: the "select all" checkbox and the date slider. Pages work without them. */
 "use strict";
 
-/* On a telephone the menu scrolls sideways. */
+/* On a phone the menu scrolls horizontally, so bring the current entry into view. */
 document.querySelector("nav.menu [aria-current]")?.scrollIntoView({ inline: "center", block: "nearest" });
 
 for (const all of document.querySelectorAll("input[data-marks]")) {

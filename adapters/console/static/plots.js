@@ -1,4 +1,4 @@
-/* Draws the tables of a page: each canvas names its table. Without scripts the tables remain. */
+/* Draws a chart on each canvas from the table that it names. The tables work without JavaScript. */
 "use strict";
 
 const style = getComputedStyle(document.documentElement);
@@ -10,7 +10,7 @@ Chart.defaults.borderColor = colour("--pico-muted-border-color");
 Chart.defaults.animation = false;
 Chart.defaults.locale = document.documentElement.lang;
 
-/* A vertical line at the category that the canvas names. */
+/* Draws a vertical line at the category given by the canvas's data-mark attribute. */
 const mark = {
   id: "mark",
   afterDatasetsDraw(chart) {
@@ -49,7 +49,7 @@ function dataset(head, number, rows) {
   };
 }
 
-/* The durations at which people read an axis, in seconds. */
+/* Tick positions for duration axes, in seconds. */
 const STEPS = [0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 14400, 43200, 86400, 259200, 864000, 2592000];
 
 function ticksBetween(least, most) {

@@ -1,4 +1,4 @@
-/* Renews the wall screen; while the axis does not answer, the old figures stay, with a warning. */
+/* Refreshes the wall display. If the axis does not respond, the old data stays, with a warning. */
 "use strict";
 
 const seconds = Number(document.querySelector("[data-renew]").dataset.renew);
@@ -7,7 +7,7 @@ let since = null;
 async function renew() {
   try {
     const answer = await fetch(location.href, { headers: { accept: "text/html" } });
-    if (answer.redirected) return location.assign(answer.url); // the session is over
+    if (answer.redirected) return location.assign(answer.url); // the session has expired
     if (!answer.ok) throw new Error(answer.status);
     const page = new DOMParser().parseFromString(await answer.text(), "text/html");
     document.querySelector("main").replaceWith(page.querySelector("main"));

@@ -105,7 +105,7 @@ def _measure_api(
             work = _pair_with_receivers(country, fresh, first=turn * bench.trips)
             results["package_bytes"] = len(work[0][1])
             say(
-                "{trips} round trips over {connections} connections …",
+                "measuring {trips} round trips over {connections} connections …",
                 trips=bench.trips,
                 connections=connections,
             )
@@ -138,10 +138,10 @@ def _measure_api(
                 }
             )
         if bench.polls:
-            say("{count} idle long polls …", count=bench.polls)
+            say("measuring {count} idle long polls …", count=bench.polls)
             results["polls"] = runner.run(load.measure_idle_polls(bench.polls, gateway))
         if bench.large:
-            say("50 MB up and down …")
+            say("uploading and downloading a 50 MB package …")
             (large,) = generate_packages(country, signer, count=1, size_bytes=LARGE_BYTES)
             results["large"] = runner.run(load.measure_large_package(large, gateway))
         results["wrong"] = _list_problems(results)
@@ -151,14 +151,14 @@ def _measure_api(
 def _list_problems(results: dict[str, Any]) -> list[str]:
     """Return the problems that invalidate the benchmark results, such as failed requests."""
     wrong = [
-        f"{row['wrong']} round trips over {row['connections']} connections went wrong"
+        f"{row['wrong']} round trips failed in the run with {row['connections']} connections"
         for row in results["trips"]
         if row["wrong"]
     ]
     if results.get("polls", {}).get("answered_too_soon"):
-        wrong.append("idle polls were answered before anything came")
+        wrong.append("idle long polls returned before any delivery arrived")
     if not results.get("large", {}).get("whole", True):
-        wrong.append("a large package did not come back whole")
+        wrong.append("the large package was not downloaded intact")
     return wrong
 
 

@@ -122,13 +122,13 @@ class _AttachmentBench:
             self.engine, [(_SYSTEM_ID, inspection)], now=datetime.now(UTC)
         )
         if ("sha256", part.digest) not in uploaded[_SYSTEM_ID]:
-            raise AssertionError("the part was not found")
+            raise AssertionError("the uploaded attachment was not found")
         passed("examine")
         hasher = hashlib.sha256()
         for piece in self.bodies.stream(part.digest):
             hasher.update(piece)
         if hasher.digest() != part.digest:
-            raise AssertionError("another part came out")
+            raise AssertionError("the downloaded attachment differs from the uploaded attachment")
         passed("give_out")
         return seconds
 

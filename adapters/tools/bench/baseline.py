@@ -40,7 +40,7 @@ def run_with_baseline(
     """
     results, baseline_rates = [], []
     for pair in range(pairs):
-        say("run {pair} of {pairs} …", pair=pair + 1, pairs=pairs)
+        say("starting run {pair} of {pairs} …", pair=pair + 1, pairs=pairs)
         results.append(run_relay_bench(bench, where, home / f"run-{pair}"))
         shutil.rmtree(home / f"run-{pair}", ignore_errors=True)
         if script is not None:
@@ -77,9 +77,9 @@ def compare_at_sizes(
     """
     rows, wrong = [], []
     for bench in benches:
-        say("attachments of {size} bytes …", size=bench.size_bytes)
+        say("measuring with attachments of {size} bytes …", size=bench.size_bytes)
         medians = run_with_baseline(bench, where, home, pairs=pairs, script=script, say=say)
-        wrong += [f"{bench.size_bytes} bytes: {why}" for why in medians["wrong"]]
+        wrong += [f"attachment size {bench.size_bytes} bytes: {why}" for why in medians["wrong"]]
         rows.append(
             {
                 "size": bench.size_bytes,

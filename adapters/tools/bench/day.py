@@ -81,7 +81,7 @@ def run_day_bench(
             flows.append(flow)
             if len(flows) % 1000 == 0:
                 say(
-                    "{done} of {all} documents are written and signed …",
+                    "generated and signed {done} of {all} documents …",
                     done=len(flows),
                     all=len(plans),
                 )
@@ -108,7 +108,7 @@ def _measure_day(
     try:
         asyncio.run(wait_for_consumers(settings, bench.workers))
         say(
-            "{packages} packages, {deliveries} deliveries …",
+            "sending {packages} packages with {deliveries} deliveries …",
             packages=len(made),
             deliveries=deliveries,
         )
@@ -119,7 +119,7 @@ def _measure_day(
             began = time.perf_counter()
             with asyncio.Runner(loop_factory=get_loop_factory()) as runner:
                 totals = runner.run(offices.simulate_day(flows))
-            say("all is confirmed; the ledger …")
+            say("all deliveries are confirmed; waiting for the ledger checkpoint …")
             entries = _wait_for_checkpoint(engine)
             sealed_s = time.perf_counter() - began
             used = watch.summarise_usage(units=len(made))
@@ -169,7 +169,7 @@ async def wait_for_consumers(settings: Settings, workers: int) -> None:
             if (seen.consumer_count or 0) >= workers:
                 return
             await asyncio.sleep(0.1)
-    raise TimeoutError("the workers do not take anything")
+    raise TimeoutError("timed out waiting for the relay processes to consume from the intake queue")
 
 
 def _wait_for_checkpoint(engine: sa.Engine) -> int:
@@ -183,7 +183,9 @@ def _wait_for_checkpoint(engine: sa.Engine) -> int:
         if not waiting and shown >= size:
             return int(size)
         time.sleep(0.1)
-    raise TimeoutError(f"the notary left {waiting} entries without a place")
+    raise TimeoutError(
+        f"timed out waiting for the notary; {waiting} ledger entries still have no index"
+    )
 
 
 def _count_outcomes(engine: sa.Engine) -> dict[str, int]:

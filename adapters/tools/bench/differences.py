@@ -90,7 +90,7 @@ def parse_results(content: bytes, *, bench: str, source: str) -> dict[str, Any]:
         raise AxisError(
             "bench.figures-unreadable",
             source=source,
-            reason=f"of the bench {str(got)[:40]!r}, not {bench!r}",
+            reason=f"the results are from benchmark {str(got)[:40]!r}, not {bench!r}",
         )
     return results
 

@@ -117,7 +117,7 @@ def run_fairness_bench(
     ):
         signer = prepare_offices(engine, settings.path("certs"), country)
         bodies = open_configured_body_store(settings)
-        say("{count} packages are written and signed …", count=bench.circulars + bench.large)
+        say("generating and signing {count} packages …", count=bench.circulars + bench.large)
         backlog = _store_packages(
             bodies,
             generate_packages(
@@ -147,7 +147,7 @@ def _measure_fairness(
         supervisor.start()
         try:
             runner.run(wait_for_consumers(settings, bench.workers))
-            say("express documents beside the flood …")
+            say("sending urgent documents during the background load …")
             pids = {**supervisor.process_ids(), "offices": os.getpid(), **where.pids}
             with ResourceMonitor(pids) as watch:
                 began = time.perf_counter()
@@ -181,7 +181,7 @@ def _measure_fairness(
     wrong = find_result_problems(results, demands_load=False)
     if len(express.way_s) < bench.least:
         wrong.append(
-            f"only {len(express.way_s)} express documents were sent while the flood was under way"
+            f"only {len(express.way_s)} urgent documents were sent during the background load"
         )
     slow = express.way_s and results["express_way"].get("p99_ms", 0) > TARGET_LATENCY_S * 1000
     results["aim_kept"] = not slow
@@ -260,7 +260,10 @@ class _ExpressTraffic:
                 looked = time.monotonic()
                 until = looked + STALL_TIMEOUT_S if done > before else until
                 if looked > until:
-                    raise TimeoutError(f"{backlog - done} packages of the flood were not judged")
+                    raise TimeoutError(
+                        f"{backlog - done} packages of the background load were not validated "
+                        "in time"
+                    )
             turn += self._bench.every_s
             await asyncio.sleep(max(0.0, turn - asyncio.get_running_loop().time()))
 

@@ -85,7 +85,7 @@ def run_growth_bench(
         ) as many,
     ):
         for pair in range(bench.pairs):
-            say("run {pair} of {pairs} …", pair=pair + 1, pairs=bench.pairs)
+            say("starting run {pair} of {pairs} …", pair=pair + 1, pairs=bench.pairs)
             for place in (few, many):
                 place.runs.append(_measure_relay(bench, where, place, country))
         rows = {

@@ -73,10 +73,10 @@ def run_ledger_bench(bench: LedgerBenchOptions, pg: str, home: Path) -> dict[str
         results |= _measure_verification(bench, settings)
         results |= measure_proofs(bench.proof_log, home / "large")
         results["series"] = watch.build_series()
-    wrong = [] if results["verify_good"] else ["the log did not verify"]
+    wrong = [] if results["verify_good"] else ["ledger verification failed"]
     lost = bench.entries // bench.workers * bench.workers - results["verified"]
     if lost:
-        wrong.append(f"lost: {lost}")
+        wrong.append(f"ledger entries lost: {lost}")
     return results | {"sizes": measure_proof_sizes(), "lost": lost, "wrong": wrong}
 
 

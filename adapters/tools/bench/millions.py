@@ -166,7 +166,7 @@ def generate_documents(
     busy = min(ACTIVE_OFFICE_COUNT, offices)
     now = datetime.now(UTC).replace(microsecond=0)
     started = time.perf_counter()
-    say("{offices} offices …", offices=offices)
+    say("generating {offices} offices …", offices=offices)
     fill_directory(engine, offices)
     given = {
         "docs": docs,
@@ -191,14 +191,14 @@ def generate_documents(
             orders = [given | {"first": first, "last": last} for first, last in halves]
             list(threads.map(lambda order: do([statement], order), orders))
 
-        say("{docs} documents …", docs=docs)
+        say("generating {docs} documents …", docs=docs)
         do_halves(_format_statement(_INSERT_PACKAGES_SQL, "(n % :offices)"))
-        say("deliveries …")
+        say("generating deliveries …")
         do_halves(_format_statement(_INSERT_DELIVERIES_SQL, "office"))
-        say("words …")
+        say("generating search terms …")
         do([sa.text("analyze package"), sa.text("analyze delivery")], {})
         do_halves(_format_statement(_INSERT_SEARCH_SQL, "0"))
-        say("indexes …")
+        say("building indexes …")
         list(threads.map(lambda statement: do([sa.text(statement)], {}), dropped))
     generated_s = time.perf_counter() - started
     with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:

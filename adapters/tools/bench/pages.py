@@ -68,7 +68,7 @@ def measure_pages(
         gateway=GatewaySettings(port=find_free_ports(1)[0], rate="100000000/minute"),
     )
     prepare_installation(settings)
-    say("counting the hours of {days} days …", days=_STATISTICS_DAYS)
+    say("computing hourly statistics for {days} days …", days=_STATISTICS_DAYS)
     hour = truncate_to_hour(now)
     with transaction(engine) as connection:
         for back in range(_STATISTICS_DAYS * 24):
@@ -95,12 +95,15 @@ def measure_pages(
             wrong: list[str] = []
             results: dict[str, Any] = {}
             for name, path in paths.items():
-                say("asking for the page: {name}", name=name)
+                say("measuring console page: {name}", name=name)
 
                 def ask(number: int, name: str = name, path: Callable[[int], str] = path) -> None:
                     answer = client.get(path(number))
                     if answer.status_code != httpx.codes.OK:
-                        wrong.append(f"page {name}: {answer.status_code} {answer.url}")
+                        wrong.append(
+                            f"unexpected response for page {name}: HTTP {answer.status_code} "
+                            f"from {answer.url}"
+                        )
 
                 results[f"page, {name}"] = measure(ask, asked)
             return results | ({"wrong": wrong[:10]} if wrong else {})
@@ -116,5 +119,5 @@ def _wait_for_gateway(client: httpx.Client) -> None:
             return
         except httpx.TransportError:
             if time.monotonic() > until:
-                raise TimeoutError("the gateway does not answer") from None
+                raise TimeoutError("timed out waiting for the gateway to respond") from None
             time.sleep(0.1)

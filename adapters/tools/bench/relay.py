@@ -120,7 +120,7 @@ def run_scaling_bench(bench: RelayBenchOptions, where: BenchServers, home: Path)
         ],
         "series": [
             {
-                "name": "packages by number of workers",
+                "name": "throughput by number of relay processes",
                 "unit": "packages/s",
                 "across": "workers",
                 "at": [result["workers"] for result in runs],
@@ -129,7 +129,9 @@ def run_scaling_bench(bench: RelayBenchOptions, where: BenchServers, home: Path)
             *last["series"],
         ],
         "wrong": [
-            f"{result['workers']} workers: {why}" for result in runs for why in result["wrong"]
+            f"run with {result['workers']} relay processes: {why}"
+            for result in runs
+            for why in result["wrong"]
         ],
     }
 

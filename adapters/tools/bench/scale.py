@@ -31,63 +31,79 @@ class CapacityInput:
 #: All inputs. Costs were measured with ``axis bench day --scale 0.1`` on two idle cores.
 CAPACITY_INPUTS: Final[Mapping[str, CapacityInput]] = {
     "share of statuses": CapacityInput(
-        value=0.61, unit="", source="the nation's figures, axis bench day"
+        value=0.61, unit="", source="national statistics, as used by axis bench day"
     ),
-    "receivers of a document": CapacityInput(value=3.6, unit="", source="the nation's figures"),
+    "receivers of a document": CapacityInput(value=3.6, unit="", source="national statistics"),
     "size of a document": CapacityInput(
-        value=268_000, unit="B", source="the mix of axis bench day: 30 kB to 10 MB"
+        value=268_000, unit="B", source="traffic mix of axis bench day (30 kB to 10 MB)"
     ),
-    "size of a status": CapacityInput(value=2_000, unit="B", source="the mix of axis bench day"),
+    "size of a status": CapacityInput(
+        value=2_000, unit="B", source="traffic mix of axis bench day"
+    ),
     "working days of a month": CapacityInput(
-        value=22, unit="", source="assumed: nothing on days off"
+        value=22, unit="", source="assumed: no traffic on non-working days"
     ),
     "share of the busiest hour": CapacityInput(
-        value=0.2, unit="", source="assumed: of a working day"
+        value=0.2, unit="", source="assumed: fraction of a working day's traffic"
     ),
     "relay": CapacityInput(value=2.1, unit="ms/package", source="axis bench day"),
     "gateway, submit": CapacityInput(
-        value=3.7, unit="ms/package", source="axis bench doors: 0.79 of a core at 112 round trips/s"
+        value=3.7, unit="ms/package", source="axis bench doors: 0.79 cores at 112 round trips/s"
     ),
     "gateway, give out": CapacityInput(
-        value=3.3, unit="ms/delivery", source="the same: list, fetch, confirm"
+        value=3.3, unit="ms/delivery", source="axis bench doors: listing, fetching and confirming"
     ),
     "notary": CapacityInput(value=0.16, unit="ms/package", source="axis bench day"),
     "PostgreSQL": CapacityInput(value=1.2, unit="ms/package", source="axis bench day"),
     "RabbitMQ": CapacityInput(value=0.34, unit="ms/package", source="axis bench day"),
     "offices of the bench": CapacityInput(
-        value=1.0, unit="ms/package", source="axis bench day: they share its two cores"
+        value=1.0,
+        unit="ms/package",
+        source="axis bench day: the simulated offices run on the same two cores",
     ),
     "notary, most": CapacityInput(value=10_000, unit="entries/s", source="axis bench ledger"),
     "queue, most": CapacityInput(
-        value=7_400, unit="notices/s", source="one quorum queue, confirmed"
+        value=7_400, unit="notices/s", source="one quorum queue with publisher confirms"
     ),
-    "entries of a package": CapacityInput(value=1, unit="", source="its verdict"),
-    "entries of a delivery": CapacityInput(value=3, unit="", source="on its way, taken, confirmed"),
-    "tiles": CapacityInput(value=625, unit="B/entry", source="the capacity sheet"),
-    "records of an entry": CapacityInput(value=1_120, unit="B/entry", source="the capacity sheet"),
+    "entries of a package": CapacityInput(
+        value=1, unit="", source="one entry for the validation result"
+    ),
+    "entries of a delivery": CapacityInput(
+        value=3, unit="", source="one entry each for routing, fetching and confirmation"
+    ),
+    "tiles": CapacityInput(value=625, unit="B/entry", source="capacity planning worksheet"),
+    "records of an entry": CapacityInput(
+        value=1_120, unit="B/entry", source="capacity planning worksheet"
+    ),
     "records of a delivery": CapacityInput(
-        value=480, unit="B/delivery", source="the capacity sheet"
+        value=480, unit="B/delivery", source="capacity planning worksheet"
     ),
-    "records of a package": CapacityInput(value=960, unit="B/package", source="the capacity sheet"),
+    "records of a package": CapacityInput(
+        value=960, unit="B/package", source="capacity planning worksheet"
+    ),
     "search of a document": CapacityInput(value=443, unit="B/document", source="axis bench search"),
-    "transaction log": CapacityInput(value=2.5, unit="× records", source="assumed: 2 to 3"),
+    "transaction log": CapacityInput(
+        value=2.5, unit="× database record size", source="assumed: 2 to 3"
+    ),
     "copies of a body": CapacityInput(
-        value=3, unit="", source="assumed: what object storage keeps"
+        value=3, unit="", source="assumed: replication factor of the object store"
     ),
     "synced commits, most": CapacityInput(value=300, unit="MB/s", source="assumed: one NVMe disk"),
     "directory in memory": CapacityInput(
         value=148, unit="MB/process", source="axis bench directory"
     ),
-    "offices": CapacityInput(value=123_000, unit="", source="the directory of the nation"),
+    "offices": CapacityInput(value=123_000, unit="", source="national office directory"),
     "systems": CapacityInput(
-        value=150, unit="", source="assumed: one for a province or ministry, and some offices"
+        value=150,
+        unit="",
+        source="assumed: one system per province or ministry, plus a few for individual offices",
     ),
     "cores of a machine": CapacityInput(value=16, unit="", source="assumed"),
     "use of a core": CapacityInput(
-        value=0.5, unit="", source="assumed: the other half is for bad days"
+        value=0.5, unit="", source="assumed: half of the capacity is reserved as headroom"
     ),
     "restore": CapacityInput(
-        value=200, unit="MB/s", source="assumed: base backup from object storage"
+        value=200, unit="MB/s", source="assumed: restoring a base backup from object storage"
     ),
 }
 
@@ -239,12 +255,12 @@ def compare_with_measurements() -> Iterator[tuple[str, float, float]]:
         sum(_get_input(name) for name in ("relay", "notary", "PostgreSQL", "RabbitMQ"))
         + _get_input("offices of the bench")
     ) / 1000
-    yield "packages/s of axis bench day on two cores", 2 / whole, 375
+    yield "packages/s in axis bench day on two cores", 2 / whole, 375
     load = TrafficVolume(per_month=NATIONAL_MONTHLY_PACKAGES)
-    yield "packages of a day", load.per_day, 90_323
-    yield "deliveries of a package in axis bench day", load.deliveries, 18_184 / 9_032
+    yield "packages per day", load.per_day, 90_323
+    yield "deliveries per package in axis bench day", load.deliveries, 18_184 / 9_032
     trip = _get_input("gateway, submit") + _get_input("gateway, give out")
-    yield "gateway's ms of a round trip at 16 connections", trip, 7.4
+    yield "gateway time per round trip with 16 connections (ms)", trip, 7.4
 
 
 def render_capacity_tables() -> str:
@@ -255,15 +271,13 @@ def render_capacity_tables() -> str:
     nation, hundred = (
         TrafficVolume(per_month=NATIONAL_MONTHLY_PACKAGES * times) for times in (1, 100)
     )
-    lines = ["| what | the nation | 100 nations |", "|---|---|---|"]
+    lines = ["| quantity | national volume | 100 × national volume |", "|---|---|---|"]
     for_nation, for_hundred = estimate_resources(nation), estimate_resources(hundred)
     for name, title in _ROW_TITLES.items():
         if name == "cores":
             for kind, cores in for_nation["cores"].items():
                 more = _format_number(for_hundred["cores"][kind])
-                lines.append(
-                    f"| cores for {kind} in that hour | {_format_number(cores)} | {more} |"
-                )
+                lines.append(f"| peak-hour cores for {kind} | {_format_number(cores)} | {more} |")
         else:
             lines.append(
                 f"| {title} | {_format_number(for_nation[name])} | "
@@ -271,7 +285,10 @@ def render_capacity_tables() -> str:
             )
     lines += [
         "",
-        "| what can be had only once | the nation uses | 100 nations use |",
+        (
+            "| component that cannot be scaled out | utilisation at national volume | "
+            "utilisation at 100 × national volume |"
+        ),
         "|---|---|---|",
     ]
     used = estimate_utilisation(hundred)
@@ -279,13 +296,13 @@ def render_capacity_tables() -> str:
         estimate_utilisation(nation).items(), key=lambda item: -used[item[0]]
     ):
         lines.append(f"| {name} | {share:.2%} | {used[name]:.0%} |")
-    lines += ["", "| checked | the model says | measured | ratio |", "|---|---|---|---|"]
+    lines += ["", "| quantity | model estimate | measured value | ratio |", "|---|---|---|---|"]
     for name, estimate, measured in compare_with_measurements():
         lines.append(
             f"| {name} | {_format_number(estimate)} | {_format_number(measured)} | "
             f"{estimate / measured:.2f} |"
         )
-    lines += ["", "| figure | value | from |", "|---|---|---|"]
+    lines += ["", "| input | value | source |", "|---|---|---|"]
     for name, figure in CAPACITY_INPUTS.items():
         value = f"{_format_number(figure.value)} {figure.unit}".strip()
         lines.append(f"| {name} | {value} | {figure.source} |")
@@ -294,24 +311,25 @@ def render_capacity_tables() -> str:
 
 #: Rows of the first table: key in the result of :func:`estimate_resources` → title.
 _ROW_TITLES: Final[Mapping[str, str]] = {
-    "packages_per_day": "packages on a day of the month",
-    "packages_per_s_busy": "packages/s in the busiest hour of a working day",
-    "deliveries_per_s_busy": "deliveries/s in that hour",
-    "entries_per_s_busy": "ledger entries/s in that hour",
+    "packages_per_day": "packages per calendar day",
+    "packages_per_s_busy": "packages/s in the peak hour of a working day",
+    "deliveries_per_s_busy": "deliveries/s in the peak hour",
+    "entries_per_s_busy": "ledger entries/s in the peak hour",
     "cores": "",
-    "machines_axis": "machines of 16 cores for gateways, relays, notaries; one may be gone",
-    "machines_postgresql": "machines for PostgreSQL: a primary, two standbys",
-    "machines_rabbitmq": "machines for RabbitMQ",
-    "network_mb_per_s_busy": "MB/s over all networks in that hour",
-    "log_mb_per_s_busy": "MB/s of PostgreSQL's log in that hour",
-    "queues": "queues of RabbitMQ",
-    "directory_mb_per_process": "MB of directory in each relay, gateway and clock",
-    "bodies_tb_per_year": "TB of bodies a year",
-    "stored_tb_per_year": "TB of them on disks, three copies",
-    "entries_per_year": "ledger entries a year",
-    "tiles_gb_per_year": "GB of ledger tiles a year",
-    "records_gb_per_year": "GB of PostgreSQL a year",
-    "restore_h_per_year_kept": "hours to restore each year of records",
+    "machines_axis": "16-core machines for gateways, relays and notaries, including one spare",
+    "machines_postgresql": "PostgreSQL machines (one primary and two standbys)",
+    "machines_rabbitmq": "RabbitMQ machines",
+    "network_mb_per_s_busy": "total network traffic in the peak hour (MB/s)",
+    "log_mb_per_s_busy": "PostgreSQL write-ahead log in the peak hour (MB/s)",
+    "queues": "RabbitMQ queues",
+    "directory_mb_per_process": "memory for the directory in each relay, gateway and "
+    "scheduler (MB)",
+    "bodies_tb_per_year": "package content per year (TB)",
+    "stored_tb_per_year": "disk space for three copies of the package content, per year (TB)",
+    "entries_per_year": "ledger entries per year",
+    "tiles_gb_per_year": "ledger tiles per year (GB)",
+    "records_gb_per_year": "PostgreSQL growth per year (GB)",
+    "restore_h_per_year_kept": "restore time per year of retained records (hours)",
 }
 
 

@@ -121,7 +121,7 @@ def _measure_searches(
     )  # fmt: skip
     results: dict[str, Any] = {}
     for kind in kinds:
-        say("asking for: {kind}", kind=kind)
+        say("measuring search query: {kind}", kind=kind)
 
         def ask(number: int, kind: str = kind) -> None:
             search_documents(engine, wanted(kind, number))

@@ -56,7 +56,7 @@ class HttpBenchInstallation:
             except OSError:
                 pass
             if time.monotonic() > until:
-                raise TimeoutError("the gateway does not answer")
+                raise TimeoutError("timed out waiting for the gateway to respond")
             await asyncio.sleep(0.1)
 
 

@@ -124,7 +124,7 @@ def run_submission_bench(
             say("signing {count} packages …", count=bench.docs)
             fresh = list(islice(made, bench.docs))
             say(
-                "{count} packages over {connections} connections …",
+                "submitting {count} packages over {connections} connections …",
                 count=bench.docs,
                 connections=connections,
             )
@@ -265,7 +265,7 @@ def _build_results(
         **count_losses(counted, packages=total, deliveries=total),
     }
     wrong = [
-        f"{part['wrong']} answers over {row['connections']} connections were wrong"
+        f"{part['wrong']} responses were incorrect in the run with {row['connections']} connections"
         for row in rows
         for part in (row, row.get("receipts", {}), row.get("beside", {}))
         if part.get("wrong")

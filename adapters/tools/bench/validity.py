@@ -35,7 +35,7 @@ def find_result_problems(results: Mapping[str, Any], *, demands_load: bool) -> l
         and busy < 1 - MAX_IDLE_SHARE
     ):
         idle = round(100 * (1 - busy))
-        wrong.append(f"the machine was idle for {idle} % of the time: it was not loaded")
+        wrong.append(f"the machine was not under full load; it was idle {idle}% of the time")
     return wrong
 
 
@@ -50,7 +50,7 @@ def find_unsafe_settings(database_url: str) -> list[str]:
     try:
         with transaction(engine) as connection:
             return [
-                f"unsafe: PostgreSQL runs with {name} = {value}"
+                f"unsafe PostgreSQL setting: {name} = {value} can lose committed transactions"
                 for name, value in select_durability_settings(connection).items()
                 if value in UNSAFE_SETTING_VALUES.get(name, ())
             ]

@@ -98,7 +98,9 @@ class SimulatedCluster(ChaosInstallation):
             ClusterError: the cluster is not healthy after two minutes.
         """
         began = monotonic()
-        wait_for_condition(self.is_healthy, "the cluster", self.get_machine(self.primary))
+        wait_for_condition(
+            self.is_healthy, "the cluster health check", self.get_machine(self.primary)
+        )
         return monotonic() - began
 
     def fail_over(self) -> str:
@@ -120,7 +122,7 @@ class SimulatedCluster(ChaosInstallation):
                 self.postgresql[name].switch_primary(self.postgresql[promoted])
                 wait_for_condition(
                     lambda name=name: name in self.postgresql[promoted].list_streaming_standbys(),  # type: ignore[misc]
-                    "the other standby",
+                    "replication to the remaining standby",
                     self.get_machine(name),
                 )
         self.require_sync_replication()

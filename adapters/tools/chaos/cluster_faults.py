@@ -121,7 +121,7 @@ def disconnect_minority(cluster: SimulatedCluster) -> RepairFunction:
     witness = cluster.rabbitmq[next(other for other in MACHINE_NAMES if other != name)]
     wait_for_condition(
         lambda: witness.count_running_nodes() == len(MACHINE_NAMES) - 1,
-        "the majority",
+        "detection of the network partition",
         witness.machine,
     )
 

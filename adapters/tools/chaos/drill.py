@@ -147,7 +147,7 @@ def run_cluster_drill(
     began = time.monotonic()
     with run_cluster(home) as cluster:
         report.figures["started_s"] = round(time.monotonic() - began, 1)
-        say(f"the cluster is up after {report.figures['started_s']} s")
+        say(f"the cluster started in {report.figures['started_s']} s")
         offices = ChaosOfficeSimulator(cluster, rate=rate, chance=random.Random(seed))  # noqa: S311
         asyncio.run(_run_faults_under_load(cluster, offices, report, faults, without_s, say))
         report.minutes = (time.monotonic() - began) / 60
@@ -177,7 +177,11 @@ async def _run_faults_under_load(
     receivers.append(asyncio.create_task(cluster.endpoint.serve(receiving)))
     try:
         if await _wait_for_new_arrival(offices, arrivals, time.monotonic()) is None:
-            raise ClusterError(what="the first paper", machine="m1", reason="it never arrived")
+            raise ClusterError(
+                what="delivery of the first document",
+                machine="m1",
+                reason="the document never arrived",
+            )
         for name in faults:
             outcome = await _run_fault(cluster, offices, arrivals, name, without_s)
             report.outcomes.append(outcome)
@@ -257,11 +261,11 @@ async def _wait_for_new_arrival(
 
 def _format_outcome(outcome: FaultOutcome) -> str:
     recovered = "never" if outcome.recovered_s is None else f"{outcome.recovered_s:.1f} s"
-    happened = "" if outcome.happened else " (it did NOT happen)"
+    happened = "" if outcome.happened else " (the fault did NOT take effect)"
     return (
-        f"{outcome.fault}{happened}: a new paper through after {recovered},"
-        f" longest pause {outcome.stalled_s:.1f} s,"
-        f" whole again {outcome.whole_s:.1f} s after mending"
+        f"{outcome.fault}{happened}: time until a new document was delivered: {recovered}; "
+        f"longest pause: {outcome.stalled_s:.1f} s; time from repair to full recovery: "
+        f"{outcome.whole_s:.1f} s"
     )
 
 
@@ -272,7 +276,7 @@ def _verify_ledger(cluster: SimulatedCluster, report: DrillReport) -> None:
         # The standby notary publishes checkpoints a little later.
         wait_for_condition(
             partial(_has_last_checkpoint, cluster, name),
-            "the notary",
+            "publication of the latest checkpoint",
             cluster.get_machine(name),
         )
         done = subprocess.run(
@@ -290,7 +294,9 @@ def _verify_ledger(cluster: SimulatedCluster, report: DrillReport) -> None:
         )
         if done.returncode:
             report.figures["ledger_verified"] = False
-            report.wrong.append(f"ledger verify on {name}: {done.stdout}{done.stderr}"[:500])
+            report.wrong.append(
+                f"ledger verification failed on {name}: {done.stdout}{done.stderr}"[:500]
+            )
 
 
 def _has_last_checkpoint(cluster: SimulatedCluster, name: str) -> bool:

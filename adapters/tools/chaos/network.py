@@ -102,7 +102,8 @@ class SimulatedNetwork:
 def _unshare_network() -> None:
     if sys.platform != "linux" or os.geteuid() != 0:
         raise AxisError(
-            "chaos.no-network", reason="only root may make network namespaces, and only on Linux"
+            "chaos.no-network",
+            reason="creating network namespaces requires Linux and root privileges",
         )
     if ctypes.CDLL(None, use_errno=True).unshare(_CLONE_NEWNET):
         raise AxisError("chaos.no-network", reason=os.strerror(ctypes.get_errno()))
@@ -126,9 +127,9 @@ def _run_ip(*arguments: str) -> None:
         subprocess.run(["ip", *arguments], check=True, capture_output=True, text=True)
     except FileNotFoundError as error:
         raise AxisError(
-            "chaos.no-network", reason="the program ip (iproute2) is not installed"
+            "chaos.no-network", reason="the ip command (from iproute2) is not installed"
         ) from error
     except subprocess.CalledProcessError as error:
         raise AxisError(
-            "chaos.no-network", reason=f"ip {' '.join(arguments)}: {error.stderr.strip()}"
+            "chaos.no-network", reason=f"ip {' '.join(arguments)} failed: {error.stderr.strip()}"
         ) from error

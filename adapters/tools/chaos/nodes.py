@@ -73,7 +73,7 @@ def wait_for_condition(condition: Callable[[], bool], what: str, machine: Simula
     while not condition():
         if monotonic() > end:
             raise ClusterError(
-                what=what, machine=machine.name, reason=f"not in {START_TIMEOUT_S:.0f} s"
+                what=what, machine=machine.name, reason=f"timed out after {START_TIMEOUT_S:.0f} s"
             )
         sleep(0.1)
 

@@ -104,7 +104,8 @@ class ChaosOfficeSimulator:
         """Record a verdict, and report it if it is wrong or contradicts an earlier one."""
         if accepted != bool(package.to) or package.accepted not in {None, accepted}:
             self.truth.wrong.append(
-                f"{package.digest.hex()}: {accepted=}, before: {package.accepted}"
+                f"the validation result of package {package.digest.hex()} changed from "
+                f"accepted={package.accepted} to accepted={accepted!r}"
             )
         package.accepted = accepted
 

@@ -173,7 +173,7 @@ async def _wait_for_recovery(
     began = time.monotonic()
     restarted = not await are_all_queues_available(installation)
     if restarted:
-        say("a queue has no leader: RabbitMQ is started again")
+        say("restarting RabbitMQ because a queue has no leader")
         await asyncio.to_thread(installation.rabbitmq.kill)
         await asyncio.to_thread(installation.rabbitmq.start)
     until = time.monotonic() + RECOVERY_TIMEOUT_S
@@ -182,11 +182,14 @@ async def _wait_for_recovery(
         waiting = await asyncio.to_thread(count_unfinished, installation)
         if not left and waiting == 0:
             break
-        say(f"healing: {left} without an answer, {waiting} not done")
+        say(
+            f"waiting for recovery: {left} packages have no validation result; {waiting} "
+            "deliveries and ledger entries are pending"
+        )
         await asyncio.sleep(2)
     else:
         report.wrong.append(
-            f"the work was not finished {RECOVERY_TIMEOUT_S:.0f} s after the last fault"
+            f"recovery did not finish within {RECOVERY_TIMEOUT_S:.0f} s of the last fault"
         )
     report.figures["healing_s"] = round(time.monotonic() - began, 1)
     report.figures["rabbitmq_restarted"] = int(restarted)
@@ -315,17 +318,19 @@ def evaluate_run(
     for name, keys in (
         ("lost", lost),
         ("duplicated", twice),
-        ("left waiting", waiting),
-        ("from nothing", from_nothing),
-        ("recalled and given out", given_out),
+        ("still pending", waiting),
+        ("delivered unexpectedly", from_nothing),
+        ("delivered despite a recall", given_out),
     ):
-        report.wrong += [f"{name}: {digest.hex()} at {system}" for system, digest in sorted(keys)]
+        report.wrong += [
+            f"{name}: package {digest.hex()} at system {system}" for system, digest in sorted(keys)
+        ]
     if report.figures["unanswered"]:
-        report.wrong.append(f"{report.figures['unanswered']} papers have no answer")
+        report.wrong.append(f"{report.figures['unanswered']} packages have no validation result")
     if report.figures["duplicated"]:
-        report.wrong.append("a package has two deliveries to one system")
+        report.wrong.append("a package was delivered twice to the same system")
     if not whole:
-        report.wrong.append("the ledger is not whole")
+        report.wrong.append("the ledger is incomplete")
     # The consistency check of the product must agree: it reads database, bodies and ledger.
     bodies = open_configured_body_store(installation.settings)
     sealer = open_sealer(installation.settings)

@@ -71,7 +71,7 @@ class FolderDemoChannel(DemoChannel):
                 if any(path.name.endswith(name) for path in places.rejected.iterdir()):
                     return _get_agent_refusal(agent, name)
                 time.sleep(_POLL_INTERVAL_S)
-        raise TimeoutError(f"{name}.edxml is neither sent nor rejected")
+        raise TimeoutError(f"timed out waiting for {name}.edxml to be sent or rejected")
 
     def _receive(self, agent: OfficeAgent, count: int) -> list[tuple[UUID, bytes]]:
         taken: list[tuple[UUID, bytes]] = []
@@ -79,7 +79,9 @@ class FolderDemoChannel(DemoChannel):
             until = time.monotonic() + _TIMEOUT_S
             while len(taken) < count:
                 if time.monotonic() > until:
-                    raise TimeoutError(f"{len(taken)} of {count} came")
+                    raise TimeoutError(
+                        f"timed out after receiving {len(taken)} of {count} packages"
+                    )
                 receiver.run_once(wait_s=1.0)
                 for delivery in spool.list_all(SpooledDelivery):
                     if delivery.id in self._given or delivery.state not in _FINAL_STATES:

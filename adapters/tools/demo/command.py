@@ -18,25 +18,29 @@ SHARED_SAMPLES_FOLDER = Path("..", "shared", "data", "edxml")
 @click.option(
     "--packages",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Folder of the client's sample packages; default: the shared test data beside the "
-    "checkout where there are any, else the demo's own.",
+    help="Folder containing the customer's sample packages. By default, the demo uses the "
+    "shared test data next to the source checkout if it exists, and built-in samples "
+    "otherwise.",
 )
 @click.option(
     "--door",
     type=click.Choice(["amqp", "folder", "rest", "vxp"]),
-    help="Carry every document through this door; default: past all doors.",
+    help="Send and receive every document through this interface. By default, the demo bypasses "
+    "the external interfaces.",
 )
 @click.option(
     "--two-axes",
     is_flag=True,
-    help="A national and a provincial axis, with a line between them that breaks.",
+    help="Demonstrate a national and a provincial axis, including a failure of the link between "
+    "them.",
 )
 @click.option(
     "--types",
     is_flag=True,
-    help="Three example systems: dossiers, a report and a task; needs the checkout.",
+    help="Demonstrate three example systems that exchange dossiers, a report and a task. "
+    "Requires a source checkout.",
 )
-@click.option("--keep", is_flag=True, help="Keep the demo's folder to look into afterwards.")
+@click.option("--keep", is_flag=True, help="Keep the demo folder for later inspection.")
 @click.pass_context
 def demo(
     context: click.Context,
@@ -46,9 +50,11 @@ def demo(
     types: bool,
     keep: bool,
 ) -> None:
-    """Carry real documents through a small country and check every step.
+    """Run a demonstration with sample offices and check every step.
 
-    Exits 0 only if all was as it should be.
+    The demo exchanges real documents between a few offices.
+
+    The exit code is 0 only if all checks pass.
 
     \b
     Examples:
@@ -67,14 +73,15 @@ def demo(
 
     if (two_axes or types) and door:
         raise click.UsageError(
-            "--two-axes and --types go through the HTTP door only; leave --door away"
+            "--door cannot be used with --two-axes or --types, which always use the HTTP API"
         )
     if types and not EXAMPLES_FOLDER.is_dir():
         raise click.UsageError(
-            f"--types runs the programs of {EXAMPLES_FOLDER}, which is not there"
+            f"--types requires the example programs in {EXAMPLES_FOLDER}, but that folder "
+            "does not exist"
         )
     if two_axes and types:
-        raise click.UsageError("give either --two-axes or --types")
+        raise click.UsageError("--two-axes and --types cannot be used together")
     session: CommandSession = context.obj
     home = session.settings.path("demo")
     if packages is None and SHARED_SAMPLES_FOLDER.is_dir():
@@ -94,13 +101,15 @@ def demo(
     vietnamese = session.lang == "vi"
     if wrong:
         click.echo(
-            f"\nkhông đúng: {'; '.join(wrong)}" if vietnamese else f"\nwrong: {'; '.join(wrong)}"
+            f"\ncác bước kiểm tra không đạt: {'; '.join(wrong)}"
+            if vietnamese
+            else f"\nwrong: {'; '.join(wrong)}"
         )
         context.exit(1)
     click.echo(
-        f"\nmọi bước đều đúng ({seconds:.0f} giây)"
+        f"\ntất cả các bước kiểm tra đều đạt ({seconds:.0f} giây)"
         if vietnamese
-        else f"\nall was as it should be ({seconds:.0f} s)"
+        else f"\nall checks passed ({seconds:.0f} s)"
     )
     click.echo(_format_next_steps(vietnamese=vietnamese))
 
@@ -114,10 +123,21 @@ def _format_next_steps(*, vietnamese: bool) -> str:
     serve = "./run serve" if is_checkout else "axis serve --private-broker"
     demo = "./run demo" if is_checkout else "axis demo"
     steps = {
-        serve: ("leave an axis running, with its console", "để một trục chạy, có trang quản trị"),
-        f"{demo} --door rest": ("the same documents over HTTP", "cũng các văn bản ấy, qua HTTP"),
-        f"{demo} --two-axes": ("two axes and a broken line", "hai trục và một đường truyền đứt"),
+        serve: (
+            "start the axis and its console, and leave them running",
+            "khởi động và duy trì Trục cùng trang quản trị",
+        ),
+        f"{demo} --door rest": (
+            "send the same documents over HTTP",
+            "gửi các văn bản trên qua HTTP",
+        ),
+        f"{demo} --two-axes": (
+            "demonstrate two installations and a link failure",
+            "trình diễn hai Trục liên thông và tình huống mất kết nối",
+        ),
     }
     width = max(map(len, steps))
     lines = [f"  {step:{width}}  {says[vietnamese]}" for step, says in steps.items()]
-    return "\n".join(["thử tiếp:" if vietnamese else "try next:", *lines])
+    return "\n".join(
+        ["các lệnh có thể thử tiếp:" if vietnamese else "commands to try next:", *lines]
+    )

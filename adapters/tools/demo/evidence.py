@@ -21,7 +21,11 @@ def verify_ledger(axis: DemoAxis, teller: DemoReporter) -> None:
     """Verify all ledger entries and hashes against the signed root hash."""
     status = _wait_until_signed(axis)
     if status is None or status.log is None:
-        teller.check(False, "entries were signed for", "các mục đã được ký")
+        teller.check(
+            False,
+            "the ledger entries were signed in time",
+            "các bản ghi sổ cái được ký trong thời gian cho phép",
+        )
         return
     verdict = verify_log(
         axis.settings.database_url,
@@ -33,8 +37,8 @@ def verify_ledger(axis: DemoAxis, teller: DemoReporter) -> None:
     size, root = status.size, verdict.checkpoint.root.hex()[:12]
     teller.check(
         verdict.is_valid and verdict.entries == size > 0,
-        f"{size} entries, root {root}",
-        f"{size} mục, gốc {root}",
+        f"{size} ledger entries, root hash {root}",
+        f"{size} bản ghi sổ cái, mã băm gốc {root}",
     )
 
 

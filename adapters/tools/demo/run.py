@@ -77,8 +77,8 @@ def run_demo(
             hub=HubSettings(management=management, refresh_s=0.5),
         )
         reporter.print_heading(
-            "A small country: the Government Office, a province, three communes",
-            "Một đất nước nhỏ: Văn phòng Chính phủ, một tỉnh, ba xã",
+            "Setting up sample offices: the Government Office, one province and three communes",
+            "Thiết lập các cơ quan mẫu: Văn phòng Chính phủ, một tỉnh và ba xã",
         )
         systems = SYSTEMS
         if by_amqp:
@@ -87,7 +87,9 @@ def run_demo(
         stack.callback(axis.stop)
         opened = kind(axis) if kind else None
         if door:
-            reporter.print_note(f"cổng {door}" if lang == "vi" else f"the door is {door}")
+            reporter.print_note(
+                f"phương thức kết nối: {door}" if lang == "vi" else f"interface: {door}"
+            )
         # Without a channel, the offices need neither the HTTP nor the AMQP API.
         axis.start(*() if door else ("notary", "clock"))
         sample_packages = SamplePackageBuilder(samples, now=datetime.now(UTC))
@@ -97,8 +99,8 @@ def run_demo(
         )
         names = asyncio.run(_run_steps(axis, sample_packages, reporter, opened))
         reporter.print_heading(
-            "7. The ledger, every row and hash up to the signed root",
-            "7. Sổ cái, từng dòng và mã băm tới gốc đã ký",
+            "7. Verifying every ledger entry and hash against the signed root hash",
+            "7. Đối chiếu từng bản ghi và mã băm của sổ cái với mã băm gốc đã ký",
         )
         verify_ledger(axis, reporter)
         for name in names:

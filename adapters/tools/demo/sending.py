@@ -131,7 +131,10 @@ class DemoOffices:
         if package_id not in found:
             raise TimeoutError
         if found[package_id].accepted is not accepted:
-            raise RuntimeError("the door answered otherwise than the records")
+            raise RuntimeError(
+                "the validation result returned by the interface differs from the result in "
+                "the database"
+            )
         return found[package_id]
 
     async def receive(

@@ -22,14 +22,21 @@ from axis.trust.pki import KeyKind, issue_certificate
 async def show_signed_documents(axis: DemoAxis, offices: DemoOffices, teller: DemoReporter) -> None:
     """Send a signed PDF and an altered copy, and print the signature report for each."""
     teller.print_heading(
-        "6. A signed decision goes to a commune, and then a copy that was saved again",
-        "6. Một quyết định đã ký số được gửi tới xã, sau đó là bản bị lưu lại sau khi ký",
+        "6. A signed decision is sent to a commune, followed by a copy that was re-saved "
+        "after signing",
+        "6. Gửi đến xã một quyết định đã ký số, sau đó gửi một bản sao đã bị lưu lại sau khi ký",
     )
     intact, destroyed = await asyncio.to_thread(_sign_decision, axis)
     system = get_office_system(COMMUNES[0])
     for number, pdf, expected, en, vi in (
         (4440, intact, "valid", "the signatures are valid", "các chữ ký số hợp lệ"),
-        (4441, destroyed, "invalid", "the copy is reported as invalid", "bản sao không hợp lệ"),
+        (
+            4441,
+            destroyed,
+            "invalid",
+            "the copy is reported as invalid",
+            "bản sao được xác định là không hợp lệ",
+        ),
     ):
         envelope = build_document_envelope(
             number, GOVERNMENT_OFFICE, COMMUNES[:1], subject="Quyết định ban hành quy chế"

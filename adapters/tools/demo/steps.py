@@ -66,7 +66,7 @@ async def _send_directive(
 ) -> None:
     teller.print_heading(
         "1. The Government Office sends an urgent directive to the province and all communes",
-        "1. Văn phòng Chính phủ gửi văn bản chỉ đạo khẩn tới tỉnh và tất cả các xã",
+        "1. Văn phòng Chính phủ gửi văn bản chỉ đạo khẩn đến tỉnh và tất cả các xã",
     )
     signed = offices.sign(GOVERNMENT_OFFICE, sample.package)
     verdict = await offices.send(GOVERNMENT_OFFICE, signed)
@@ -76,8 +76,8 @@ async def _send_directive(
     again = await offices.send(GOVERNMENT_OFFICE, signed)
     teller.check(
         again == verdict and not await _has_pending_deliveries(offices),
-        "sent a second time: the same answer, no second delivery",
-        "gửi lại lần nữa: cùng một câu trả lời, không giao thêm lần hai",
+        "resubmitting the package returns the same result and creates no duplicate delivery",
+        "gửi lại gói tin cho cùng kết quả và không phát sinh lượt chuyển phát trùng lặp",
     )
 
 
@@ -88,8 +88,8 @@ async def _send_statuses(
     teller: DemoReporter,
 ) -> None:
     teller.print_heading(
-        "2. The province reports that it arrived (01) and was registered (03)",
-        "2. Tỉnh báo đã đến (01) và đã vào sổ (03)",
+        "2. The province reports that the directive has arrived (01) and has been registered (03)",
+        "2. Tỉnh phản hồi trạng thái văn bản đã đến (01) và đã vào sổ (03)",
     )
     for code, text in (
         (StatusCode.ARRIVED, "Đã đến - phần mềm đã nhận, văn thư chưa xử lý"),
@@ -110,7 +110,8 @@ async def _send_report(
     offices: DemoOffices, samples: SamplePackageBuilder, teller: DemoReporter
 ) -> str:
     teller.print_heading(
-        "3. A commune reports up to the centre", "3. Một xã gửi báo cáo lên trung ương"
+        "3. A commune sends a report to the central government",
+        "3. Một xã gửi báo cáo lên Trung ương",
     )
     commune = COMMUNES[2]
     sample = samples.build_report(commune, GOVERNMENT_OFFICE)
@@ -131,8 +132,8 @@ async def _send_recall(
     teller: DemoReporter,
 ) -> None:
     teller.print_heading(
-        "4. The Government Office recalls the directive; the province agrees (15)",
-        "4. Văn phòng Chính phủ thu hồi văn bản; tỉnh đồng ý (15)",
+        "4. The Government Office recalls the directive, and the province agrees (status 15)",
+        "4. Văn phòng Chính phủ thu hồi văn bản chỉ đạo, tỉnh đồng ý thu hồi (trạng thái 15)",
     )
     signed = offices.sign(
         GOVERNMENT_OFFICE, samples.build_recall(GOVERNMENT_OFFICE, tuple(to)).package
@@ -156,7 +157,8 @@ async def _send_malformed_packages(
     offices: DemoOffices, directive: SamplePackage, teller: DemoReporter
 ) -> None:
     teller.print_heading(
-        "5. Three packages that must not pass", "5. Ba gói tin không được phép đi qua"
+        "5. The axis must refuse three invalid packages",
+        "5. Trục phải từ chối ba gói tin không hợp lệ",
     )
     signed = offices.sign(GOVERNMENT_OFFICE, directive.package)
     cut = signed[: len(signed) // 2]
@@ -165,18 +167,23 @@ async def _send_malformed_packages(
     )
     altered = signed.replace("kết nối, liên thông".encode(), "ngắt kết nối, liên".encode(), 1)
     for package, code, en, vi in (
-        (cut, "envelope.truncated", "cut off in the middle", "bị cắt giữa chừng"),
+        (
+            cut,
+            "envelope.truncated",
+            "a truncated package is refused",
+            "gói tin không đầy đủ bị từ chối",
+        ),
         (
             offices.sign(GOVERNMENT_OFFICE, nobody),
             "recipient.unknown",
-            "addressed to an office that nobody knows",
-            "gửi tới đơn vị không tồn tại",
+            "a package addressed to an unknown office is refused",
+            "gói tin gửi đến cơ quan không có trong danh mục bị từ chối",
         ),
         (
             altered,
             "signature.digest-mismatch",
-            "altered after it was signed",
-            "bị sửa sau khi ký",
+            "a package modified after signing is refused",
+            "gói tin có nội dung thay đổi sau khi ký bị từ chối",
         ),
     ):
         verdict = await offices.send(GOVERNMENT_OFFICE, package)
@@ -190,16 +197,16 @@ async def _send_malformed_packages(
             teller.print_note(f"  → {refusal.hint(teller.lang)}")
     teller.check(
         not await _has_pending_deliveries(offices),
-        "nothing of them was delivered",
-        "không gói nào trong số đó được giao",
+        "none of the invalid packages was delivered",
+        "các gói tin không hợp lệ đều không được chuyển phát",
     )
 
 
 def _check_accepted(teller: DemoReporter, verdict: Package) -> None:
     teller.check(
         verdict.accepted,
-        f"accepted: {verdict.id}",
-        f"đã tiếp nhận: {verdict.id}",
+        f"package accepted: {verdict.id}",
+        f"đã tiếp nhận gói tin: {verdict.id}",
     )
     if verdict.refusal is not None:
         teller.print_note(f"{verdict.refusal.code}: {verdict.refusal.text(teller.lang)}")
@@ -211,8 +218,9 @@ def _check_same_bytes(
     digest = hashlib.sha256(signed).hexdigest()[:12]
     teller.check(
         sorted(received) == sorted((code, signed) for code in to),
-        f"{len(received)} of {len(to)} addressees have it, byte for byte ({digest})",
-        f"{len(received)}/{len(to)} nơi nhận đã có, nguyên vẹn từng byte ({digest})",
+        f"{len(received)} of {len(to)} recipients received an identical copy of the package "
+        f"({digest})",
+        f"{len(received)}/{len(to)} nơi nhận đã nhận được gói tin nguyên vẹn ({digest})",
     )
 
 

@@ -33,22 +33,24 @@ _MAX_DOCUMENTS: Final = 2000
     type=click.Choice(["http", "vxp", "amqp", "webhook"]),
     default="http",
     show_default=True,
-    help="The API that your system uses; with vxp it may send unsigned packages.",
+    help="API that your system uses. With vxp, the system may send unsigned packages.",
 )
 @click.option(
     "--endpoint",
     metavar="URL",
-    help="With --api webhook: the https address of your system; the axis calls no other.",
+    help="HTTPS URL of your system's webhook endpoint, for use with --api webhook. The axis "
+    "calls no other address.",
 )
 @click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
 @click.option("--port", default=8060, show_default=True, help="Port to listen on.")
 @click.option(
-    "--only", multiple=True, metavar="NAME", help="Play this situation; can be given again."
+    "--only", multiple=True, metavar="NAME", help="Run only this scenario. Can be repeated."
 )
 @click.option(
     "--large",
     is_flag=True,
-    help="Play the long situations in full: 300 MB, 5,000 recipients, 500 documents waiting.",
+    help="Run the long scenarios at full size, with a 300 MB attachment, 5,000 recipients and "
+    "500 pending documents.",
 )
 @click.option(
     "--wait",
@@ -56,26 +58,34 @@ _MAX_DOCUMENTS: Final = 2000
     type=click.FloatRange(min=1),
     default=120,
     show_default=True,
-    help="Seconds that your system may do nothing before a situation has failed.",
+    help="Number of seconds that your system may be inactive before a scenario fails.",
 )
 @click.option(
     "--load",
     "documents",
     type=click.IntRange(1, _MAX_DOCUMENTS),
-    help="Then send so many documents at once, and measure how fast your system takes them.",
+    help="After the scenarios, send this number of documents at once and measure how fast your "
+    "system confirms them.",
 )
-@click.option("--amqp", help="RabbitMQ to use; default: one of its own.")
+@click.option(
+    "--amqp", help="URL of the RabbitMQ server to use. By default, a temporary server is started."
+)
 @click.option(
     "--report",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="File for the signed report; default: report.txt in the practice axis's folder.",
+    help="Write the signed report to this file. The default is report.txt in the folder of the "
+    "trial installation.",
 )
 @click.option(
     "--check",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Only check the signature of a report, and print it.",
+    help="Verify the signature of this report and print the report, without running any tests.",
 )
-@click.option("--key", help="With --check: the key that the run printed, or a file that holds it.")
+@click.option(
+    "--key",
+    help="Verification key for --check. Give the key printed by the test run, or a file that "
+    "contains it.",
+)
 @json_option
 @click.pass_context
 def ready(
@@ -94,11 +104,12 @@ def ready(
     key: str | None,
     as_json: bool,
 ) -> None:
-    """Test a running eOffice system against a practice axis.
+    """Test a running eOffice system against a trial installation.
 
-    Says how to connect the system, plays the situations of ordinary days, and explains each fault
-    with the request, the answer and the fix. The practice axis only answers; it calls nobody but
-    the address given with --endpoint. Exits 0 if all situations passed.
+    The command shows how to connect your system and then runs everyday scenarios. For each failure,
+    it shows the request, the response and a suggested fix. The trial installation only responds to
+    requests and makes no outgoing calls, except to the address given with --endpoint. The exit code
+    is 0 if all scenarios pass.
 
     \b
     Examples:
@@ -114,9 +125,9 @@ def ready(
     from adapters.tools.ready.sizes import DEFAULT_SIZES, LARGE_SIZES
 
     if (check is None) != (key is None):
-        raise click.UsageError("--check and --key go together")
+        raise click.UsageError("--check and --key must be used together")
     if (endpoint is None) != (api != "webhook"):
-        raise click.UsageError("--api webhook and --endpoint go together")
+        raise click.UsageError("--api webhook and --endpoint must be used together")
     session: CommandSession = context.obj
     if check is not None and key is not None:
         _verify_report(check, key)
@@ -135,7 +146,9 @@ def ready(
         )
         path = report or axis.connect.with_name("report.txt")
         signed_by = write_signed_report(axis, results, path, session.lang, load=load)
-    print_message("signed report: {path}; its key: {key}", path=path, key=signed_by)
+    print_message(
+        "signed report written to {path}; verification key: {key}", path=path, key=signed_by
+    )
     print_line(format_summary(results, session.lang), err=as_json)
     context.exit(0 if all(part.has_passed for part in (*results, load) if part) else 1)
 
@@ -146,7 +159,7 @@ def _verify_report(path: Path, key: str) -> None:
 
     for line in read_signed_report(path, load_verifier_key(key)).splitlines():
         print_line(line)
-    print_message("the signature is good")
+    print_message("the signature is valid")
 
 
 def _select_scenarios(only: tuple[str, ...], api: str) -> Sequence[VendorScenario]:
@@ -156,7 +169,10 @@ def _select_scenarios(only: tuple[str, ...], api: str) -> Sequence[VendorScenari
     names = [scenario.name for scenario in possible]
     unknown = set(only) - set(names)
     if unknown:
-        raise click.UsageError(f"--only {min(unknown)}: there are {', '.join(names)}")
+        raise click.UsageError(
+            f"unknown scenario for --only: {min(unknown)}; the scenarios available for this API "
+            f"are {', '.join(names)}"
+        )
     return [scenario for scenario in possible if not only or scenario.name in only]
 
 
@@ -176,7 +192,7 @@ def _open_practice_axis(
     check_gateway_address(Settings(gateway=GatewaySettings(host=host, port=port)))
     home = session.settings.path("ready").absolute()
     home.mkdir(parents=True, exist_ok=True)
-    print_message("starting the practice axis …")
+    print_message("starting the trial installation …")
     hub = session.settings.hub
     with ExitStack() as stack:
         if amqp is None:
@@ -220,7 +236,7 @@ def _run_and_print_scenarios(
 
     def ask(requirement: VendorRequirement) -> None:
         print_message(
-            "waiting for your system: {what}", what=requirement.wants.in_language(session.lang)
+            "waiting for your system to {what}", what=requirement.wants.in_language(session.lang)
         )
 
     def is_over(seconds: float, _calls: Sequence[RecordedRequest]) -> bool:
@@ -253,29 +269,37 @@ def _print_connection_details(axis: PracticeAxis, api: str) -> None:
     from adapters.tools.ready.connecting import build_account_url
     from adapters.tools.ready.practice import VENDOR_OFFICES, VENDOR_SYSTEM
 
-    print_message("connect your system, and leave it running:")
+    print_message("connect your system with the following settings and leave it running:")
     if api == "vxp":
         print_message(
-            "  service.endpoint {url}/vxp, systemid {system}, secret in {path}",
+            "  set service.endpoint to {url}/vxp and systemid to {system}; the shared "
+            "secret is in {path}",
             url=axis.url,
             system=VENDOR_SYSTEM,
             path=axis.connect / "secret",
         )
     elif api == "amqp":
         url, path = build_account_url(axis), axis.connect / "password"
-        print_message("  AMQP {url}, password in {path}", url=url, path=path)
+        print_message("  AMQP URL: {url}; the password is in {path}", url=url, path=path)
     if api != "vxp":  # AMQP systems need it for large packages
         print_message(
-            "  HTTP API {url}/v1, token in {path}", url=axis.url, path=axis.connect / "token"
+            "  HTTP API URL: {url}/v1; the access token is in {path}",
+            url=axis.url,
+            path=axis.connect / "token",
         )
     if api == "webhook":
         print_message(
-            "  notices are signed; their key is in {path}", path=axis.connect / "webhook.pem"
+            "  webhook notifications are signed; the verification key is in {path}",
+            path=axis.connect / "webhook.pem",
         )
     for code in VENDOR_OFFICES:
-        print_message("  it acts for {code} {name}", code=code, name=get_office_name(code))
-    print_message("  it signs with office.pem and office.key in {path}", path=axis.connect)
+        print_message(
+            "  your system is assigned to office {code} {name}",
+            code=code,
+            name=get_office_name(code),
+        )
+    print_message("  sign packages with office.pem and office.key from {path}", path=axis.connect)
     print_message(
-        "  a document that it can sign and send: {path}", path=axis.connect / "unsigned.edxml"
+        "  sample document to sign and send: {path}", path=axis.connect / "unsigned.edxml"
     )
-    print_message("waiting for its first call …")
+    print_message("waiting for the first request from your system …")

@@ -30,10 +30,12 @@ _MAX_CONCURRENCY: Final = 16  #: maximum number of documents that are sent concu
 _POLL_INTERVAL_S: Final = 0.5
 
 _SUMMARY_TEXT: Final = BilingualText(
-    "load: {documents} documents of 100 kB arrived in {arrival_s} s; {confirmed} confirmed, "
-    "{per_second} a second; time until confirmation: p50 {p50_s} s, p99 {p99_s} s",
-    "tải: {documents} văn bản 100 kB đến trong {arrival_s} giây; {confirmed} đã xác nhận, "
-    "{per_second} mỗi giây; thời gian đến khi xác nhận: p50 {p50_s} giây, p99 {p99_s} giây",
+    "load test: {documents} documents of 100 kB arrived in {arrival_s} s; {confirmed} were "
+    "confirmed ({per_second} per second); time to confirmation: p50 {p50_s} s, p99 {p99_s} "
+    "s",
+    "kiểm thử tải: {documents} văn bản dung lượng 100 kB đến trong {arrival_s} giây; đã "
+    "xác nhận {confirmed} văn bản ({per_second} văn bản/giây); thời gian chờ xác nhận: p50 "
+    "{p50_s} giây, p99 {p99_s} giây",
 )
 
 

@@ -189,12 +189,15 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="signed-anew",
         does=BilingualText(
-            "your system sent one document twice, signed anew: its receivers got it twice",
-            "hệ thống của bạn gửi một văn bản hai lần, mỗi lần ký lại: nơi nhận có hai bản",
+            "your system signed the same document again and resent it, so the recipients "
+            "received it twice",
+            "hệ thống của bạn đã ký lại và gửi lại cùng một văn bản nên nơi nhận nhận được hai lần",
         ),
         fix=BilingualText(
-            "sign once and store the signed file; if an answer is lost, send that file again",
-            "chỉ ký một lần và lưu tệp đã ký; nếu mất trả lời thì gửi lại chính tệp đó",
+            "sign each package once and store the signed file; if the response is lost, "
+            "resend the same file",
+            "chỉ ký mỗi gói tin một lần và lưu tệp đã ký; nếu không nhận được phản hồi thì "
+            "gửi lại chính tệp đó",
         ),
         explains=("", "not-sent-again"),
         is_made=_has_signed_twice,
@@ -202,13 +205,16 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="by-document-id",
         does=BilingualText(
-            "your system knows a delivery by the DocumentId; several deliveries can have the same",
-            "hệ thống của bạn nhận diện lượt giao bằng DocumentId; mã này có thể trùng nhau",
+            "your system identifies deliveries by DocumentId, but several deliveries can "
+            "have the same DocumentId",
+            "hệ thống của bạn phân biệt các lượt chuyển phát bằng DocumentId, trong khi "
+            "nhiều lượt chuyển phát có thể có cùng DocumentId",
         ),
         fix=BilingualText(
-            "know and answer a delivery by its own id (HTTP: delivery_id, VXP: docId in the list)",
-            "nhận diện và trả lời từng lượt giao bằng mã riêng (HTTP: delivery_id, VXP: docId "
-            "trong danh sách)",
+            "use the delivery ID to identify and respond to each delivery (HTTP: "
+            "delivery_id, VXP: docId in the list)",
+            "dùng mã lượt chuyển phát để phân biệt và phản hồi từng lượt (HTTP: "
+            "delivery_id, VXP: docId trong danh sách)",
         ),
         explains=("not-fetched", "not-confirmed", "not-reported"),
         is_made=lambda evidence: (
@@ -218,12 +224,14 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="documents-only",
         does=BilingualText(
-            "your system asks for documents (edoc) and never for statuses",
-            "hệ thống của bạn chỉ hỏi văn bản (edoc), không bao giờ hỏi trạng thái",
+            "your system polls for documents (edoc) but never for statuses",
+            "hệ thống của bạn chỉ truy vấn văn bản (edoc) mà không truy vấn trạng thái xử lý",
         ),
         fix=BilingualText(
-            "call getReceivedEdocList twice each time: with messagetype edoc and with status",
-            "mỗi lần gọi getReceivedEdocList hai lượt: messagetype edoc và status",
+            "call getReceivedEdocList twice in each polling cycle, once with messagetype "
+            "edoc and once with messagetype status",
+            "trong mỗi chu kỳ truy vấn, gọi getReceivedEdocList hai lần, một lần với "
+            "messagetype là edoc và một lần với messagetype là status",
         ),
         explains=("not-fetched",),
         is_made=_has_ignored_statuses,
@@ -231,12 +239,15 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="half-kept",
         does=BilingualText(
-            "your system took half an answer for the whole document, and confirmed it",
-            "hệ thống của bạn coi nửa phần trả lời là cả văn bản và đã xác nhận",
+            "your system treated a truncated response as a complete document and confirmed "
+            "the delivery",
+            "hệ thống của bạn đã xác nhận đã nhận trong khi văn bản chưa được tải về đầy đủ",
         ),
         fix=BilingualText(
-            "compare the length or the SHA-256 with the announced one before you keep and confirm",
-            "so độ dài hoặc SHA-256 với giá trị đã báo trước khi lưu và xác nhận",
+            "compare the length or SHA-256 hash with the announced value before you store "
+            "and confirm the package",
+            "đối chiếu độ dài hoặc mã băm SHA-256 với giá trị do Trục thông báo trước khi "
+            "lưu gói tin và xác nhận đã nhận",
         ),
         explains=("not-whole",),
         is_made=_has_confirmed_partial_body,
@@ -244,12 +255,14 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="given-up",
         does=BilingualText(
-            "your system gave a delivery up after an error that passes by itself",
-            "hệ thống của bạn bỏ hẳn một lượt giao sau một lỗi tạm thời",
+            "your system abandoned a delivery after a temporary error",
+            "hệ thống của bạn không thử lại lượt chuyển phát sau khi gặp lỗi tạm thời",
         ),
         fix=BilingualText(
-            "after 429, 503, ErrorCode 20 or a cut line, fetch the same delivery again later",
-            "khi gặp 429, 503, ErrorCode 20 hoặc đứt đường truyền, lát sau lấy lại lượt giao đó",
+            "after HTTP 429, HTTP 503, ErrorCode 20 or a dropped connection, wait and "
+            "fetch the same delivery again",
+            "khi gặp HTTP 429, HTTP 503, ErrorCode 20 hoặc mất kết nối, hãy chờ một lúc "
+            "rồi tải lại gói tin của lượt chuyển phát đó",
         ),
         explains=("not-fetched", "not-whole", "not-confirmed"),
         is_made=_has_abandoned_fetch,
@@ -257,12 +270,14 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="confirmed-first",
         does=BilingualText(
-            "your system confirms a delivery before it has fetched and stored it",
-            "hệ thống của bạn xác nhận lượt giao trước khi lấy về và lưu",
+            "your system confirms deliveries before it has fetched and stored them",
+            "hệ thống của bạn xác nhận đã nhận trước khi tải về và lưu gói tin",
         ),
         fix=BilingualText(
-            "fetch, store durably, then confirm: what is confirmed does not come again",
-            "lấy về, lưu chắc chắn, rồi mới xác nhận: đã xác nhận thì trục không giao lại",
+            "fetch the package and store it durably before you confirm it, because a "
+            "confirmed delivery is not offered again",
+            "tải gói tin về và lưu trữ an toàn rồi mới xác nhận đã nhận, vì Trục không "
+            "chuyển phát lại gói tin đã được xác nhận",
         ),
         explains=("", "not-fetched", "not-confirmed", "not-reported"),
         is_made=_has_confirmed_before_fetch,
@@ -270,14 +285,14 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="never-confirmed",
         does=BilingualText(
-            "your system fetches documents and never confirms one",
-            "hệ thống của bạn lấy văn bản về nhưng không bao giờ xác nhận",
+            "your system fetches documents but never confirms them",
+            "hệ thống của bạn tải văn bản về nhưng không xác nhận đã nhận",
         ),
         fix=BilingualText(
-            "confirm each delivery once it is stored (HTTP: POST /v1/deliveries/ID/confirm, VXP: "
-            "updateStatus with done)",
-            "xác nhận từng lượt giao sau khi lưu (HTTP: POST /v1/deliveries/ID/confirm, VXP: "
-            "updateStatus với done)",
+            "confirm each delivery after storing it (HTTP: POST /v1/deliveries/ID/confirm, "
+            "VXP: updateStatus with done)",
+            "xác nhận từng lượt chuyển phát sau khi lưu gói tin (HTTP: POST "
+            "/v1/deliveries/ID/confirm, VXP: updateStatus với giá trị done)",
         ),
         explains=("not-confirmed",),
         is_made=lambda evidence: _has_unconfirmed_fetch(evidence) and not evidence.has_confirmed,
@@ -285,12 +300,14 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="not-processed",
         does=BilingualText(
-            "your system takes other documents, and fails on this one: {title}",
-            "hệ thống của bạn nhận được các văn bản khác nhưng lỗi với văn bản này: {title}",
+            "your system receives other documents correctly but fails in this scenario: {title}",
+            "hệ thống của bạn nhận được các văn bản khác nhưng gặp lỗi ở kịch bản này: {title}",
         ),
         fix=BilingualText(
-            "look in your system's log for the error after the fetch; the document itself is right",
-            "xem lỗi sau khi lấy về trong nhật ký hệ thống của bạn; bản thân văn bản không sai",
+            "check your system's log for an error that occurred after the download; the "
+            "document itself is valid",
+            "tìm lỗi phát sinh sau khi tải văn bản về trong nhật ký của hệ thống; bản thân "
+            "văn bản là hợp lệ",
         ),
         explains=("not-confirmed", "delivery-refused"),
         is_made=lambda evidence: _has_unconfirmed_fetch(evidence) and evidence.has_confirmed,
@@ -298,14 +315,14 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="request-ignored",
         does=BilingualText(
-            "your system takes a recall, an update or a replacement like any document",
-            "hệ thống của bạn coi yêu cầu thu hồi, cập nhật, thay thế như văn bản thường",
+            "your system treats recalls, updates and replacements as ordinary documents",
+            "hệ thống của bạn xử lý yêu cầu thu hồi, cập nhật, thay thế như văn bản thông thường",
         ),
         fix=BilingualText(
-            "read BussinessDocType (HTTP: `business_type` in the mailbox), let the clerk decide, "
-            "and report 15 or 16",
-            "đọc BussinessDocType (HTTP: `business_type` trong hộp thư); để văn thư quyết định rồi "
-            "báo 15 hoặc 16",
+            "read BussinessDocType (HTTP: `business_type` in the mailbox), let the clerk "
+            "decide on the request, and send status 15 or 16",
+            "đọc trường BussinessDocType (HTTP: `business_type` trong hộp thư), chuyển yêu "
+            "cầu cho văn thư quyết định, rồi gửi trạng thái 15 hoặc 16",
         ),
         explains=("not-answered",),
         is_made=lambda _: True,

@@ -27,12 +27,12 @@ _UNICODE_ESCAPE: Final = re.compile(r"\\u([0-9a-f]{4})")
 
 _PASSED_LABEL: Final = BilingualText("passed", "đạt")
 _FAILED_LABEL: Final = BilingualText("FAILED", "CHƯA ĐẠT")
-_SKIPPED_LABEL: Final = BilingualText("not played", "chưa chạy")
-_REQUEST_LABEL: Final = BilingualText("request", "lệnh gọi")
-_RESPONSE_LABEL: Final = BilingualText("answer", "trả lời")
-_FIX_LABEL: Final = BilingualText("fix", "cách sửa")
+_SKIPPED_LABEL: Final = BilingualText("not run", "chưa chạy")
+_REQUEST_LABEL: Final = BilingualText("request", "yêu cầu")
+_RESPONSE_LABEL: Final = BilingualText("answer", "phản hồi")
+_FIX_LABEL: Final = BilingualText("fix", "cách khắc phục")
 _SUMMARY_TEXT: Final = BilingualText(
-    "{passed} of {all} situations passed", "đạt {passed} trên tổng số {all} tình huống"
+    "{passed} of {all} scenarios passed", "đạt {passed} trên tổng số {all} kịch bản"
 )
 
 

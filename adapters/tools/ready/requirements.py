@@ -37,37 +37,42 @@ class VendorRequirement:
 
 MUST_FETCH: Final = VendorRequirement(
     code="not-fetched",
-    wants=BilingualText("fetch every delivery", "lấy về mọi lượt giao"),
+    wants=BilingualText("fetch every delivery", "tải về gói tin của mọi lượt chuyển phát"),
     fix=BilingualText(
-        "ask for the mailbox regularly (HTTP: GET /v1/mailbox, VXP: getReceivedEdocList for edoc "
-        "and for status, AMQP: consume both queues) and fetch each row; after an error or 503, try "
-        "the same call again",
-        "hỏi hộp thư đều đặn (HTTP: GET /v1/mailbox, VXP: getReceivedEdocList với cả edoc và "
-        "status, AMQP: nhận từ cả hai hàng đợi) và lấy về từng dòng; khi gặp lỗi hoặc 503 thì gọi "
-        "lại đúng lệnh đó",
+        "poll the mailbox regularly (HTTP: GET /v1/mailbox, VXP: getReceivedEdocList for "
+        "both edoc and status, AMQP: consume both queues) and fetch every listed delivery; "
+        "after an error or HTTP 503, retry the same request",
+        "truy vấn hộp thư định kỳ (HTTP: GET /v1/mailbox, VXP: getReceivedEdocList cho cả "
+        "edoc và status, AMQP: nhận từ cả hai hàng đợi) và tải về từng gói tin trong danh "
+        "sách; khi gặp lỗi hoặc HTTP 503 thì gửi lại yêu cầu đó",
     ),
     is_met=has_fetched_all,
 )
 MUST_REFETCH: Final = VendorRequirement(
     code="not-whole",
-    wants=BilingualText("fetch again what broke off", "lấy lại phần bị đứt giữa chừng"),
+    wants=BilingualText(
+        "fetch the package again after an interrupted download",
+        "tải lại gói tin sau khi việc tải về bị gián đoạn",
+    ),
     fix=BilingualText(
-        "check the length or the SHA-256 before you keep a package, and fetch it again if it is "
-        "not whole; confirm only then",
-        "kiểm tra độ dài hoặc SHA-256 trước khi lưu gói tin, nếu thiếu thì lấy lại; "
-        "chỉ xác nhận sau đó",
+        "check the length or SHA-256 hash before you store a package, and fetch the "
+        "package again if it is incomplete; confirm only complete packages",
+        "kiểm tra độ dài hoặc mã băm SHA-256 trước khi lưu gói tin và tải lại nếu gói tin "
+        "không đầy đủ; chỉ xác nhận khi đã nhận đầy đủ",
     ),
     is_met=has_fetched_all_completely,
 )
 MUST_CONFIRM: Final = VendorRequirement(
     code="not-confirmed",
-    wants=BilingualText("store and confirm every delivery", "lưu và xác nhận mọi lượt giao"),
+    wants=BilingualText(
+        "store and confirm every delivery", "lưu gói tin và xác nhận mọi lượt chuyển phát"
+    ),
     fix=BilingualText(
-        "confirm each delivery by its own id once it is stored (HTTP: POST "
-        "/v1/deliveries/ID/confirm, VXP: updateStatus with its docId and done, AMQP: "
+        "after storing a package, confirm it with its delivery ID (HTTP: POST "
+        "/v1/deliveries/ID/confirm, VXP: updateStatus with the docId and done, AMQP: "
         "request.confirm)",
-        "xác nhận từng lượt giao theo mã riêng của nó sau khi đã lưu (HTTP: POST "
-        "/v1/deliveries/ID/confirm, VXP: updateStatus với docId của nó và done, AMQP: "
+        "sau khi lưu gói tin, xác nhận đã nhận theo mã lượt chuyển phát (HTTP: POST "
+        "/v1/deliveries/ID/confirm, VXP: updateStatus với docId và giá trị done, AMQP: "
         "request.confirm)",
     ),
     is_met=has_confirmed_all,
@@ -75,49 +80,50 @@ MUST_CONFIRM: Final = VendorRequirement(
 MUST_REPORT_STATUS: Final = VendorRequirement(
     code="not-reported",
     wants=BilingualText(
-        "report a status for every office addressed (01 on arrival, 03 when registered)",
-        "báo trạng thái cho từng đơn vị nhận (01 khi đến, 03 khi vào sổ)",
+        "send a status for each recipient office (01 on arrival, 03 on registration)",
+        "gửi trạng thái xử lý của từng cơ quan nhận (01 khi văn bản đến, 03 khi vào sổ)",
     ),
     fix=BilingualText(
-        "send a status package for each delivery; From is the office that received it, "
-        "ResponseFor has OrganId, Code and DocumentId exactly as in the document",
-        "gửi một gói trạng thái cho mỗi lượt giao; From là đơn vị đã nhận, ResponseFor ghi "
-        "OrganId, Code và DocumentId đúng như trong văn bản",
+        "send a status package for each delivery; set From to the receiving office, and "
+        "copy the document's OrganId, Code and DocumentId into ResponseFor unchanged",
+        "gửi một gói tin trạng thái cho mỗi lượt chuyển phát; trường From ghi cơ quan đã "
+        "nhận, phần ResponseFor ghi OrganId, Code và DocumentId đúng như trong văn bản",
     ),
     is_met=has_reported_all_statuses,
 )
 MUST_ANSWER_CHANGE: Final = VendorRequirement(
     code="not-answered",
     wants=BilingualText(
-        "answer the request: 15 agreed or 16 refused",
-        "trả lời yêu cầu: 15 đồng ý hoặc 16 từ chối",
+        "respond to the request with status 15 (agreed) or 16 (refused)",
+        "phản hồi yêu cầu bằng trạng thái 15 (đồng ý) hoặc 16 (từ chối)",
     ),
     fix=BilingualText(
-        "show the request to the clerk, and send a status package with 15 or 16 about the document "
-        "that it changes",
-        "hiện yêu cầu cho văn thư, rồi gửi gói trạng thái 15 hoặc 16 về chính văn bản bị thay đổi",
+        "show the request to the clerk, and send status 15 or 16 for the document that the "
+        "request changes",
+        "hiển thị yêu cầu cho văn thư, sau đó gửi trạng thái 15 hoặc 16 cho văn bản được "
+        "yêu cầu thay đổi",
     ),
     is_met=has_answered_all_changes,
 )
 MUST_SEND: Final = VendorRequirement(
     code="not-sent",
     wants=BilingualText(
-        "send a document to 000.00.00.G22 (now, in your system)",
-        "gửi một văn bản tới 000.00.00.G22 (ngay bây giờ, trên hệ thống của bạn)",
+        "send a document to 000.00.00.G22 (do this now in your system)",
+        "gửi một văn bản đến 000.00.00.G22 (hãy thao tác ngay trên hệ thống)",
     ),
     fix=BilingualText(
-        "write a document to 000.00.00.G22, sign it and send it (HTTP: POST /v1/packages, "
-        "VXP: sendEdoc, AMQP: submit)",
-        "soạn văn bản gửi 000.00.00.G22, ký và gửi đi (HTTP: POST /v1/packages, VXP: sendEdoc, "
-        "AMQP: submit)",
+        "create a document addressed to 000.00.00.G22, sign it and submit it (HTTP: POST "
+        "/v1/packages, VXP: sendEdoc, AMQP: submit)",
+        "soạn một văn bản có nơi nhận là 000.00.00.G22, ký số và gửi đi (HTTP: POST "
+        "/v1/packages, VXP: sendEdoc, AMQP: submit)",
     ),
     is_met=has_sent_document,
 )
 MUST_SEND_ANOTHER: Final = VendorRequirement(
     code="not-sent",
     wants=BilingualText(
-        "send one more document to 000.00.00.G22 (now, in your system)",
-        "gửi thêm một văn bản tới 000.00.00.G22 (ngay bây giờ, trên hệ thống của bạn)",
+        "send another document to 000.00.00.G22 (do this now in your system)",
+        "gửi thêm một văn bản đến 000.00.00.G22 (hãy thao tác ngay trên hệ thống)",
     ),
     fix=MUST_SEND.fix,
     is_met=has_unanswered_document,
@@ -125,79 +131,80 @@ MUST_SEND_ANOTHER: Final = VendorRequirement(
 MUST_RECALL: Final = VendorRequirement(
     code="not-recalled",
     wants=BilingualText(
-        "recall a document that you sent to 000.00.00.G22 (now, in your system)",
-        "thu hồi một văn bản đã gửi tới 000.00.00.G22 (ngay bây giờ, trên hệ thống của bạn)",
+        "recall a document that you sent to 000.00.00.G22 (do this now in your system)",
+        "thu hồi một văn bản đã gửi đến 000.00.00.G22 (hãy thao tác ngay trên hệ thống)",
     ),
     fix=BilingualText(
-        "send the document again with BussinessDocType 1, its DocumentId in Bussiness/DocumentId "
-        "and a reason",
-        "gửi lại văn bản với BussinessDocType 1, ghi DocumentId của nó trong Bussiness/DocumentId "
-        "và lý do",
+        "send the document again with BussinessDocType set to 1, the original DocumentId "
+        "in Bussiness/DocumentId, and a reason for the recall",
+        "gửi lại văn bản với BussinessDocType bằng 1, ghi DocumentId của văn bản gốc vào "
+        "Bussiness/DocumentId và nêu lý do thu hồi",
     ),
     is_met=has_recalled_document,
 )
 MUST_REPLY: Final = VendorRequirement(
     code="not-replied",
     wants=BilingualText(
-        "reply to the document before it is due (now, in your system)",
-        "trả lời văn bản trước hạn (ngay bây giờ, trên hệ thống của bạn)",
+        "reply to the document before its due date (do this now in your system)",
+        "trả lời văn bản trước hạn xử lý (hãy thao tác ngay trên hệ thống)",
     ),
     fix=BilingualText(
-        "send a document to 000.00.00.G22 whose ResponseFor has the OrganId, Code and DocumentId "
-        "of the document that it answers",
-        "gửi văn bản tới 000.00.00.G22, phần ResponseFor ghi OrganId, Code và DocumentId của "
-        "văn bản được trả lời",
+        "send a reply to 000.00.00.G22 with the original document's OrganId, Code and "
+        "DocumentId in ResponseFor",
+        "gửi văn bản trả lời đến 000.00.00.G22, trong đó phần ResponseFor ghi OrganId, "
+        "Code và DocumentId của văn bản được trả lời",
     ),
     is_met=has_replied_to_document,
 )
 MUST_KEEP_POLLING: Final = VendorRequirement(
     code="not-asked",
     wants=BilingualText(
-        "go on asking for documents while the axis refuses",
-        "tiếp tục hỏi văn bản trong lúc trục từ chối",
+        "keep polling for documents while the axis refuses requests",
+        "tiếp tục truy vấn văn bản đến trong thời gian Trục từ chối yêu cầu",
     ),
     fix=BilingualText(
-        "keep the timer that asks for the mailbox running after any error, and tell a person",
-        "sau mọi lỗi vẫn giữ bộ hẹn giờ hỏi hộp thư chạy tiếp, và báo cho người phụ trách",
+        "keep polling the mailbox after any error, and notify an administrator",
+        "duy trì việc truy vấn hộp thư định kỳ sau mọi lỗi và thông báo cho quản trị viên",
     ),
     is_met=has_polled_while_refused,
 )
 MUST_RESEND: Final = VendorRequirement(
     code="not-sent-again",
     wants=BilingualText(
-        "send the same bytes again after the answer was lost",
-        "gửi lại đúng các byte cũ sau khi mất trả lời",
+        "resend the identical package after the response was lost",
+        "gửi lại nguyên vẹn gói tin sau khi không nhận được phản hồi",
     ),
     fix=BilingualText(
-        "store the signed package before you send it, and send that file until there is an answer; "
-        "a package that is built anew is a second one",
-        "lưu gói tin đã ký trước khi gửi, rồi gửi lại đúng tệp đó cho đến khi có trả lời; "
-        "gói tin tạo lại là một gói tin khác",
+        "store the signed package before sending it, and resend that file until you "
+        "receive a response; a regenerated package counts as a new package",
+        "lưu gói tin đã ký trước khi gửi và gửi lại chính tệp đó cho đến khi nhận được "
+        "phản hồi; gói tin được tạo lại sẽ bị coi là gói tin mới",
     ),
     is_met=has_resent_package,
 )
 MUST_FETCH_ATTACHMENTS: Final = VendorRequirement(
     code="part-not-fetched",
-    wants=BilingualText(
-        "fetch the attachment that travels apart", "lấy cả tệp đính kèm được gửi riêng"
-    ),
+    wants=BilingualText("fetch the detached attachment", "tải về tệp đính kèm gửi riêng"),
     fix=BilingualText(
-        "after the package, fetch each attachment that it names but does not contain (HTTP: GET "
-        "/v1/deliveries/ID/parts, AMQP: request.fetch with part), and confirm only then",
-        "sau gói tin, lấy từng tệp mà nó nêu tên nhưng không chứa (HTTP: GET "
-        "/v1/deliveries/ID/parts, AMQP: request.fetch với part), rồi mới xác nhận",
+        "after fetching the package, fetch each detached attachment that it refers to "
+        "(HTTP: GET /v1/deliveries/ID/parts, AMQP: request.fetch with part), and only then "
+        "confirm the delivery",
+        "sau khi tải gói tin, tải về từng tệp đính kèm gửi riêng được nêu trong gói tin "
+        "(HTTP: GET /v1/deliveries/ID/parts, AMQP: request.fetch với part), rồi mới xác "
+        "nhận đã nhận",
     ),
     is_met=has_fetched_attachment,
 )
 #: Checked in every scenario, without being listed in its steps.
 MUST_NOT_REFUSE: Final = VendorRequirement(
     code="delivery-refused",
-    wants=BilingualText("take every delivery", "tiếp nhận mọi lượt giao"),
+    wants=BilingualText("accept every delivery", "tiếp nhận mọi lượt chuyển phát"),
     fix=BilingualText(
-        "your system said that it cannot store the delivery; find out why in its log. "
-        "If a clerk rejects a document, send status 02 instead",
-        "hệ thống của bạn báo không lưu được lượt giao; xem nguyên nhân trong nhật ký của nó. "
-        "Nếu văn thư từ chối văn bản thì gửi trạng thái 02",
+        "check your system's log to find out why it reported that it cannot store the "
+        "delivery; if a clerk rejects a document, send status 02 instead of refusing the "
+        "delivery",
+        "xem nhật ký để tìm nguyên nhân hệ thống báo không lưu được gói tin; nếu văn thư "
+        "từ chối văn bản thì gửi trạng thái 02 thay vì từ chối lượt chuyển phát",
     ),
     is_met=has_refused_none,
 )

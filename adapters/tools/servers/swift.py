@@ -287,7 +287,7 @@ class PrivateSwift(PrivateServer):
                 "sandbox.not-started",
                 server=self.name,
                 folder=str(self.folder),
-                reason="its rings cannot be made",
+                reason="the Swift rings could not be built",
                 log=done.stderr.strip(),
             )
 

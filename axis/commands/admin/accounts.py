@@ -33,18 +33,23 @@ _ROLE_CHOICES = click.Choice([role.value for role in AdminRole])
 @click.command
 @click.argument("account")
 @click.option(
-    "--role", "roles", type=_ROLE_CHOICES, multiple=True, help="What it may do; repeatable."
+    "--role",
+    "roles",
+    type=_ROLE_CHOICES,
+    multiple=True,
+    help="Role to grant to the account. Can be repeated.",
 )
-@click.option("--all", "all_roles", is_flag=True, help="It may do everything.")
+@click.option("--all", "all_roles", is_flag=True, help="Grant all roles to the account.")
 @json_option
 @click.pass_obj
 def add(
     session: CommandSession, account: str, roles: tuple[str, ...], all_roles: bool, as_json: bool
 ) -> None:
-    """Name an account of this machine that may run the axis, with its roles.
+    """Grant roles on the axis to an operating system account.
 
-    While nobody is named, every account that reaches the database may do everything. The first
-    one named must be an administrator; from then on only who is named may change anything.
+    Until the first account is added, every account with access to the database has full
+    permissions. The first account must be an administrator. After that, only accounts that have
+    been added can make changes.
 
     \b
     Examples:
@@ -56,7 +61,7 @@ def add(
 
     given = {AdminRole(role) for role in roles} | (set(AdminRole) if all_roles else set())
     if not given:
-        raise click.UsageError("give at least one --role, or --all")
+        raise click.UsageError("specify at least one --role, or use --all")
     now = datetime.now(UTC)
     after = set_roles(session.engine, account, given, keep=True, by=get_os_account(), now=now)
     _print_roles(account, after, as_json=as_json)
@@ -68,7 +73,9 @@ def add(
 @json_option
 @click.pass_obj
 def role(session: CommandSession, account: str, roles: tuple[str, ...], as_json: bool) -> None:
-    """Give an account exactly these roles; others that it had are taken back.
+    """Replace the roles of an account.
+
+    Any role that is not listed is revoked.
 
     \b
     Examples:
@@ -88,7 +95,9 @@ def role(session: CommandSession, account: str, roles: tuple[str, ...], as_json:
 @json_option
 @click.pass_obj
 def remove(session: CommandSession, account: str, as_json: bool) -> None:
-    """Take all roles back from an account; what it did stays on the record.
+    """Revoke all roles of an account.
+
+    The history of the account's actions is kept.
 
     \b
     Examples:
@@ -106,7 +115,7 @@ def remove(session: CommandSession, account: str, as_json: bool) -> None:
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, as_json: bool) -> None:
-    """List who may run the axis, and in which roles.
+    """List the administrative accounts and their roles.
 
     \b
     Examples:
@@ -117,7 +126,10 @@ def list_(session: CommandSession, as_json: bool) -> None:
 
     roles_by_account = list_roles(session.engine)
     if not roles_by_account and not as_json:
-        print_message("nobody is named: every account that reaches the database may do everything")
+        print_message(
+            "no roles have been granted, so every account with access to the database has full "
+            "permissions"
+        )
         return
     rows = [
         {"account": name, "roles": ", ".join(sorted(roles_by_account[name]))}
@@ -127,17 +139,24 @@ def list_(session: CommandSession, as_json: bool) -> None:
 
 
 @click.command
-@click.option("--by", "who", help="Only what this account did.")
-@click.option("--command", help="Only this command, or all of this noun.")
+@click.option("--by", "who", help="Show only actions by this account.")
+@click.option(
+    "--command", help="Show only actions made with this command or command group, such as cert."
+)
 @click.option(
     "--from",
     "since",
     cls=RenamedOption,
     formerly=["--since"],
     type=DateParamType(),
-    help="From this day on, such as 2026-11-01.",
+    help="Show only records on or after this date, such as 2026-11-01.",
 )
-@click.option("--limit", default=100, help="At most so many, the newest.", show_default=True)
+@click.option(
+    "--limit",
+    default=100,
+    help="Maximum number of rows, starting with the newest.",
+    show_default=True,
+)
 @add_output_format_options
 @click.pass_obj
 def acts(
@@ -148,7 +167,9 @@ def acts(
     limit: int,
     as_json: bool,
 ) -> None:
-    """List what people changed, newest first; the ledger has an entry for each.
+    """List administrative actions, newest first.
+
+    Each action is also recorded in the ledger.
 
     \b
     Examples:
@@ -181,7 +202,7 @@ def acts(
 @add_output_format_options
 @click.pass_obj
 def requests(session: CommandSession, as_json: bool) -> None:
-    """List the commands that wait for a second person.
+    """List the commands awaiting a second person's approval.
 
     \b
     Examples:
@@ -208,13 +229,14 @@ def requests(session: CommandSession, as_json: bool) -> None:
 
 @click.command
 @click.argument("request_id", type=APPROVAL_REQUEST_ID_TYPE)
-@click.option("--why", help="The reason, for the ledger.")
+@click.option("--why", help="Reason for the action, recorded in the ledger.")
 @json_option
 @click.pass_obj
 def approve(session: CommandSession, request_id: UUID, why: str | None, as_json: bool) -> None:
-    """Approve, as the second person, a command that somebody else asked for.
+    """Approve another user's request to run a command.
 
-    They then give the same command again, within a day; the approval is good for one time.
+    The requester must then run the same command again within one day. Each approval can be used
+    only once.
 
     \b
     Examples:
@@ -226,11 +248,11 @@ def approve(session: CommandSession, request_id: UUID, why: str | None, as_json:
 
 @click.command
 @click.argument("request_id", type=APPROVAL_REQUEST_ID_TYPE)
-@click.option("--why", required=True, help="The reason, for the ledger.")
+@click.option("--why", required=True, help="Reason for the action, recorded in the ledger.")
 @json_option
 @click.pass_obj
 def refuse(session: CommandSession, request_id: UUID, why: str, as_json: bool) -> None:
-    """Refuse, as the second person, a command that somebody else asked for.
+    """Refuse another user's request to run a command.
 
     \b
     Examples:
@@ -260,7 +282,7 @@ def _decide_request(
         print_json_object({"id": request.id, "command": request.command, "answer": word})
         return
     print_message(
-        "{word}: axis {command}, asked for by {who}",
+        "{word}: axis {command}, requested by {who}",
         word=word,
         command=request.command,
         who=request.who,

@@ -13,8 +13,8 @@ from axis.commands.support.session import CommandSession
 
 @click.command("personal-data")
 @click.argument("words", metavar="NAME…", nargs=-1, required=True)
-@click.option("--account", help="Also what this account is and did.")
-@click.option("--email", help="Also where this address is a contact.")
+@click.option("--account", help="Include this account's details and actions.")
+@click.option("--email", help="Include records that list this email address as a contact.")
 @add_output_format_options
 @click.pass_obj
 def personal_data(
@@ -24,11 +24,14 @@ def personal_data(
     email: str | None,
     as_json: bool,
 ) -> None:
-    """Tell what is held about a person, why and how long, to answer a request of that person.
+    """Report the personal data stored about a person.
 
-    For requests under Law 91/2025/QH15 and Decree 356/2025/NĐ-CP; in Vietnamese with --lang vi.
-    Others can have the same name: `axis search NAME` lists the documents. What is written inside
-    documents is not searched; it belongs to the offices that wrote them.
+    The report gives the purpose and retention period of each kind of data.
+
+    Use it to answer data subject requests under Law 91/2025/QH15 and Decree 356/2025/NĐ-CP. Add
+    --lang vi for a report in Vietnamese. Several people may have the same name, so check the
+    matching documents with `axis search NAME`. The text of documents is not searched, because it
+    belongs to the issuing offices.
 
     \b
     Examples:
@@ -52,5 +55,6 @@ def personal_data(
     ]
     print_rows(rows, as_json=as_json, columns=("what", "records", "purpose", "kept"))
     print_message(
-        "what is written inside documents was not searched; ask the offices that wrote them"
+        "the text of documents was not searched; contact the issuing offices about "
+        "personal data in it"
     )

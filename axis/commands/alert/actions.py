@@ -26,11 +26,13 @@ if TYPE_CHECKING:
 @click.command
 @click.argument("code")
 @click.argument("subject")
-@click.option("--why", help="What is done about it, for whoever looks next.")
+@click.option("--why", help="Note for other operators on how the alert is being handled.")
 @json_option
 @click.pass_obj
 def ack(session: CommandSession, code: str, subject: str, why: str | None, as_json: bool) -> None:
-    """Say that somebody sees to an alarm: nobody is told of it again until it is over.
+    """Acknowledge an alert.
+
+    No further notifications are sent until the alert is resolved.
 
     \b
     Examples:
@@ -45,15 +47,27 @@ def ack(session: CommandSession, code: str, subject: str, why: str | None, as_js
     if as_json:
         print_json_object({"code": code, "subject": subject, "seen_to_by": who})
         return
-    print_message("{who} sees to: {code} {subject}", who=who, code=code, subject=subject)
+    print_message(
+        "{who} acknowledged the alert {code} {subject}", who=who, code=code, subject=subject
+    )
 
 
 @click.command
 @click.argument("code", default="*")
 @click.argument("subject", default="*")
-@click.option("--for", "length", type=DurationParamType(), help="For how long: 30m, 2h, 3d.")
-@click.option("--end", "ends", type=SILENCE_ID_TYPE, help="End this silence instead.")
-@click.option("--why", help="Why, for whoever wonders about the quiet.")
+@click.option(
+    "--for",
+    "length",
+    type=DurationParamType(),
+    help="Duration of the silence, such as 30m, 2h or 3d.",
+)
+@click.option(
+    "--end",
+    "ends",
+    type=SILENCE_ID_TYPE,
+    help="End the silence with this ID instead of creating a new one.",
+)
+@click.option("--why", help="Reason for silencing the alerts, shown to other operators.")
 @json_option
 @click.pass_obj
 def silence(
@@ -65,9 +79,11 @@ def silence(
     why: str | None,
     as_json: bool,
 ) -> None:
-    """Keep quiet about alarms for a while; what still goes on afterwards is told then.
+    """Silence alert notifications for a period of time.
 
-    CODE and SUBJECT may have * in them; without them everything is silent.
+    Notifications are sent for any alerts that are still active when the silence ends.
+
+    CODE and SUBJECT may contain the wildcard *. If both are omitted, all alerts are silenced.
 
     \b
     Examples:
@@ -80,14 +96,16 @@ def silence(
 
     now = datetime.now(UTC)
     if (length is None) == (ends is None):
-        raise click.UsageError("say for how long (--for 2h), or which one ends (--end ID)")
+        raise click.UsageError(
+            "specify either a duration (--for 2h) or a silence to end (--end ID)"
+        )
     if ends is not None:
         if not end_silence(session.engine, ends, now=now):
             raise AxisError("alert.silence-unknown", id=str(ends))
         if as_json:
             print_json_object({"id": ends, "until": now})
         else:
-            print_message("over: silence {ends}", ends=ends)
+            print_message("ended silence {ends}", ends=ends)
         return
     assert length is not None  # noqa: S101  exactly one option was given
     until = now + length
@@ -98,7 +116,7 @@ def silence(
         print_json_object({"id": made, "code": code, "subject": subject, "until": until})
     else:
         print_message(
-            "silent about {code} {subject} until {until}: {id}",
+            "silenced alerts matching {code} {subject} until {until} (silence ID: {id})",
             code=code,
             subject=subject,
             until=until,
@@ -110,7 +128,9 @@ def silence(
 @add_output_format_options
 @click.pass_context
 def test(context: click.Context, as_json: bool) -> None:
-    """Send a test message to everybody whom alarms are told to; exit 1 where one did not arrive.
+    """Send a test notification to all alert recipients.
+
+    The exit code is 1 if any notification could not be delivered.
 
     \b
     Examples:

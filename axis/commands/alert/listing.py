@@ -27,9 +27,16 @@ if TYPE_CHECKING:
 
 
 @click.command("list")
-@click.option("--all", "over", is_flag=True, help="Also what is over.")
-@click.option("--silences", "shows_silences", is_flag=True, help="The silences that hold, instead.")
-@click.option("--messages", "shows_messages", is_flag=True, help="Messages and answers, instead.")
+@click.option("--all", "over", is_flag=True, help="Include resolved alerts.")
+@click.option(
+    "--silences", "shows_silences", is_flag=True, help="List active silences instead of alerts."
+)
+@click.option(
+    "--messages",
+    "shows_messages",
+    is_flag=True,
+    help="List notifications and their delivery results instead of alerts.",
+)
 @add_output_format_options
 @click.pass_context
 def list_(
@@ -39,7 +46,9 @@ def list_(
     shows_messages: bool,
     as_json: bool,
 ) -> None:
-    """List the alarms that go on, newest first; exit 1 where there is one that nobody saw to.
+    """List active alerts, newest first.
+
+    The exit code is 1 if any active alert has not been acknowledged.
 
     \b
     Examples:
@@ -82,7 +91,7 @@ def list_(
         *("seen_to_by", "silenced", "text", "next"),
     )
     if not rows and not as_json:
-        print_message("nothing is wrong")
+        print_message("no active alerts")
     elif is_table_on_terminal():
         _print_alarms(rows)
     else:
@@ -154,7 +163,9 @@ def _print_silences_or_messages(session: CommandSession, *, messages: bool, as_j
 @json_option
 @click.pass_obj
 def end(session: CommandSession, code: str, subject: str, as_json: bool) -> None:
-    """Say that an alarm was seen to and is over; it comes back where its cause does.
+    """Mark an alert as resolved.
+
+    The alert is raised again if the problem recurs.
 
     \b
     Examples:

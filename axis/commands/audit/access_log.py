@@ -14,11 +14,23 @@ from axis.commands.support.session import CommandSession
 
 @click.command
 @click.argument("document", required=False)
-@click.option("--by", "who", help="Only what this account looked at.")
-@click.option("--searched", default="", help="Only searches that had all these words.")
-@click.option("--from", "since", type=DATE_PARAM_TYPE, help="From this day on, such as 2026-11-01.")
-@click.option("--until", type=DATE_PARAM_TYPE, help="Up to and with this day.")
-@click.option("--limit", default=1000, show_default=True, help="At most so many, the newest.")
+@click.option("--by", "who", help="Show only views and searches by this account.")
+@click.option(
+    "--searched", default="", help="Show only searches that contained all of these words."
+)
+@click.option(
+    "--from",
+    "since",
+    type=DATE_PARAM_TYPE,
+    help="Show only records on or after this date, such as 2026-11-01.",
+)
+@click.option("--until", type=DATE_PARAM_TYPE, help="Show only records on or before this date.")
+@click.option(
+    "--limit",
+    default=1000,
+    show_default=True,
+    help="Maximum number of rows, starting with the newest.",
+)
 @required_reason_option
 @add_output_format_options
 @click.pass_obj
@@ -33,10 +45,14 @@ def readings(
     why: str,
     as_json: bool,
 ) -> None:
-    """List who looked at DOCUMENT, or at anything, newest first: when, by what, and why.
+    """Show the access log, newest first.
 
-    Searches are listed by what was searched by. The words themselves are not kept, but --searched
-    recognises them. Systems that fetch their own documents are in the ledger.
+    Each row gives the account, time, action and reason. Specify DOCUMENT to show only access to
+    that document.
+
+    For a search, the log shows which fields were searched. The search terms are not stored in
+    readable form, but --searched can match them. When a system fetches its own documents, this is
+    recorded in the ledger instead.
 
     \b
     Examples:

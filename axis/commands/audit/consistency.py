@@ -9,12 +9,18 @@ from axis.commands.support.session import CommandSession
 
 
 @click.command
-@click.option("--deep", is_flag=True, help="Read every body, not only its size.")
-@click.option("--no-queues", is_flag=True, help="Do not ask RabbitMQ.")
+@click.option(
+    "--deep",
+    is_flag=True,
+    help="Read the full content of every package instead of checking only its size.",
+)
+@click.option("--no-queues", is_flag=True, help="Skip the check of the RabbitMQ queues.")
 @add_output_format_options
 @click.pass_context
 def consistency(context: click.Context, deep: bool, no_queues: bool, as_json: bool) -> None:
-    """Prove the invariants over all records, and name what breaks one. Exits 1 if anything does.
+    """Check all records for consistency.
+
+    Every inconsistency is listed. The exit code is 1 if any is found.
 
     \b
     Examples:
@@ -52,7 +58,9 @@ def consistency(context: click.Context, deep: bool, no_queues: bool, as_json: bo
             columns=("invariant", "what", "name"),
         )
     print_message(
-        "{count} packages, {findings} contradictions", count=count, findings=len(findings)
+        "checked {count} packages, found {findings} inconsistencies",
+        count=count,
+        findings=len(findings),
     )
     if findings:
         context.exit(1)

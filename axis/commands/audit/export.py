@@ -27,31 +27,44 @@ from axis.commands.support.session import CommandSession
     type=click.Choice(["csv", "jsonl", "parquet", "xlsx"]),
     default="csv",
     show_default=True,
-    help="Form of the files.",
+    help="Format of the exported files.",
 )
-@click.option("--office", "offices", multiple=True, help="Only what this office sent or got.")
-@click.option("--branch", help="Only what the office with this code, or any below it, sent or got.")
+@click.option(
+    "--office",
+    "offices",
+    multiple=True,
+    help="Export only documents sent or received by this office. Can be repeated.",
+)
+@click.option(
+    "--branch",
+    help="Export only documents sent or received by the office with this code or its subordinate "
+    "offices.",
+)
 @click.option(
     "--at",
     "at_text",
     metavar="DAY",
-    help="Who belongs to the branch: as of this day or instant; default: now.",
+    help="Use the office hierarchy as of this date or time for --branch. Default: now.",
 )
-@click.option("--from", "begin", type=DATE_PARAM_TYPE, help="First day.")
-@click.option("--until", "end", type=DATE_PARAM_TYPE, help="Last day.")
-@click.option("--document", help="Only this DocumentId or number/notation.")
+@click.option("--from", "begin", type=DATE_PARAM_TYPE, help="First day of the period to export.")
+@click.option("--until", "end", type=DATE_PARAM_TYPE, help="Last day of the period to export.")
+@click.option(
+    "--document", help="Export only the document with this DocumentId or document number."
+)
 @click.option(
     "--type",
     "kind",
     cls=RenamedOption,
     formerly=["--kind"],
     metavar="TYPE",
-    help="Only packages of this message type.",
+    help="Export only packages of this message type.",
 )
-@click.option("--event", help="Only this event, such as ContentHandover.")
-@click.option("--state", help="Only deliveries that are in this state now.")
+@click.option("--event", help="Export only events of this type, such as ContentHandover.")
+@click.option("--state", help="Export only deliveries that are currently in this state.")
 @required_reason_option
-@click.option("--part-rows", default=500_000, show_default=True, help="Rows in a file, at most.")
+@click.option(
+    "--part-rows", default=500_000, show_default=True, help="Maximum number of rows per file."
+)
 @log_year_option
 @json_option
 @click.pass_obj
@@ -73,9 +86,12 @@ def export(
     log: int | None,
     as_json: bool,
 ) -> None:
-    """Write the steps of documents into FOLDER, with counts, digests and a signature.
+    """Export the audit trail of documents to FOLDER.
 
-    Run again after an interruption to go on. Who took it and why is recorded in the ledger.
+    The export includes row counts, file digests and a signature.
+
+    To resume an interrupted export, run the command again. Your account and the reason for the
+    export are recorded in the ledger.
 
     \b
     Examples:
@@ -91,7 +107,7 @@ def export(
 
     restrict_file_permissions(0o027)
     if at_text is not None and branch is None:
-        raise click.UsageError("--at says who belongs to a branch: name it with --branch")
+        raise click.UsageError("--at requires --branch")
     choice = ExportFilter(
         offices=frozenset(offices),
         begin=begin.date() if begin else None,
@@ -127,7 +143,7 @@ def export(
         print_json_object(row)
     else:
         print_result(
-            "{rows} rows in {files} files; key: {key}",
+            "exported {rows} rows to {files} files; verification key: {key}",
             rows=manifest.rows,
             files=len(manifest.files),
             key=verifier,

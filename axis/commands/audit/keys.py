@@ -14,7 +14,9 @@ from axis.commands.support.session import CommandSession
 @click.command
 @click.pass_obj
 def init(session: CommandSession) -> None:
-    """Make the keys that ``[audit]`` names, so that auditors need not read the notary's.
+    """Create the keys configured in the ``[audit]`` settings.
+
+    With these keys, auditors do not need access to the notary's keys.
 
     \b
     Examples:
@@ -25,7 +27,9 @@ def init(session: CommandSession) -> None:
 
     settings = session.settings
     if not settings.audit.key or not settings.audit.salt_key:
-        raise click.UsageError("name [audit] key and salt_key in the settings first")
+        raise click.UsageError(
+            "set key and salt_key in the [audit] section of the settings file first"
+        )
     create_salt_key(settings.path(settings.audit.salt_key))
     create_notary_key(settings.path(settings.audit.key))
     print_message("made {path}", path=settings.path(settings.audit.salt_key))
@@ -37,7 +41,7 @@ def init(session: CommandSession) -> None:
 @json_option
 @click.pass_obj
 def key(session: CommandSession, log: int | None, as_json: bool) -> None:
-    """Print the key that anyone verifies exports with.
+    """Print the public key for verifying audit exports.
 
     \b
     Examples:
@@ -56,10 +60,12 @@ def key(session: CommandSession, log: int | None, as_json: bool) -> None:
 
 @click.command
 @click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
-@click.option("--key", required=True, help="The export's verifier key, or a file that holds it.")
+@click.option(
+    "--key", required=True, help="Verification key of the export, or a file that contains the key."
+)
 @json_option
 def verify(folder: Path, key: str, as_json: bool) -> None:
-    """Check that the files of an export are those that were written and signed.
+    """Verify the signature and file integrity of an audit export.
 
     \b
     Examples:
@@ -72,4 +78,8 @@ def verify(folder: Path, key: str, as_json: bool) -> None:
     if as_json:
         print_json_object({"good": True, "rows": manifest.rows, "origin": manifest.origin})
     else:
-        print_result("good: {rows} rows of {origin}", rows=manifest.rows, origin=manifest.origin)
+        print_result(
+            "the export is valid: {rows} rows from {origin}",
+            rows=manifest.rows,
+            origin=manifest.origin,
+        )

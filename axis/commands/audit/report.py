@@ -14,15 +14,23 @@ from axis.commands.support.session import CommandSession
 
 @click.command
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
-@click.option("--from", "begin", type=DATE_PARAM_TYPE, required=True, help="First day.")
-@click.option("--until", "end", type=DATE_PARAM_TYPE, required=True, help="Last day.")
+@click.option(
+    "--from",
+    "begin",
+    type=DATE_PARAM_TYPE,
+    required=True,
+    help="First day of the reporting period.",
+)
+@click.option(
+    "--until", "end", type=DATE_PARAM_TYPE, required=True, help="Last day of the reporting period."
+)
 @click.option(
     "--format",
     "form",
     type=click.Choice(["html", "pdf", "xlsx"]),
     default="html",
     show_default=True,
-    help="Form of the file.",
+    help="Format of the report file.",
 )
 @required_reason_option
 @log_year_option
@@ -36,9 +44,11 @@ def report(
     why: str,
     log: int | None,
 ) -> None:
-    """Write a readable report of a period: counts, refusals, deadlines, weak signatures.
+    """Generate an audit report for a period.
 
-    Who took it and why is recorded in the ledger, with the digest of the file.
+    The report covers totals, refused packages, deadlines and weak signatures.
+
+    Your account, the reason for the report and the digest of the file are recorded in the ledger.
 
     \b
     Examples:

@@ -17,10 +17,12 @@ _KEY_TYPE_CHOICES = click.Choice(["rsa-2048", "rsa-3072", "p-256", "p-384", "ed2
 
 @click.command("init-ca")
 @click.argument("folder", type=_FOLDER_PATH_TYPE)
-@click.option("--name", default="Axis development", help="How its certificates are called.")
+@click.option("--name", default="Axis development", help="Name to use in the CA's certificates.")
 @json_option
 def init_ca(folder: Path, name: str, as_json: bool) -> None:
-    """Make a root and an issuing authority for tests and trials, keys readable by you alone.
+    """Create a certificate authority (CA) for testing.
+
+    The command creates a root CA and an issuing CA. Only your account can read their private keys.
 
     \b
     Examples:
@@ -34,7 +36,7 @@ def init_ca(folder: Path, name: str, as_json: bool) -> None:
         print_json_object({"folder": str(folder), "anchor": str(folder / "anchors" / "root.pem")})
     else:
         print_message(
-            "made an authority in {folder}; trust {folder_2}",
+            "created a test CA in {folder}; add {folder_2} as a trust anchor",
             folder=folder,
             folder_2=folder / "anchors" / "root.pem",
         )
@@ -42,15 +44,22 @@ def init_ca(folder: Path, name: str, as_json: bool) -> None:
 
 @click.command
 @click.argument("folder", type=_FOLDER_PATH_TYPE)
-@click.option("--name", required=True, help="The office's name.")
-@click.option("--code", help="The office's code; also the name of its files.")
-@click.option("--key-type", type=_KEY_TYPE_CHOICES, default="rsa-2048", help="The kind of its key.")
-@click.option("--days", type=click.IntRange(1, 3650), default=730, help="How long it is valid.")
+@click.option("--name", required=True, help="Name of the office.")
+@click.option("--code", help="Office code, also used to name the key and certificate files.")
+@click.option(
+    "--key-type", type=_KEY_TYPE_CHOICES, default="rsa-2048", help="Type of key to generate."
+)
+@click.option(
+    "--days",
+    type=click.IntRange(1, 3650),
+    default=730,
+    help="Validity period of the certificate, in days.",
+)
 @json_option
 def issue(
     folder: Path, name: str, code: str | None, key_type: str, days: int, as_json: bool
 ) -> None:
-    """Issue a key and a signing certificate for an office, from a development authority.
+    """Issue an office's key and signing certificate from a test CA.
 
     \b
     Examples:
@@ -65,7 +74,11 @@ def issue(
     if as_json:
         print_json_object({"certificate": str(certificate), "key": str(key)})
     else:
-        print_message("issued {certificate} with its key {key}", certificate=certificate, key=key)
+        print_message(
+            "issued certificate {certificate} with private key {key}",
+            certificate=certificate,
+            key=key,
+        )
 
 
 @click.command
@@ -74,11 +87,13 @@ def issue(
     "--revoke",
     "revoked",
     type=_EXISTING_FILE_TYPE,
-    help="Also revoke this certificate of an office.",
+    help="Revoke the office certificate in this file before generating the CRLs.",
 )
-@click.option("--days", type=click.IntRange(1, 3650), default=30, help="How long they are fresh.")
+@click.option(
+    "--days", type=click.IntRange(1, 3650), default=30, help="Validity period of the CRLs, in days."
+)
 def crl(folder: Path, revoked: Path | None, days: int) -> None:
-    """Make a development authority's revocation lists anew.
+    """Regenerate the revocation lists (CRLs) of a test CA.
 
     \b
     Examples:
@@ -95,5 +110,7 @@ def crl(folder: Path, revoked: Path | None, days: int) -> None:
         )
     pki.write_crls(folder, now=now, days=days)
     print_message(
-        "made the lists in {folder}, fresh for {days} days", folder=folder / "crls", days=days
+        "wrote the CRLs to {folder}; they are valid for {days} days",
+        folder=folder / "crls",
+        days=days,
     )

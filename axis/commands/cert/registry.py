@@ -38,9 +38,19 @@ _COLUMNS = ("sha256", "subject", "offices", "state", "not_after", "issuer")
 
 @click.command
 @click.argument("files", nargs=-1, required=True, type=click.Path(exists=True, path_type=Path))
-@click.option("--office", help="Code of the office that it speaks for.")
-@click.option("--from", "since", metavar="TIME", help="Speaks for it from; default: now.")
-@click.option("--until", metavar="TIME", help="Speaks for it until; default: while it is valid.")
+@click.option("--office", help="Code of the office that signs with the certificate.")
+@click.option(
+    "--from",
+    "since",
+    metavar="TIME",
+    help="Time from which the office may use the certificate. Default: now.",
+)
+@click.option(
+    "--until",
+    metavar="TIME",
+    help="Time until which the office may use the certificate. Default: until the certificate "
+    "expires.",
+)
 @add_password_options
 @json_option
 @click.pass_context
@@ -54,12 +64,17 @@ def register(
     password_file: Path | None,
     as_json: bool,
 ) -> None:
-    """Register certificates (PEM, DER, P7B, P12) and let each speak for an office.
+    """Register certificates and assign them to offices.
 
-    The certificates of an office may overlap, so that a new one is in force before the old ends.
-    A folder or a bundle is registered whole. For many offices, give a list (CSV or workbook) with
-    the columns file and office. What cannot be registered is listed, and does not stop the others.
-    A certificate without a valid path is registered with a warning that names the cause.
+    The supported formats are PEM, DER, P7B and P12. If you specify a folder or a bundle, all
+    certificates in it are registered. To register certificates for many offices, provide a CSV file
+    or Excel workbook with the columns "file" and "office".
+
+    An office can have certificates with overlapping validity periods, so you can register a new
+    certificate before the old one expires.
+
+    Certificates that cannot be registered are reported and skipped. A certificate without a valid
+    certificate chain is registered with a warning that explains the problem.
 
     \b
     Examples:
@@ -91,7 +106,9 @@ def register(
     _print_trust_file_problems(checker, session.lang)
     if len(found) != 1:
         print_message(
-            "{count} registered, {refused} not", count=len(found) - refused, refused=refused
+            "{count} certificates registered, {refused} failed",
+            count=len(found) - refused,
+            refused=refused,
         )
     if refused or not found:
         context.exit(1)
@@ -125,7 +142,7 @@ def _print_registration_result(
             text = refusal.text(lang)
             print_json_object({"file": result.found.file, "code": refusal.code, "text": text})
         else:
-            print_message("{file}: not registered", file=result.found.file)
+            print_message("{file}: could not be registered", file=result.found.file)
             print_refusal(refusal, lang)
         return
     assert not isinstance(certificate, Exception)  # noqa: S101  it was registered
@@ -144,27 +161,28 @@ def _print_registration_result(
             }
         )
         return
-    outcome = translate("registered") if result.is_new else translate("known already")
+    outcome = translate("registered") if result.is_new else translate("already registered")
     if result.is_bound:
-        outcome += ", " + translate("speaks for {office}").format(office=office)
+        outcome += ", " + translate("assigned to office {office}").format(office=office)
     print_message(f"{certificate.sha256.hex()[:12]} {certificate.subject}: {outcome}")
     if status.weak:
         print_message(
-            "Its authority is of the first generation (G1), so its signatures are marked as weak."
+            "This certificate was issued by a first-generation (G1) CA, so signatures made "
+            "with it are marked as weak."
         )
     if status.error is not None:
         print_message(
-            "Warning: packages that are signed with this certificate cannot be accepted now."
+            "Warning: packages signed with this certificate cannot currently be accepted."
         )
         print_refusal(status.error.refusal, lang)
 
 
 @click.command("list")
-@click.option("--office", help="Only those that speak for this office, by its code.")
+@click.option("--office", help="Show only certificates assigned to the office with this code.")
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, office: str | None, as_json: bool) -> None:
-    """List the registered certificates, the one that expires first at the top.
+    """List registered certificates, earliest expiry date first.
 
     \b
     Examples:
@@ -175,7 +193,12 @@ def list_(session: CommandSession, office: str | None, as_json: bool) -> None:
 
 
 @click.command
-@click.option("--days", type=click.IntRange(0, 3650), default=30, help="Within how many days.")
+@click.option(
+    "--days",
+    type=click.IntRange(0, 3650),
+    default=30,
+    help="Show certificates that expire within this number of days.",
+)
 @add_output_format_options
 @click.pass_obj
 def expiring(session: CommandSession, days: int, as_json: bool) -> None:
@@ -196,7 +219,9 @@ def expiring(session: CommandSession, days: int, as_json: bool) -> None:
 @json_option
 @click.pass_obj
 def show(session: CommandSession, digest: str, as_json: bool) -> None:
-    """Show a certificate by the first digits of its SHA-256.
+    """Show the details of a certificate.
+
+    DIGEST is the certificate's SHA-256 fingerprint or its first few digits.
 
     \b
     Examples:
@@ -216,16 +241,18 @@ def show(session: CommandSession, digest: str, as_json: bool) -> None:
 
 @click.command
 @click.argument("digest")
-@click.option("--why", help="The reason; it is kept with the certificate, too.")
+@click.option("--why", help="Reason for the revocation, also stored with the certificate.")
 @legacy_reason_option
 @json_option
 @click.pass_obj
 def revoke(
     session: CommandSession, digest: str, why: str | None, reason: str | None, as_json: bool
 ) -> None:
-    """Refuse a registered certificate from now on, whatever its authority says.
+    """Revoke a registered certificate on the axis.
 
-    What was accepted before stays accepted.
+    The axis refuses the certificate from now on, even if its CA has not revoked it.
+
+    Packages that have already been accepted are not affected.
 
     \b
     Examples:
@@ -246,7 +273,9 @@ def revoke(
         print_message(
             "{sha256}: {how}",
             sha256=sha256.hex()[:12],
-            how=translate("refused from now on") if done else translate("was refused already"),
+            how=translate("revoked with immediate effect")
+            if done
+            else translate("already revoked"),
         )
 
 
@@ -258,9 +287,12 @@ def revoke(
 def check(
     context: click.Context, session: CommandSession, digest: str | None, as_json: bool
 ) -> None:
-    """Check certificates as at acceptance now: in force, path to an anchor, fresh revocation lists.
+    """Check whether registered certificates would be accepted now.
 
-    Every trust file that cannot be used is named on standard error.
+    A certificate must be within its validity period and chain to a trust anchor, and the CRLs must
+    be up to date.
+
+    Unusable trust anchor, intermediate certificate and CRL files are reported on standard error.
 
     \b
     Examples:
@@ -299,9 +331,10 @@ def check(
 @click.pass_obj
 @click.pass_context
 def fetch(context: click.Context, session: CommandSession, as_json: bool) -> None:
-    """Fetch the revocation lists and OCSP answers that the settings name; no worse one is taken.
+    """Download CRLs and OCSP responses from the configured URLs.
 
-    They are stored in the database. The clock does the same on schedule.
+    The results are stored in the database. A stored version that is still valid is never replaced
+    by an older or untrusted download. The scheduler also runs this download periodically.
 
     \b
     Examples:

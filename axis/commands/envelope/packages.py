@@ -32,30 +32,53 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 @click.command
 @click.option(
-    "--form", "form_file", type=_EXISTING_FILE_TYPE, help="TOML or JSON form; options override it."
+    "--form",
+    "form_file",
+    type=_EXISTING_FILE_TYPE,
+    help="TOML or JSON file with the package's fields. Command-line options override its values.",
 )
 @click.option(
     "--type",
     type=click.Choice(["new", "recall", "update", "replace", "status"]),
-    help="What the package does; default: new.",
+    help="Type of package to create. Default: new.",
 )
 @click.option("--from", "sender", metavar="CODE", help="Code of the sending office.")
-@click.option("--to", "recipients", metavar="CODE", multiple=True, help="Code of a receiver.")
-@click.option("--number", help="Number of the document.")
-@click.option("--notation", help="Notation of the document, such as VPCP-TTĐT.")
-@click.option("--subject", help="What it is about.")
-@click.option("--signer", help="Full name of who signed the document.")
-@click.option("--date", metavar="YYYY/MM/DD", help="Day of issue; default: today.")
-@click.option("--due", "due_date", metavar="YYYY/MM/DD", help="Day by which an answer is due.")
+@click.option(
+    "--to",
+    "recipients",
+    metavar="CODE",
+    multiple=True,
+    help="Code of a recipient office. Can be repeated.",
+)
+@click.option("--number", help="Serial part of the document number, such as 7816.")
+@click.option("--notation", help="Notation part of the document number, such as VPCP-TTĐT.")
+@click.option("--subject", help="Subject of the document.")
+@click.option("--signer", help="Full name of the document's signer.")
+@click.option("--date", metavar="YYYY/MM/DD", help="Date of issue. Default: today.")
+@click.option("--due", "due_date", metavar="YYYY/MM/DD", help="Due date for a reply.")
 @click.option("--place", help="Place of issue.")
 @click.option(
-    "--priority", type=click.IntRange(0, 4), help="0 normal … 3 express, 4 express at a set hour."
+    "--priority",
+    type=click.IntRange(0, 4),
+    help="Priority: 0 normal, 1 urgent, 2 very urgent, 3 express, 4 express with a set delivery "
+    "time.",
 )
-@click.option("--reason", help="Why it is recalled, updated or replaced.")
-@click.option("--about", metavar="DOCUMENT_ID", help="The earlier document that it concerns.")
-@click.option("--about-office", metavar="CODE", help="The office that sent that document.")
-@click.option("--status", "status_code", metavar="CODE", help="With --type status: 01 … 06, 13 …")
-@click.option("--description", help="With --type status: what happened, in words.")
+@click.option("--reason", help="Reason for the recall, update or replacement.")
+@click.option(
+    "--about", metavar="DOCUMENT_ID", help="ID of the earlier document that this package refers to."
+)
+@click.option(
+    "--about-office",
+    metavar="CODE",
+    help="Code of the office that sent the document given in --about.",
+)
+@click.option(
+    "--status",
+    "status_code",
+    metavar="CODE",
+    help="Status code for --type status: 01 to 06, 13, 15 or 16.",
+)
+@click.option("--description", help="Free-text description of the status, for --type status.")
 @click.option(
     "--attachment",
     "files",
@@ -63,13 +86,14 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     formerly=["--attach"],
     type=_EXISTING_FILE_TYPE,
     multiple=True,
-    help="A file to attach.",
+    help="File to attach. Can be repeated.",
 )
 @click.option(
     "--order",
     type=click.Choice(["standard", "dotnet", "java"]),
     default="standard",
-    help="Whose habits to follow: order of elements, cid: before ids.",
+    help='Compatibility profile that determines the element order and whether IDs have a "cid:" '
+    "prefix.",
 )
 @click.option(
     "--output",
@@ -78,7 +102,7 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(path_type=Path),
-    help="Write here; default: stdout.",
+    help="Output file. Default: standard output.",
 )
 @click.pass_obj
 def new(
@@ -93,7 +117,10 @@ def new(
     out: Path | None,
     **options: str | int | None,
 ) -> None:
-    """Make an unsigned package from a form or from options, and files to attach.
+    """Create an unsigned package.
+
+    The package's fields are taken from a form file or from the options. Use --attachment to attach
+    files.
 
     \b
     Examples:
@@ -140,7 +167,7 @@ def new(
 @json_option
 @click.pass_obj
 def show(session: CommandSession, file: Path, as_json: bool) -> None:
-    """Show what a package says; nothing here says that it can be trusted.
+    """Show the fields of a package without verifying its signature.
 
     \b
     Examples:
@@ -172,7 +199,10 @@ def show(session: CommandSession, file: Path, as_json: bool) -> None:
 def lint(
     context: click.Context, session: CommandSession, files: tuple[Path, ...], as_json: bool
 ) -> None:
-    """Name every fault of packages, and what is legal but known to break others.
+    """Check packages for errors and compatibility problems.
+
+    The command reports every error, and warns about valid constructs that are known to cause
+    failures in other systems.
 
     \b
     Examples:
@@ -201,7 +231,7 @@ def lint(
         for remark in remarks:
             _print_lint_warning(file, remark, session, as_json)
         if not remarks and not as_json:
-            print_result("{file}: no remarks", file=file)
+            print_result("{file}: no problems found", file=file)
     if refused:
         context.exit(1)
 

@@ -26,7 +26,10 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 @click.command
 @click.argument("file", type=_EXISTING_FILE_TYPE)
-@click.option("--reason", help="Why it is recalled, updated or replaced, if it does not say so.")
+@click.option(
+    "--reason",
+    help="Reason for the recall, update or replacement, if the package does not include one.",
+)
 @add_signing_key_options(required=False)
 @click.option(
     "--output",
@@ -35,7 +38,8 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(path_type=Path),
-    help="Write here; default: only show.",
+    help="File to write the repaired package to. Without this option, the changes are only "
+    "displayed.",
 )
 @add_output_format_options
 @click.pass_obj
@@ -52,11 +56,11 @@ def mend(
     out: Path | None,
     as_json: bool,
 ) -> None:
-    """Mend what a package was refused for, where only one repair is possible.
+    """Repair errors in a refused package that have an unambiguous fix.
 
-    Dates in another form, the old or misspelt code of an office, comments and encodings are
-    repaired; what the document says, its attachments and its DocumentId are not
-    changed. Every change is shown with the text before and after. Exits 1 if a fault remains.
+    The command fixes date formats, outdated or misspelt office codes, XML comments and character
+    encodings. It does not change the document's text, attachments or DocumentId. Each change is
+    shown with the old and new text. The exit code is 1 if any error remains.
 
     \b
     Examples:
@@ -72,12 +76,14 @@ def mend(
 
     if out is not None and key is None:
         raise click.UsageError(
-            "a mended package must be signed again: give --key and --certificate"
+            "a repaired package must be signed again; specify --key and --certificate"
         )
     settings = session.settings
     directory = find_local_directory(settings)
     if directory is None:
-        print_message("no directory here: codes of offices are not checked")
+        print_message(
+            "the office directory is not available on this machine, so office codes are not checked"
+        )
     body = read_package(file, settings.limits.package_bytes)
     repaired = repair_package(body, directory, settings, now=datetime.now(UTC), reason=reason)
     rows = [
@@ -93,7 +99,7 @@ def mend(
     if rows:
         print_rows(rows, as_json=as_json, columns=("line", "element", "before", "after"))
     else:
-        print_message("{file}: nothing can be mended safely", file=file)
+        print_message("{file}: no errors can be repaired safely", file=file)
     faults = diagnose_package(
         repaired.body, PackageLimits(package_bytes=settings.limits.package_bytes)
     )
@@ -105,7 +111,7 @@ def mend(
         signer = create_signer_from_options(key, cert, resolve_password(password, password_file))
         out.write_bytes(sign_modified_package(repaired.body, signer))
         print_message(
-            "{out}: signed by {subject}; send it with axis send",
+            "{out}: signed by {subject}; submit it with `axis send`",
             out=out,
             subject=signer.certificate.subject,
         )

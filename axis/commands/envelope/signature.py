@@ -44,25 +44,31 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     "--shape",
     type=click.Choice(["whole", "manifest"]),
     default="whole",
-    help="Sign the whole document, or the envelope and each attachment by its digest.",
+    help='Signature layout: "whole" signs the entire XML document, and "manifest" signs the '
+    "envelope and the digest of each attachment.",
 )
-@click.option("--pss", is_flag=True, help="With an RSA key: RSASSA-PSS instead of PKCS#1 v1.5.")
+@click.option(
+    "--pss",
+    is_flag=True,
+    help="Use RSASSA-PSS instead of PKCS#1 v1.5 when signing with an RSA key.",
+)
 @click.option(
     "--apart",
     is_flag=True,
-    help="Take attachments out: they travel apart (manifest shape, with --parts).",
+    help="Detach the attachments so that they can be sent separately. Requires --shape manifest "
+    "and --parts.",
 )
 @click.option(
     "--attachment",
     "attachments",
     multiple=True,
     metavar="[ID=]FILE",
-    help="An attachment that the manifest names and that travels apart; repeatable.",
+    help="File for a detached attachment that is listed in the manifest. Can be repeated.",
 )
 @click.option(
     "--parts",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Folder for the attachments that --apart takes out.",
+    help="Folder for the attachments detached by --apart.",
 )
 @click.option(
     "--output",
@@ -71,7 +77,7 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(path_type=Path),
-    help="Write here; default: stdout.",
+    help="Output file. Default: standard output.",
 )
 def sign(
     file: Path,
@@ -86,10 +92,10 @@ def sign(
     parts: Path | None,
     out: Path | None,
 ) -> None:
-    """Sign a package; an old signature or a placeholder for one is taken out.
+    """Sign a package, replacing any existing signature or placeholder.
 
-    Attachments that travel apart are hashed as streams, however large, and brought to the axis
-    before the package: axis send --attachment.
+    Detached attachments are hashed as streams, so they can be of any size. Use `axis send
+    --attachment` to upload them to the axis before the package is submitted.
 
     \b
     Examples:
@@ -101,7 +107,7 @@ def sign(
     from axis.trust.values import SignatureShape
 
     if (apart or attachments) and shape != "manifest":
-        raise click.UsageError("only with --shape manifest can attachments travel apart")
+        raise click.UsageError("detached attachments require --shape manifest")
     signer = create_signer_from_options(
         key, cert, resolve_password(password, password_file), pss=pss
     )
@@ -144,7 +150,9 @@ def _detach_attachments(
         attachment for attachment in unsigned.attachments if attachment.attachment is not None
     ]
     if inside and parts is None:
-        raise click.UsageError("--apart takes attachments out of the package; say where: --parts")
+        raise click.UsageError(
+            "--apart requires --parts to specify a folder for the detached attachments"
+        )
     for number, attachment in enumerate(inside, 1):
         assert attachment.attachment is not None and parts is not None  # noqa: PT018, S101  chosen above
         parts.mkdir(parents=True, exist_ok=True)
@@ -163,19 +171,23 @@ def _detach_attachments(
 
 @click.command
 @click.argument("files", type=_EXISTING_FILE_TYPE, nargs=-1, required=True)
-@click.option("--at", "at_text", metavar="TIME", help="Judge at this instant; default: now.")
+@click.option(
+    "--at", "at_text", metavar="TIME", help="Verify the signature as of this time. Default: now."
+)
 @click.option(
     "--trust",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
-    help="Folder of trust anchors, intermediates and CRLs.",
+    help="Folder with trust anchors, intermediate certificates and CRLs.",
 )
-@click.option("--pin", type=_EXISTING_FILE_TYPE, help="The one certificate that may have signed.")
+@click.option(
+    "--pin", type=_EXISTING_FILE_TYPE, help="Accept only signatures made with this certificate."
+)
 @click.option(
     "--attachment",
     "attachments",
     multiple=True,
     metavar="[ID=]FILE",
-    help="An attachment that came apart, compared with its signed digest; repeatable.",
+    help="Detached attachment to check against its signed digest. Can be repeated.",
 )
 @json_option
 @click.pass_obj
@@ -190,9 +202,12 @@ def verify(
     attachments: tuple[str, ...],
     as_json: bool,
 ) -> None:
-    """Verify packages as the axis does, step by step; exit 0 only if all of them pass.
+    """Verify packages with the same checks as the axis.
 
-    A signed attachment that came apart must be given too, or the answer is that it cannot be told.
+    The result of each step is shown. The exit code is 0 only if all packages pass.
+
+    If the signature covers detached attachments, provide them with --attachment. Otherwise, the
+    result is indeterminate.
 
     \b
     Examples:
@@ -311,33 +326,44 @@ def _print_verification_report(
 
 _STEP_DESCRIPTIONS = {
     "limits": {
-        "en": "limits: size, UTF-8, no document type, comments or instructions, counters",
-        "vi": "giới hạn: kích thước, UTF-8, không DOCTYPE, chú thích hay chỉ thị, các bộ đếm",
+        "en": "limits: size and counts within limits, UTF-8, no DOCTYPE, comments or processing "
+        "instructions",
+        "vi": "giới hạn: kích thước và số lượng trong mức cho phép, bảng mã UTF-8, không có "
+        "DOCTYPE, chú thích hoặc chỉ thị xử lý",
     },
     "well-formed": {"en": "well-formed XML", "vi": "XML đúng cú pháp"},
-    "schema": {"en": "schema: the elements of QCVN 102", "vi": "lược đồ: các phần tử của QCVN 102"},
+    "schema": {
+        "en": "schema: the elements conform to QCVN 102",
+        "vi": "lược đồ: các phần tử tuân thủ QCVN 102",
+    },
     "rules": {
-        "en": "rules that a schema cannot say: counts, manifest and attachments",
-        "vi": "các quy tắc ngoài lược đồ: số lượng, danh mục và tệp đính kèm",
+        "en": "additional rules: element counts, manifest and attachments are consistent",
+        "vi": "quy tắc bổ sung: số lượng phần tử, manifest và tệp đính kèm khớp nhau",
     },
     "signature": {
-        "en": "signature: exact profile, digests, and value by the certificate's key",
-        "vi": "chữ ký: đúng quy định, giá trị băm và giá trị ký theo khóa của chứng thư",
+        "en": "signature: the profile, digests and signature value are valid for the "
+        "certificate's key",
+        "vi": "chữ ký số: đúng cấu trúc quy định, mã băm chính xác, giá trị chữ ký khớp với khóa "
+        "của chứng thư số",
     },
     "second-reading": {
-        "en": "second reading: the bytes alone, read apart, give the same canonical form",
-        "vi": "đọc lần hai: đọc độc lập từ chuỗi byte cho cùng một dạng chuẩn",
+        "en": "canonical form: an independent parse of the raw bytes gives the same result",
+        "vi": "dạng chuẩn hóa: phân tích độc lập dữ liệu gốc cho cùng kết quả",
     },
     "signxml": {
-        "en": "second opinion: the library signxml agrees (it has none of Ed25519)",
-        "vi": "ý kiến thứ hai: thư viện signxml đồng ý (không xét Ed25519)",
+        "en": "cross-check: the signxml library confirms the signature (not available for Ed25519)",
+        "vi": "kiểm tra chéo: thư viện signxml xác nhận chữ ký số (không áp dụng cho Ed25519)",
     },
     "certificate": {
-        "en": "certificate: in force at that time, path to an anchor, not revoked (or pinned)",
-        "vi": "chứng thư: còn hiệu lực, có đường dẫn tin cậy, chưa bị thu hồi (hoặc được ghim)",
+        "en": "certificate: valid at the given time, chains to a trust anchor and is not revoked "
+        "(or matches --pin)",
+        "vi": "chứng thư số: còn hiệu lực, có chuỗi dẫn tới chứng thư số gốc và chưa bị thu hồi "
+        "(hoặc khớp với --pin)",
     },
     "attachments": {
-        "en": "attachments: each signed one is in the package or was given, and compared",
-        "vi": "tệp đính kèm: mọi tệp đã ký đều có trong gói hoặc được chỉ ra, và đã đối chiếu",
+        "en": "attachments: every signed attachment is embedded or provided, and matches its "
+        "digest",
+        "vi": "tệp đính kèm: mọi tệp đã ký đều có trong gói tin hoặc được cung cấp riêng, và "
+        "khớp mã băm",
     },
 }

@@ -25,17 +25,25 @@ if TYPE_CHECKING:
 
 
 @click.command("list")
-@click.option("--log", type=int, help="Year of the log; default: the newest.")
-@click.option("--from", "start", type=click.IntRange(min=0), help="First index to show.")
+@click.option("--log", type=int, help="Year of the ledger. Default: the latest year.")
 @click.option(
-    "--limit", type=click.IntRange(min=1), default=50, show_default=True, help="How many."
+    "--from", "start", type=click.IntRange(min=0), help="Index of the first entry to show."
+)
+@click.option(
+    "--limit",
+    type=click.IntRange(min=1),
+    default=50,
+    show_default=True,
+    help="Maximum number of entries.",
 )
 @add_output_format_options
 @click.pass_obj
 def list_entries(
     session: CommandSession, log: int | None, start: int | None, limit: int, as_json: bool
 ) -> None:
-    """List entries in the order of their places; without --from, the newest ones.
+    """List ledger entries in index order.
+
+    Without --from, the most recent entries are shown.
 
     \b
     Examples:
@@ -56,11 +64,14 @@ def list_entries(
 
 @click.command
 @click.argument("entry", metavar="NAME")
-@click.option("--log", type=int, help="Year of the log; default: the newest.")
+@click.option("--log", type=int, help="Year of the ledger. Default: the latest year.")
 @json_option
 @click.pass_obj
 def show(session: CommandSession, entry: str, log: int | None, as_json: bool) -> None:
-    """Show the entry with this index or id, with what its commitments stand for.
+    """Show a ledger entry by its index or ID.
+
+    The output includes the original values of the fields that the ledger stores as hash
+    commitments.
 
     \b
     Examples:

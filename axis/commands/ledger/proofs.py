@@ -29,7 +29,7 @@ from axis.formats.bounded import read_file
 @json_option
 @click.pass_obj
 def head(session: CommandSession, log: int | None, as_json: bool) -> None:
-    """Show how far the log goes, what of it is signed for, and what still waits.
+    """Show the ledger's size and the numbers of signed and pending entries.
 
     \b
     Examples:
@@ -64,7 +64,9 @@ def head(session: CommandSession, log: int | None, as_json: bool) -> None:
 @json_option
 @click.pass_obj
 def key(session: CommandSession, log: int | None, as_json: bool) -> None:
-    """Print the key that anyone verifies the log with: name, id and public key in one line.
+    """Print the public key for verifying the ledger.
+
+    The key's name, ID and value are printed on one line.
 
     \b
     Examples:
@@ -86,7 +88,7 @@ def key(session: CommandSession, log: int | None, as_json: bool) -> None:
     "tiles",
     cls=RenamedOption,
     formerly=["--tiles"],
-    help="Folder or URL of the log; default: our own folder.",
+    help="Folder or URL of the ledger. Default: the local ledger folder.",
 )
 @verifier_key_option
 @json_option
@@ -99,7 +101,9 @@ def proof(
     key: str | None,
     as_json: bool,
 ) -> None:
-    """Print the inclusion proof of the entry with this index or id, made from the tiles alone.
+    """Print the inclusion proof of a ledger entry.
+
+    Specify the entry by its index or ID. The proof is computed only from the ledger's tile files.
 
     \b
     Examples:
@@ -138,7 +142,7 @@ def proof(
     "--with",
     "other",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Another checkpoint; default: the newest one of the log.",
+    help="Checkpoint file to compare with OLD. Default: the ledger's latest checkpoint.",
 )
 @log_year_option
 @click.option(
@@ -146,13 +150,13 @@ def proof(
     "tiles",
     cls=RenamedOption,
     formerly=["--tiles"],
-    help="Folder or URL of the log; default: our own folder.",
+    help="Folder or URL of the ledger. Default: the local ledger folder.",
 )
 @verifier_key_option
 @click.option(
     "--convict",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="File for the proof, if the two contradict each other.",
+    help="File in which to save the evidence if the two checkpoints conflict.",
 )
 @json_option
 @click.pass_context
@@ -166,10 +170,13 @@ def consistency(
     convict: Path | None,
     as_json: bool,
 ) -> None:
-    """Prove that the log of now begins with the log of the checkpoint in the file OLD.
+    """Prove that the ledger is consistent with an earlier checkpoint.
 
-    With two checkpoints that contradict each other, prints and keeps the proof that the log told
-    two stories, and exits 1.
+    The consistency proof shows that entries have only been appended since the checkpoint in the
+    file OLD.
+
+    If the two checkpoints conflict, the command prints evidence that the ledger has forked and
+    exits with code 1. Use --convict to save the evidence to a file.
 
     \b
     Examples:
@@ -186,7 +193,9 @@ def consistency(
         contradiction = compared.split.encode()
         if convict is not None:
             convict.write_bytes(contradiction)
-        print_message("the log told two stories; keep this:")
+        print_message(
+            "the checkpoints conflict, which means that the ledger has forked; keep this evidence:"
+        )
         click.echo(contradiction.decode())
         context.exit(1)
     row = {

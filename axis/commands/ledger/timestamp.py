@@ -17,7 +17,9 @@ from axis.commands.support.session import CommandSession
 @json_option
 @click.pass_obj
 def timestamp(session: CommandSession, folder: Path, log: int | None, as_json: bool) -> None:
-    """Write the newest stamped checkpoint and its time stamp (RFC 3161) as two files.
+    """Export the latest timestamped checkpoint.
+
+    The checkpoint and its RFC 3161 timestamp are written to two separate files.
 
     \b
     Examples:

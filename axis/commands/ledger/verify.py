@@ -30,15 +30,19 @@ from axis.commands.support.session import CommandSession
     "tiles",
     cls=RenamedOption,
     formerly=["--tiles"],
-    help="Verify only this export, a folder or URL, without any database.",
+    help="Verify the exported ledger in this folder or at this URL, without using the database.",
 )
 @verifier_key_option
-@click.option("--bodies", is_flag=True, help="Also read and hash the bytes of accepted packages.")
-@click.option("--processes", type=click.IntRange(min=1), help="Default: one for each processor.")
+@click.option("--bodies", is_flag=True, help="Also read and hash the content of accepted packages.")
+@click.option(
+    "--processes",
+    type=click.IntRange(min=1),
+    help="Number of worker processes. Default: one per CPU.",
+)
 @click.option(
     "--resume",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="File that keeps the state of an interrupted run.",
+    help="File in which to save progress, so that an interrupted run can be resumed.",
 )
 @json_option
 @click.pass_context
@@ -52,7 +56,9 @@ def verify_(
     resume: Path | None,
     as_json: bool,
 ) -> None:
-    """Re-derive every hash up to the signed root, and name every row that is wrong.
+    """Verify the integrity of the ledger.
+
+    The command recomputes every hash up to the signed root hash and lists all invalid entries.
 
     \b
     Examples:
@@ -114,7 +120,7 @@ def verify_(
     formerly=["--tiles"],
     type=click.Path(file_okay=False, path_type=Path),
     required=True,
-    help="Folder to write.",
+    help="Folder to export the ledger to.",
 )
 @log_year_option
 @log_source_option
@@ -129,7 +135,9 @@ def export_(
     key: str | None,
     as_json: bool,
 ) -> None:
-    """Write the log as a folder of tiles (C2SP tlog-tiles); run again to go on or to add.
+    """Export the ledger to a folder in the C2SP tlog-tiles format.
+
+    Run the command again to resume an interrupted export or to add new entries.
 
     \b
     Examples:
@@ -156,10 +164,12 @@ def export_(
     "--memory",
     type=click.Path(dir_okay=False, path_type=Path),
     required=True,
-    help="File that keeps the last checkpoint that was seen.",
+    help="File that stores the last verified checkpoint.",
 )
-@click.option("--every", default=10.0, show_default=True, help="Seconds between two looks.")
-@click.option("--once", is_flag=True, help="Look once and end.")
+@click.option(
+    "--every", default=10.0, show_default=True, help="Interval between checks, in seconds."
+)
+@click.option("--once", is_flag=True, help="Check once, then exit.")
 @json_option
 @click.pass_context
 def watch(
@@ -172,10 +182,12 @@ def watch(
     once: bool,
     as_json: bool,
 ) -> None:
-    """Follow the log as a monitor: every new checkpoint must be a growth of the last one seen.
+    """Monitor the ledger for forks and rollbacks.
 
-    Ends with exit code 1, and with the proof in a file beside the memory, when the log told two
-    stories or was rolled back.
+    Each new checkpoint must be consistent with the previous one.
+
+    If the ledger has forked or been rolled back, the command saves any available evidence next to
+    the --memory file and exits with code 1.
 
     \b
     Examples:
@@ -200,7 +212,9 @@ def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_jso
     from axis.ledger.tilecheck import check_exported_tiles
 
     if key is None:
-        raise click.UsageError("--source needs --key: an export does not say whom to believe")
+        raise click.UsageError(
+            "--source requires --key, because an export does not include a trusted verification key"
+        )
     source, _, _, checkpoint = open_ledger_log(context.obj, None, tiles, key)
     wrong = 0
     with show_progress_bar(translate("verify")) as progress:

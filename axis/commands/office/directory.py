@@ -42,33 +42,51 @@ _MAX_NAMED_OFFICES: Final = 10
 OFFICE_COLUMNS = ("code", "name", "level", "kind", "state", "parent_code", "system_id")
 
 recorded_by_option = click.option(
-    "--by", "recorded_by", default=get_os_account, help="Who records it; default: this user."
+    "--by",
+    "recorded_by",
+    default=get_os_account,
+    help="Name to record as the author of the change. Default: the current account.",
 )
 as_of_time_option = click.option(
-    "--at", "at_text", metavar="DAY", help="As of this day or instant; default: now."
+    "--at",
+    "at_text",
+    metavar="DAY",
+    help="Use the office directory as of this date or time. Default: now.",
 )
 
 
 @click.command("import")
 @click.argument("source", type=click.Path(exists=True, path_type=Path))
 @click.option(
-    "--format", "form", type=click.Choice(["csv", "vn2025"]), default="csv", help="Of SOURCE."
+    "--format",
+    "form",
+    type=click.Choice(["csv", "vn2025"]),
+    default="csv",
+    help="Format of the data to import.",
 )
-@click.option("--dry-run", is_flag=True, help="Check and count, change nothing.")
+@click.option(
+    "--dry-run",
+    is_flag=True,
+    help="Validate the data and show a summary without making any changes.",
+)
 @recorded_by_option
 @json_option
 @click.pass_obj
 def import_(
     session: CommandSession, source: Path, form: str, dry_run: bool, recorded_by: str, as_json: bool
 ) -> None:
-    """Import offices from a list (CSV, text or Excel workbook): all or, if any has a problem, none.
+    """Import offices from a CSV file, text file or Excel workbook.
 
-    With --format vn2025, SOURCE is a folder with provinces.csv, communes_2025.csv and
-    commune_succession.csv: the country before and after 1 July 2025.
+    If any row has an error, nothing is imported.
+
+    With --format vn2025, SOURCE is a folder that contains provinces.csv, communes_2025.csv and
+    commune_succession.csv. These files describe Vietnam's administrative units before and after the
+    reorganisation of 1 July 2025.
 
     \b
-    The first line names the columns: code, name, level; and where wanted parent_code, kind,
-    scheme, other_codes, state, valid_from, valid_to, email, phone, address. For example:
+    The first row contains the column names. The required columns are code, name and level.
+    The optional columns are parent_code, kind, scheme, other_codes, state, valid_from,
+    valid_to, email, phone and address. For example:
       code,name,level,parent_code
       G22,Văn phòng Chính phủ,central,
       H49,UBND tỉnh Quảng Ninh,provincial,
@@ -85,9 +103,12 @@ def import_(
     now = datetime.now(UTC)
     if source.is_dir() != (form == "vn2025"):
         message = (
-            translate("{source} is a folder; give the list itself")
+            translate("{source} is a folder; specify the file that contains the list of offices")
             if source.is_dir()
-            else translate("{source} is a file; --format vn2025 takes the folder of three files")
+            else translate(
+                "{source} is a file; --format vn2025 requires the folder that contains the "
+                "three CSV files"
+            )
         )
         raise click.BadParameter(message.format(source=source))
     if form == "vn2025":
@@ -118,7 +139,7 @@ def import_(
     else:
         tense = translate("would be added") if dry_run else translate("added")
         print_message(
-            "{added} {tense}, {unchanged} unchanged; directory version {version}",
+            "{added} offices {tense}, {unchanged} unchanged; directory version {version}",
             added=plan.added,
             tense=tense,
             unchanged=plan.unchanged,
@@ -134,8 +155,9 @@ def _print_unconnected_offices(offices: Sequence[tuple[str, str]]) -> None:
     if offices:
         names = ", ".join(f"{name} ({code})" for code, name in offices[:_MAX_NAMED_OFFICES])
         print_message(
-            "{count} offices have no system yet, so documents for them are held: {names};"
-            " axis office list --unconnected names all, axis system assign gives them one",
+            "{count} offices have no system yet, so documents addressed to them are held: "
+            "{names}. List them all with `axis office list --unconnected`, and assign a "
+            "system with `axis system assign`",
             count=len(offices),
             names=names + (", …" if len(offices) > _MAX_NAMED_OFFICES else ""),
         )
@@ -161,12 +183,13 @@ def _import_vn2025_dataset(
         print_json_object({**asdict(result), "dry_run": dry_run})
         return
     print_message(
-        "{provinces} provinces before, {communes} communes now, {edges} pairs",
+        "{provinces} former provinces, {communes} current communes, {edges} successor "
+        "relationships",
         provinces=result.provinces,
         communes=result.communes,
         edges=result.edges,
     )
-    print_message("differences, all explained:")
+    print_message("discrepancies in the source data (all have known causes):")
     for what, times in sorted(result.explained.items(), key=lambda item: -item[1]):
         print_message(f"  {times:5}  {what}")
     tense = translate("would be recorded") if dry_run else translate("recorded")
@@ -180,14 +203,22 @@ def _import_vn2025_dataset(
 @click.command
 @click.argument("target", type=click.Path(path_type=Path))
 @click.option(
-    "--format", "form", type=click.Choice(["csv", "vn2025"]), default="csv", help="Of TARGET."
+    "--format",
+    "form",
+    type=click.Choice(["csv", "vn2025"]),
+    default="csv",
+    help="Format of the exported data.",
 )
 @as_of_time_option
 @click.pass_obj
 def export(session: CommandSession, target: Path, form: str, at_text: str | None) -> None:
-    """Write the offices of an instant for Excel: CSV, or a workbook if TARGET ends in .xlsx.
+    """Export the office directory as of a given time.
 
-    With --format vn2025, TARGET is a folder for the imported files as they were.
+    The output is an Excel workbook if TARGET ends in .xlsx. Otherwise, it is a CSV file that Excel
+    can open.
+
+    With --format vn2025, TARGET is a folder, and the originally imported files are written to it
+    unchanged.
 
     \b
     Examples:
@@ -211,9 +242,11 @@ def export(session: CommandSession, target: Path, form: str, at_text: str | None
 
 
 @click.command("list")
-@click.option("--level", type=OFFICE_LEVEL_TYPE, help="Only offices of this level.")
-@click.option("--below", metavar="CODE", help="Only offices under this one.")
-@click.option("--unconnected", is_flag=True, help="Only offices without a connected system.")
+@click.option(
+    "--level", type=OFFICE_LEVEL_TYPE, help="Show only offices at this administrative level."
+)
+@click.option("--below", metavar="CODE", help="Show only offices subordinate to this office.")
+@click.option("--unconnected", is_flag=True, help="Show only offices without a connected system.")
 @as_of_time_option
 @add_output_format_options
 @click.pass_obj
@@ -225,7 +258,7 @@ def list_(
     at_text: str | None,
     as_json: bool,
 ) -> None:
-    """List the offices that are there at an instant.
+    """List the offices that exist now or at a given time.
 
     \b
     Examples:
@@ -252,7 +285,7 @@ def list_(
 @add_output_format_options
 @click.pass_obj
 def show(session: CommandSession, code: str, at_text: str | None, as_json: bool) -> None:
-    """Show an office as it is, or as it was at an instant.
+    """Show the details of an office, now or at a given time.
 
     \b
     Examples:

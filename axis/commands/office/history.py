@@ -33,7 +33,7 @@ from axis.commands.support.session import CommandSession
 @add_output_format_options
 @click.pass_obj
 def history(session: CommandSession, code: str, as_json: bool) -> None:
-    """Tell everything that was recorded about an office, corrected facts too.
+    """Show the full history of an office, including corrected records.
 
     \b
     Examples:
@@ -68,7 +68,9 @@ def history(session: CommandSession, code: str, as_json: bool) -> None:
 @add_output_format_options
 @click.pass_obj
 def successors(session: CommandSession, code: str, at_text: str | None, as_json: bool) -> None:
-    """List the working offices that an office was succeeded by, at the end of all chains.
+    """List the active successors of an office.
+
+    If a successor was itself reorganised, the command lists its final successors.
 
     \b
     Examples:
@@ -94,9 +96,9 @@ def successors(session: CommandSession, code: str, at_text: str | None, as_json:
 @click.command
 @click.argument("code")
 @as_of_time_option
-@click.option("--scheme", help="Look the code up in this list only, such as statistics.")
-@click.option("--subunit", help="The old sub-unit that the letter names.")
-@click.option("--document-type", help="The letter's document type.")
+@click.option("--scheme", help='Look up the code only in this code scheme, such as "statistics".')
+@click.option("--subunit", help="Former subunit to which the document is addressed.")
+@click.option("--document-type", help="Type of the document to be routed.")
 @add_output_format_options
 @click.pass_obj
 def resolve(
@@ -108,7 +110,9 @@ def resolve(
     document_type: str | None,
     as_json: bool,
 ) -> None:
-    """Tell which office a letter to a code is served to; exit 1 if it would be held.
+    """Show which office would receive a document addressed to CODE.
+
+    The exit code is 1 if the document would be held.
 
     \b
     Examples:
@@ -160,7 +164,7 @@ def resolve(
             for step in resolution.via
         )
         if isinstance(resolution, ResolvedAddress):
-            result["outcome"] = translate("this office receives it")
+            result["outcome"] = translate("the document would be delivered to this office")
         result["candidates"] = "\n".join(result.get("candidates", ()))
         rows = [
             {"what": key, "value": format_table_cell(key, value)}
@@ -173,19 +177,25 @@ def resolve(
 
 
 @click.command
-@click.option("--from", "from_text", metavar="DAY", required=True, help="The earlier instant.")
+@click.option(
+    "--from",
+    "from_text",
+    metavar="DAY",
+    required=True,
+    help="Start date or time of the comparison.",
+)
 @click.option(
     "--until",
     "to_text",
     cls=RenamedOption,
     formerly=["--to"],
     metavar="DAY",
-    help="The later instant; default: now.",
+    help="End date or time of the comparison. Default: now.",
 )
 @add_output_format_options
 @click.pass_obj
 def diff(session: CommandSession, from_text: str, to_text: str | None, as_json: bool) -> None:
-    """List what is different in the country between two instants.
+    """List the changes to the office directory between two dates.
 
     \b
     Examples:

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
     from axis.directory.values import OfficeState
 
 _effective_date_option = click.option(
-    "--on", "on_text", metavar="DAY", help="From when on; default: now."
+    "--on", "on_text", metavar="DAY", help="Date on which the change takes effect; default: now."
 )
-_basis_option = click.option("--basis", default="", help="Why.")
+_basis_option = click.option("--basis", default="", help="Reason or legal basis for the change.")
 
 
 @click.command
@@ -38,7 +38,9 @@ def suspend(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Hold what is addressed to an office until it resumes.
+    """Suspend an office.
+
+    Documents addressed to the office are held until it is resumed.
 
     \b
     Examples:
@@ -67,7 +69,7 @@ def resume(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Let a suspended office work again, or a planned one begin.
+    """Resume a suspended office, or activate a planned office.
 
     \b
     Examples:
@@ -83,9 +85,9 @@ def resume(
 
 @click.command
 @click.argument("code")
-@click.option("--email", default="", help="E-mail address of the office.")
+@click.option("--email", default="", help="Email address of the office.")
 @click.option("--phone", default="", help="Telephone number of the office.")
-@click.option("--address", default="", help="Where its letters go on paper.")
+@click.option("--address", default="", help="Postal address of the office.")
 @_effective_date_option
 @recorded_by_option
 @json_option
@@ -100,7 +102,7 @@ def contact(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Say how the people of an office are reached.
+    """Set the contact details of an office.
 
     \b
     Examples:

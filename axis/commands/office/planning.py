@@ -28,16 +28,20 @@ from axis.commands.support.session import CommandSession
 @click.command
 @click.argument("plan", type=click.Path(exists=True, path_type=Path))
 @click.option(
-    "--on", "on_text", metavar="DAY", help="The day asked about; default: of the last act."
+    "--on",
+    "on_text",
+    metavar="DAY",
+    help="Date to simulate; default: the date of the last reorganisation in the plan.",
 )
 @json_option
 @click.pass_obj
 def rehearse(session: CommandSession, plan: Path, on_text: str | None, as_json: bool) -> None:
-    """Apply a plan to a copy and tell what would happen; nothing is recorded.
+    """Simulate a reorganisation plan without recording it.
 
-    Answers: codes that are lost and where letters to them go, offices that change their system,
-    systems without an office, documents on their way that are redirected or held, certificates of
-    offices that end.
+    The plan is applied to a copy of the directory. The report lists the office codes that become
+    invalid and where their documents will go, the offices that move to another system, and the
+    systems left without an office. It also lists the documents in transit that would be redirected
+    or held, and the certificates of offices that would close.
 
     \b
     Examples:
@@ -75,19 +79,23 @@ def rehearse(session: CommandSession, plan: Path, on_text: str | None, as_json: 
         counts=", ".join(f"{value} {translate(key)}" for key, value in counts.items()),
     )
     for title, rows, columns in (
-        (translate("codes lost"), effects.lost_codes, ("code", "name", "served_by")),
         (
-            translate("offices with another system"),
+            translate("office codes that become invalid"),
+            effects.lost_codes,
+            ("code", "name", "served_by"),
+        ),
+        (
+            translate("offices that move to another system"),
             effects.rehomed,
             ("code", "name", "before", "after"),
         ),
         (
-            translate("documents on their way"),
+            translate("documents in transit"),
             effects.redirections,
             ("delivery_id", "address", "outcome", "to"),
         ),
         (
-            translate("certificates that expire"),
+            translate("certificates that will expire"),
             effects.expiring,
             ("certificate", "code", "name", "until"),
         ),
@@ -96,16 +104,38 @@ def rehearse(session: CommandSession, plan: Path, on_text: str | None, as_json: 
         if rows:
             print_rows([asdict(row) for row in rows], as_json=False, columns=columns)
     idle = ", ".join(effects.idle_systems) or translate("none")
-    print_message("systems without an office: {names}", names=idle)
+    print_message("systems left without an office: {names}", names=idle)
 
 
 @click.command
 @click.argument("code")
-@click.option("--default", default="", metavar="CODE", help="Takes what no other rule takes.")
-@click.option("--hold", default="", metavar="PERSON", help="Decides about each letter.")
-@click.option("--subunit", multiple=True, metavar="NAME=CODE", help="By the old sub-unit named.")
-@click.option("--document-type", multiple=True, metavar="TYPE=CODE", help="By document type.")
-@click.option("--on", "on_text", metavar="DAY", help="From when on; default: now.")
+@click.option(
+    "--default",
+    default="",
+    metavar="CODE",
+    help="Successor office that receives the documents that match no other rule.",
+)
+@click.option(
+    "--hold",
+    default="",
+    metavar="PERSON",
+    help="Hold documents so that this person can choose the recipient of each one.",
+)
+@click.option(
+    "--subunit",
+    multiple=True,
+    metavar="NAME=CODE",
+    help="Route documents addressed to the former sub-unit NAME to office CODE. Can be repeated.",
+)
+@click.option(
+    "--document-type",
+    multiple=True,
+    metavar="TYPE=CODE",
+    help="Route documents of type TYPE to office CODE. Can be repeated.",
+)
+@click.option(
+    "--on", "on_text", metavar="DAY", help="Date on which the rules take effect; default: now."
+)
 @recorded_by_option
 @json_option
 @click.pass_obj
@@ -120,7 +150,7 @@ def rule(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Say where letters to a divided office go from now on.
+    """Set the document routing rules for a divided office.
 
     \b
     Examples:
@@ -134,7 +164,7 @@ def rule(
         subunits = parse_name_code_pairs(";".join(subunit))
         document_types = parse_name_code_pairs(";".join(document_type))
     except ValueError as error:
-        raise click.BadParameter(f"{error}: expected NAME=CODE") from error
+        raise click.BadParameter(f"invalid value {error}; expected NAME=CODE") from error
     start = parse_time_option(on_text)
     with report_import_problems(session, as_json=as_json):
         plan, version = set_successor_rules(

@@ -34,10 +34,22 @@ def add_reorganisation_options(command: F) -> F:
     for option in (
         json_option,
         recorded_by_option,
-        click.option("--dry-run", is_flag=True, help="Check and count, change nothing."),
-        click.option("--basis", required=True, help="The legal basis, such as NQ 202/2025/QH15."),
         click.option(
-            "--on", "on_text", metavar="DAY", required=True, help="The day it takes effect."
+            "--dry-run",
+            is_flag=True,
+            help="Validate and summarise the changes without recording them.",
+        ),
+        click.option(
+            "--basis",
+            required=True,
+            help="Legal basis of the reorganisation, such as NQ 202/2025/QH15.",
+        ),
+        click.option(
+            "--on",
+            "on_text",
+            metavar="DAY",
+            required=True,
+            help="Date on which the reorganisation takes effect.",
         ),
     ):
         command = option(command)
@@ -46,9 +58,14 @@ def add_reorganisation_options(command: F) -> F:
 
 @click.command
 @click.argument("codes", nargs=-1, required=True)
-@click.option("--into", required=True, metavar="CODE[=NAME]", help="The successor; NAME founds it.")
-@click.option("--parent", default="", metavar="CODE", help="Of an office that is founded.")
-@click.option("--system", default="", help="That acts for an office that is founded.")
+@click.option(
+    "--into",
+    required=True,
+    metavar="CODE[=NAME]",
+    help="Successor office. Use CODE=NAME to create a new office.",
+)
+@click.option("--parent", default="", metavar="CODE", help="Parent of the newly created office.")
+@click.option("--system", default="", help="System to assign to the newly created office.")
 @add_reorganisation_options
 @click.pass_obj
 def merge(
@@ -60,9 +77,9 @@ def merge(
     system: str,
     **rest: Any,
 ) -> None:
-    """Merge offices into one: an office that goes on, or one founded by the same act.
+    """Merge offices into an existing or a new office.
 
-    Offices under a merged one move to the successor.
+    The subordinate offices of each merged office are moved under the successor.
 
     \b
     Examples:
@@ -76,13 +93,39 @@ def merge(
 
 @click.command
 @click.argument("code")
-@click.option("--into", multiple=True, required=True, metavar="CODE[=NAME]", help="A successor.")
-@click.option("--default", default="", metavar="CODE", help="Takes what no other rule takes.")
-@click.option("--hold", default="", metavar="PERSON", help="Decides about each letter.")
-@click.option("--subunit", multiple=True, metavar="NAME=CODE", help="By the old sub-unit named.")
-@click.option("--document-type", multiple=True, metavar="TYPE=CODE", help="By document type.")
-@click.option("--parent", default="", metavar="CODE", help="Of offices that are founded.")
-@click.option("--system", default="", help="That acts for offices that are founded.")
+@click.option(
+    "--into",
+    multiple=True,
+    required=True,
+    metavar="CODE[=NAME]",
+    help="Successor office. Use CODE=NAME to create a new office. Can be repeated.",
+)
+@click.option(
+    "--default",
+    default="",
+    metavar="CODE",
+    help="Successor office that receives the documents that match no other rule.",
+)
+@click.option(
+    "--hold",
+    default="",
+    metavar="PERSON",
+    help="Hold documents so that this person can choose the recipient of each one.",
+)
+@click.option(
+    "--subunit",
+    multiple=True,
+    metavar="NAME=CODE",
+    help="Route documents addressed to the former sub-unit NAME to office CODE. Can be repeated.",
+)
+@click.option(
+    "--document-type",
+    multiple=True,
+    metavar="TYPE=CODE",
+    help="Route documents of type TYPE to office CODE. Can be repeated.",
+)
+@click.option("--parent", default="", metavar="CODE", help="Parent of the newly created offices.")
+@click.option("--system", default="", help="System to assign to the newly created offices.")
 @add_reorganisation_options
 @click.pass_obj
 def split(
@@ -98,7 +141,9 @@ def split(
     system: str,
     **rest: Any,
 ) -> None:
-    """Divide an office among several and say where letters to it go.
+    """Divide an office into several successor offices.
+
+    Routing rules determine which successor receives each document addressed to the old office.
 
     \b
     Examples:
@@ -126,7 +171,7 @@ def split(
 @add_reorganisation_options
 @click.pass_obj
 def rename(session: CommandSession, /, code: str, name: str, **rest: Any) -> None:
-    """Give an office another name.
+    """Rename an office.
 
     \b
     Examples:
@@ -142,7 +187,9 @@ def rename(session: CommandSession, /, code: str, name: str, **rest: Any) -> Non
 @add_reorganisation_options
 @click.pass_obj
 def recode(session: CommandSession, /, code: str, new_code: str, **rest: Any) -> None:
-    """Give an office another code; letters to the old one still reach it.
+    """Change the code of an office.
+
+    Documents addressed to the old code are still delivered to the office.
 
     \b
     Examples:
@@ -154,14 +201,14 @@ def recode(session: CommandSession, /, code: str, new_code: str, **rest: Any) ->
 
 @click.command
 @click.argument("codes", nargs=-1, required=True)
-@click.option("--to", "parent", default="", metavar="CODE", help="The new parent.")
-@click.option("--level", type=OFFICE_LEVEL_TYPE, help="The new level.")
+@click.option("--to", "parent", default="", metavar="CODE", help="Code of the new parent office.")
+@click.option("--level", type=OFFICE_LEVEL_TYPE, help="New administrative level of the offices.")
 @add_reorganisation_options
 @click.pass_obj
 def move(
     session: CommandSession, /, codes: tuple[str, ...], parent: str, level: str | None, **rest: Any
 ) -> None:
-    """Move offices to another parent or level.
+    """Change the parent office or the level of offices.
 
     \b
     Examples:
@@ -176,7 +223,9 @@ def move(
 @add_reorganisation_options
 @click.pass_obj
 def close(session: CommandSession, /, codes: tuple[str, ...], **rest: Any) -> None:
-    """Close offices without a successor; what is addressed to them later is held and shown.
+    """Close offices that have no successor.
+
+    Documents addressed to a closed office are held and listed for the operator.
 
     \b
     Examples:
@@ -188,18 +237,25 @@ def close(session: CommandSession, /, codes: tuple[str, ...], **rest: Any) -> No
 
 @click.command
 @click.argument("plan", type=click.Path(exists=True, path_type=Path))
-@click.option("--dry-run", is_flag=True, help="Check and count, change nothing.")
+@click.option(
+    "--dry-run", is_flag=True, help="Validate and summarise the changes without recording them."
+)
 @recorded_by_option
 @json_option
 @click.pass_obj
 def apply(
     session: CommandSession, plan: Path, dry_run: bool, recorded_by: str, as_json: bool
 ) -> None:
-    """Record all acts of a plan, in the order of its lines, or with a list of problems none.
+    """Apply a reorganisation plan from a file.
+
+    The reorganisations are recorded in the order of the lines. If the plan contains errors, they
+    are listed and nothing is recorded.
 
     \b
-    The first line names the columns: kind, from, effective, legal_basis; and where wanted to,
-    name, parent, level, default, hold, subunits, document_types, system. For example:
+    The first line contains the column names.
+    Required columns: kind, from, effective, legal_basis.
+    Optional columns: to, name, parent, level, default, hold, subunits,
+    document_types, system. For example:
       kind,from,to,effective,legal_basis
       merge,H62 H28,H44,2025-07-01,NQ 202/2025/QH15
       recode,000.00.00.H44,H44,2025-07-01,QĐ 20/2020/QĐ-TTg
@@ -228,14 +284,16 @@ def apply(
 
 @click.command
 @click.argument("version", type=int)
-@click.option("--basis", default="", help="Why it is taken back.")
+@click.option("--basis", default="", help="Reason for reverting the change.")
 @recorded_by_option
 @json_option
 @click.pass_obj
 def revoke(
     session: CommandSession, version: int, basis: str, recorded_by: str, as_json: bool
 ) -> None:
-    """Take back a recorded change by a new one; the history keeps both.
+    """Revert a recorded directory change.
+
+    The reversal is recorded as a new change, and both changes remain in the history.
 
     \b
     Examples:
@@ -255,7 +313,7 @@ def revoke(
         print_json_object({"revoked": version, "version": new})
     else:
         print_message(
-            "change {version} is taken back; directory version {new}", version=version, new=new
+            "reverted change {version}; directory version {new}", version=version, new=new
         )
 
 
@@ -296,7 +354,7 @@ def _record_reorganisation(
             **rest,
         )
     except ValueError as error:
-        raise click.BadParameter(f"{error}: expected NAME=CODE") from error
+        raise click.BadParameter(f"invalid value {error}; expected NAME=CODE") from error
     with report_import_problems(session, as_json=as_json):
         planned, version = reorganise_offices(
             session.engine, reorganisation, by=recorded_by, now=datetime.now(UTC), dry_run=dry_run
@@ -314,7 +372,7 @@ def _print_change_result(
         counts = ", ".join(f"{value} {translate(key)}" for key, value in summary.items())
         print_message(
             "{how}: {counts}; directory version {version}",
-            how=translate("would be") if dry_run else translate("recorded"),
+            how=translate("would be recorded") if dry_run else translate("recorded"),
             counts=counts,
             version=version,
         )

@@ -27,8 +27,10 @@ from axis.commands.support.session import CommandSession
 
 @click.command
 @click.argument("text", nargs=-1, required=True)
-@click.option("--limit", type=click.IntRange(1, 1000), default=20, help="How many at most.")
-@click.option("--closed", is_flag=True, help="Offices that have ended, too.")
+@click.option(
+    "--limit", type=click.IntRange(1, 1000), default=20, help="Maximum number of offices to list."
+)
+@click.option("--closed", is_flag=True, help="Include closed offices.")
 @as_of_time_option
 @add_output_format_options
 @click.pass_obj
@@ -40,7 +42,9 @@ def search(
     at_text: str | None,
     as_json: bool,
 ) -> None:
-    """Find offices by words of a name, with or without diacritics, or by any code ever valid.
+    """Search for offices by name or code.
+
+    Names can be typed with or without diacritics. Both current and former codes are matched.
 
     \b
     Examples:
@@ -68,15 +72,28 @@ def search(
 
 
 @click.command
-@click.option("--since", type=int, default=0, help="The version of the last answer; 0: all.")
-@click.option("--after", help="Where the last page ended.")
-@click.option("--limit", type=click.IntRange(1, 10_000), default=1000, help="Offices on a page.")
+@click.option(
+    "--since",
+    type=int,
+    default=0,
+    help="List changes after this directory version, as reported by the previous call. Use 0 to "
+    "list all offices.",
+)
+@click.option("--after", help="Pagination cursor returned with the previous page.")
+@click.option(
+    "--limit",
+    type=click.IntRange(1, 10_000),
+    default=1000,
+    help="Maximum number of offices per page.",
+)
 @add_output_format_options
 @click.pass_obj
 def changes(
     session: CommandSession, since: int, after: str | None, limit: int, as_json: bool
 ) -> None:
-    """List the offices that changed since a version of the directory, oldest change first.
+    """List the offices changed since a directory version.
+
+    The oldest change is listed first.
 
     \b
     Examples:
@@ -107,7 +124,10 @@ def changes(
 @json_option
 @click.pass_obj
 def snapshot(session: CommandSession, target: Path, as_json: bool) -> None:
-    """Write the whole list of offices, signed with the notary's key, for systems to carry away.
+    """Export a signed snapshot of the office directory.
+
+    The snapshot lists all offices and is signed with the notary's key, so that systems can keep
+    their own copy.
 
     \b
     Examples:
@@ -127,7 +147,8 @@ def snapshot(session: CommandSession, target: Path, as_json: bool) -> None:
         print_json_object({"offices": count, "version": version, "size_bytes": len(signed.data)})
     else:
         print_message(
-            "{entries} offices, version {version}, valid until {isoformat}",
+            "exported {entries} offices (directory version {version}); the snapshot is "
+            "valid until {isoformat}",
             entries=count,
             version=version,
             isoformat=format_vietnam_time(signed.valid_until),

@@ -17,21 +17,27 @@ from axis.commands.support.session import CommandSession
 
 @click.command
 @click.option(
-    "--from", "since", type=DATE_PARAM_TYPE, help="First day, such as 2026-11-01; default: today."
+    "--from",
+    "since",
+    type=DATE_PARAM_TYPE,
+    help="First day of the reporting period, such as 2026-11-01; default: today.",
 )
 @click.option(
     "--until",
     cls=RenamedOption,
     formerly=["--to"],
     type=DATE_PARAM_TYPE,
-    help="Last day; default: the first.",
+    help="Last day of the reporting period; default: the same as the first day.",
 )
 @add_output_format_options
 @click.pass_obj
 def deadlines(
     session: CommandSession, since: datetime | None, until: datetime | None, as_json: bool
 ) -> None:
-    """Show for each office what it sent in time, took in time, and finished by DueDate.
+    """Show how well each office meets its deadlines.
+
+    The report counts the documents that each office sent on time, received on time and completed by
+    their due date (DueDate).
 
     \b
     Examples:

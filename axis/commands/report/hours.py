@@ -20,18 +20,25 @@ from axis.commands.support.session import CommandSession
     cls=RenamedOption,
     formerly=["--since"],
     metavar="DAY",
-    help="From this day or instant; default: an hour before.",
+    help="Start of the period, as a date or time; default: one hour before the end.",
 )
-@click.option("--until", metavar="DAY", help="Last day, or end as an instant; default: now.")
-@click.option("--by", type=click.Choice(["office", "level"]), default="office", help="Each row is.")
+@click.option(
+    "--until", metavar="DAY", help="End of the period, as a date (inclusive) or time; default: now."
+)
+@click.option(
+    "--by",
+    type=click.Choice(["office", "level"]),
+    default="office",
+    help="Group rows by office or by level.",
+)
 @click.option(
     "--type",
     "kind",
     metavar="TYPE",
     callback=validate_message_type_option,
-    help="One message type only.",
+    help="Count only messages of this type.",
 )
-@click.option("--office", "code", metavar="CODE", help="One office only.")
+@click.option("--office", "code", metavar="CODE", help="Count only the messages of this office.")
 @add_output_format_options
 @click.pass_obj
 def hours(
@@ -43,9 +50,13 @@ def hours(
     code: str | None,
     as_json: bool,
 ) -> None:
-    """Count what offices sent and got in whole hours: two days, or 31 by level or of one office.
+    """Show hourly counts of messages sent and received.
 
-    The same rows as GET /v1/statistics; docs/integrate/statistics.md says what each column counts.
+    The period is extended to whole hours. The maximum period is two days, or 31 days when grouping
+    by level or selecting one office.
+
+    The output has the same rows as GET /v1/statistics. See docs/integrate/statistics.md for a
+    description of each column.
 
     \b
     Examples:

@@ -43,14 +43,19 @@ def _add_report_options(
     def wrap(command: Callable[..., Any]) -> Callable[..., Any]:
         for option in reversed(
             (
-                click.option("--office", metavar="CODE", default="", help="Only this office."),
                 click.option(
-                    "--province", metavar="CODE", default="", help="A province and all below it."
+                    "--office", metavar="CODE", default="", help="Include only this office."
+                ),
+                click.option(
+                    "--province",
+                    metavar="CODE",
+                    default="",
+                    help="Include only this province and its subordinate offices.",
                 ),
                 click.option(
                     "--level",
                     type=OFFICE_LEVEL_TYPE,
-                    help="Only offices of this level.",
+                    help="Include only offices at this level.",
                 ),
                 click.option(
                     "--by",
@@ -58,8 +63,8 @@ def _add_report_options(
                         ["office", "level", "province", *(["type"] if default_by else [])]
                     ),
                     default=default_by,
-                    show_default=default_by or "province; office where some are chosen",
-                    help="What is counted together.",
+                    show_default=default_by or "province, or office if a filter is given",
+                    help="Group the rows of the report by this field.",
                 ),
                 click.option(
                     "--format",
@@ -67,16 +72,17 @@ def _add_report_options(
                     type=click.Choice(_OUTPUT_FORMATS),
                     default="table",
                     show_default=True,
-                    help="What is written.",
+                    help="Output format.",
                 ),
-                click.option("--json", "as_json", is_flag=True, help="The same as --format json."),
+                click.option("--json", "as_json", is_flag=True, help="Same as --format json."),
                 click.option(
                     "--output",
                     "-o",
                     cls=RenamedOption,
                     formerly=["-O"],
                     type=click.Path(dir_okay=False, path_type=Path),
-                    help="File to write; it is replaced at once. PDF and XLSX need one.",
+                    help="Output file. An existing file is replaced atomically. Required for "
+                    "PDF and XLSX.",
                 ),
             )
         ):
@@ -93,15 +99,18 @@ def _add_report_options(
     cls=RenamedOption,
     formerly=["--day"],
     metavar="DAY",
-    help="Such as 2026-11-20; default: today.",
+    help="Date of the report, such as 2026-11-20; default: today.",
 )
 @_add_report_options("office")
 @click.pass_obj
 def daily(session: CommandSession, /, day: str | None, **chosen: Any) -> None:
-    """Show by message type what arose until 17:00, what is done in time, what is left, why, whose.
+    """Show the daily report for each message type.
 
-    A day begins at 17:00 of the day before. What its figures were at 17:00 is kept by the clock and
-    does not change.
+    The report counts the messages created by 17:00, completed on time and still pending. For
+    pending messages, it gives the cause and the responsible party.
+
+    A reporting day starts at 17:00 on the previous day. The scheduler saves the statistics as of
+    17:00, and they do not change afterwards.
 
     \b
     Examples:
@@ -129,13 +138,20 @@ def daily(session: CommandSession, /, day: str | None, **chosen: Any) -> None:
 
 
 @click.command
-@click.option("--at", metavar="WEEK", help="Such as 2026-W46; default: the last that is closed.")
+@click.option(
+    "--at",
+    metavar="WEEK",
+    help="Week of the report, such as 2026-W46; default: the most recent closed week.",
+)
 @_add_report_options(None)
 @click.pass_obj
 def weekly(session: CommandSession, /, at: str | None, **chosen: Any) -> None:
-    """Count a week: sent, received, in time and late, signatures, answers to DueDate, times.
+    """Show the weekly report.
 
-    A week goes from Monday to Sunday, and is closed at noon of the next working day.
+    The report covers documents sent and received, on-time and late handling, signatures, responses
+    by the due date (DueDate) and delivery times.
+
+    A week runs from Monday to Sunday. Its report is closed at noon on the next working day.
 
     \b
     Examples:
@@ -148,13 +164,20 @@ def weekly(session: CommandSession, /, at: str | None, **chosen: Any) -> None:
 
 
 @click.command
-@click.option("--at", metavar="MONTH", help="Such as 2026-10; default: the last that is closed.")
+@click.option(
+    "--at",
+    metavar="MONTH",
+    help="Month of the report, such as 2026-10; default: the most recent closed month.",
+)
 @_add_report_options(None)
 @click.pass_obj
 def monthly(session: CommandSession, /, at: str | None, **chosen: Any) -> None:
-    """Count a month: sent, received, in time and late, signatures, answers to DueDate, times.
+    """Show the monthly report.
 
-    A month is closed at noon of the first working day after it.
+    The report covers documents sent and received, on-time and late handling, signatures, responses
+    by the due date (DueDate) and delivery times.
+
+    A monthly report is closed at noon on the first working day of the next month.
 
     \b
     Examples:
@@ -168,13 +191,20 @@ def monthly(session: CommandSession, /, at: str | None, **chosen: Any) -> None:
 
 @click.command
 @click.argument("period")
-@click.option("--why", required=True, help="What was wrong; it stands in the report.")
-@click.option("--yes", is_flag=True, help="Do it; without this, only show what would change.")
+@click.option(
+    "--why", required=True, help="Reason for the correction, which is shown in the report."
+)
+@click.option(
+    "--yes",
+    is_flag=True,
+    help="Apply the correction. Without this option, the changes are only shown.",
+)
 @click.pass_obj
 def correct(session: CommandSession, period: str, why: str, yes: bool) -> None:
-    """Count a closed week or month again, with the directory and the working days of now.
+    """Recalculate the report for a closed week or month.
 
-    The figures before stay; reports from then on show the new ones, with the reason.
+    The calculation uses the current directory and working-day calendar. The previous statistics are
+    kept. From then on, the report shows the corrected statistics and the reason for the correction.
 
     \b
     Examples:
@@ -201,7 +231,7 @@ def correct(session: CommandSession, period: str, why: str, yes: bool) -> None:
         )
         for name, (was, becomes) in _diff_reports(before, after).items():
             print_line(f"{name}: {was} → {becomes}")
-        print_message("nothing was changed; add --yes to correct the figures")
+        print_message("nothing was changed; add --yes to apply the correction")
         return
     report = correct_closed_report(
         session.engine, options, now=now, express=express, who=get_os_account(), why=why, days=days
@@ -245,7 +275,7 @@ def _resolve_report_scope(
 
     named = [name for name in ("office", "province", "level") if options[name]]
     if len(named) > 1:
-        raise click.UsageError("--office, --province and --level exclude each other")
+        raise click.UsageError("--office, --province and --level are mutually exclusive")
     at = min(period.end, datetime.now(UTC)) - timedelta(microseconds=1)
     return load_report_scope(session.engine, at=at, **{name: options[name] for name in named})
 
@@ -261,12 +291,15 @@ def _output_report(sheet: ReportSheet, short: list[str], options: dict[str, Any]
         if form == "table":
             form = output.suffix.lstrip(".").lower()
             if form not in _OUTPUT_FORMATS[1:]:
-                raise click.UsageError("say what to write: --format csv, html, json, pdf or xlsx")
+                raise click.UsageError(
+                    "cannot infer the format from the file name; specify --format csv, html, "
+                    "json, pdf or xlsx"
+                )
         write_report_file(output, render_report(sheet, ReportFormat(form)))
         print_line(str(output))
         return
     if form in ("pdf", "xlsx"):
-        raise click.UsageError(f"--format {form} needs a file: -O FILE")
+        raise click.UsageError(f"--format {form} requires an output file; add -O FILE")
     if form == "json":
         for row in sheet_to_dicts(sheet):
             print_json_object(row)

@@ -25,17 +25,20 @@ _COLUMNS = ("system_id", "weak", "packages", "last_at", "policy", "leave_until")
     cls=RenamedOption,
     formerly=["--since"],
     metavar="DAY",
-    help="From this day or instant; default: 30 days ago.",
+    help="Start of the period, as a date or time; default: 30 days before the end.",
 )
-@click.option("--until", metavar="DAY", help="Last day, or end as an instant; default: now.")
+@click.option(
+    "--until", metavar="DAY", help="End of the period, as a date (inclusive) or time; default: now."
+)
 @add_output_format_options
 @click.pass_obj
 def weak_signatures(
     session: CommandSession, since: str | None, until: str | None, as_json: bool
 ) -> None:
-    """Count the weakly signed packages that passed, by system, with the leave of each.
+    """Count accepted packages with weak signatures, by system.
 
-    Systems with leave are shown also where they sent none.
+    The report also shows each system's weak-signature exemption. A system with an exemption is
+    listed even if it sent no weakly signed packages.
 
     \b
     Examples:

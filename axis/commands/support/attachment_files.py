@@ -37,7 +37,8 @@ def match_attachment_files(
                     or "none"
                 )
                 raise click.UsageError(
-                    f"{text}: write ID=FILE; the manifest names these attachments: {known}"
+                    f"cannot match {text} to an attachment; use ID=FILE with one of the "
+                    f"attachments in the manifest: {known}"
                 )
             content_id = matches[0]
         if not path.is_file():

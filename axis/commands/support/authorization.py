@@ -32,7 +32,7 @@ class _SecretUrlParamType(click.types.StringParamType):
 
 SECRET_URL_TYPE = _SecretUrlParamType()
 
-_WHY_OPTION_HELP = "The reason, for the ledger."
+_WHY_OPTION_HELP = "Reason for the action, which is recorded in the ledger."
 
 
 def with_authorization(command: click.Command, words: str, role: AdminRole) -> click.Command:
@@ -132,7 +132,9 @@ def _write_access_log_entry(
         if error.code != "admin.no-reason" or command_path != "evidence make":
             raise
         log(replace(entry, why="not stated"), now=datetime.now(UTC))
-        print_message('warning: no reason was given with --why; "not stated" is recorded')
+        print_message(
+            'warning: no reason was given with --why; the access log records it as "not stated"'
+        )
 
 
 def _is_dry_run(values: Mapping[str, Any]) -> bool:

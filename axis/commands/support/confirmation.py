@@ -15,14 +15,32 @@ from axis.commands.support.language import translate
 #: Maps each irreversible command to a warning, which is a template over its arguments. Commands
 #: that show their own preview first (purge, give-up …) have their own --yes.
 CONFIRMATION_WARNINGS: Final[Mapping[str, str]] = {
-    "cert revoke": "Certificate {digest} is refused from now on, for good.",
-    "system token revoke": "Token {token_id} ends now; its system is shut out.",
-    "system secret revoke": "Secret {secret_id} ends now; its system is shut out.",
-    "system webhook remove": "The webhook of {system_id} goes, with the key of its notices.",
-    "enrollment reject": "Request {enrollment_id} is rejected; its bundle and its token end.",
-    "admin remove": "{account} loses all roles and can change nothing from now on.",
-    "console account remove": "{name} can sign in no more, and every session ends now.",
-    "console account reset": "The password and the code of {name} end now, and every session.",
+    "cert revoke": "Certificate {digest} will be revoked immediately and permanently.",
+    "system token revoke": "Access token {token_id} will be revoked immediately, and its system "
+    "will no "
+    "longer be "
+    "able to authenticate with it.",
+    "system secret revoke": "Shared secret {secret_id} will be revoked immediately, and its "
+    "system will "
+    "no longer "
+    "be able to authenticate with it.",
+    "system webhook remove": "The webhook of {system_id} will be removed, and no more notifications "
+    "will be "
+    "sent to "
+    "it.",
+    "enrollment reject": "Enrollment request {enrollment_id} will be rejected, and its bundle and "
+    "access token "
+    "will become invalid.",
+    "admin remove": "Account {account} will lose all its roles and will no longer be able to make "
+    "changes.",
+    "console account remove": "Account {name} will no longer be able to sign in, and all its "
+    "sessions "
+    "will end "
+    "immediately.",
+    "console account reset": "The password and authenticator codes of account {name} will stop "
+    "working "
+    "immediately, "
+    "and all its sessions will end.",
 }
 
 
@@ -43,7 +61,7 @@ def with_confirmation(command: click.Command, words: str) -> click.Command:
             is_flag=True,
             expose_value=False,
             callback=_store_yes_flag,
-            help="Do not ask first.",
+            help="Do not ask for confirmation.",
         ),
     ]
     original_callback = command.callback
@@ -70,7 +88,7 @@ def _store_yes_flag(context: click.Context, parameter: click.Parameter, value: b
 
 def _prompt_for_confirmation(context: click.Context, says: str, words: str) -> None:
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
-        message = translate("{says} Nothing was changed; `axis {words} --yes` does it.")
+        message = translate("{says} Nothing was changed. To confirm, run `axis {words} --yes`.")
         raise click.UsageError(message.format(says=says, words=words), context)
     from axis.commands.support.output import print_line
 

@@ -32,5 +32,5 @@ DATE_PARAM_TYPE: Final = DateParamType(["%Y-%m-%d"])
 
 def format_invalid_date_error(text: object) -> str:
     """Return the error message for an invalid date."""
-    message = translate("'{text}' is no day; write it as 2026-11-01 or 01/11/2026")
+    message = translate("'{text}' is not a valid date; use the format 2026-11-01 or 01/11/2026")
     return message.format(text=text)

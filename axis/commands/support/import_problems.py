@@ -70,7 +70,8 @@ def describe_table(table: ParsedTable) -> dict[str, Any]:
 def print_table_preview(table: ParsedTable) -> None:
     """Print the detected encoding and the first lines of a parsed table."""
     print_message(
-        "read as {encoding}; this is how the first lines were understood:", encoding=table.encoding
+        "the file was read as {encoding}; its first lines were parsed as follows:",
+        encoding=table.encoding,
     )
     names = [name for name in table.columns if any(line.cells[name] for line in table.lines)]
     rows = [[line.cells[name] for name in names] for line in islice(table.lines, _PREVIEW_LINES)]

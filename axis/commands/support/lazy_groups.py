@@ -113,7 +113,7 @@ class LazyCommandGroup(click.Group):
                 f"{ctx.command_path} {words}" for words in self._find_similar_commands(args[0])
             )
             message = translate("No such command {name!r}.").format(name=error.command_name)
-            hint = translate("Near it: {commands}.").format(commands=near) if near else ""
+            hint = translate("Similar commands: {commands}.").format(commands=near) if near else ""
             raise click.UsageError(f"{message} {hint}".strip(), ctx) from None
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

@@ -22,11 +22,17 @@ if TYPE_CHECKING:
     from axis.ledger.note import VerifierKey
     from axis.services.ledger.tilesource import TileSource
 
-log_year_option = click.option("--log", type=int, help="Year of the log; default: the newest.")
-verifier_key_option = click.option(
-    "--key", help="Verifier key or a file that holds it; default: our own."
+log_year_option = click.option(
+    "--log", type=int, help="Year of the ledger to use; default: the most recent year."
 )
-required_reason_option = click.option("--why", required=True, help="The reason, for the ledger.")
+verifier_key_option = click.option(
+    "--key",
+    help="Verifier key of the ledger, or a file that contains the key; default: this "
+    "installation's key.",
+)
+required_reason_option = click.option(
+    "--why", required=True, help="Reason for the action, which is recorded in the ledger."
+)
 output_folder_option = click.option(
     "--output",
     "-o",
@@ -35,10 +41,11 @@ output_folder_option = click.option(
     formerly=["--to"],
     type=click.Path(file_okay=False, path_type=Path),
     default=".",
-    help="Folder for the files; default: here.",
+    help="Output folder; default: the current folder.",
 )
 log_source_option = click.option(
-    "--source", help="Folder or URL of the log; default: our own folder."
+    "--source",
+    help="Folder or URL to read the ledger from; default: this installation's ledger folder.",
 )
 
 
@@ -54,7 +61,7 @@ def open_ledger_log(
     from axis.services.ledger.tilesource import open_tile_source
 
     if tiles is not None and key is None:
-        raise click.UsageError("a log of others needs --key")
+        raise click.UsageError("--key is required to read a ledger from another source")
     year = log or 0
     if tiles is None:
         year = resolve_log_year(session.engine, log)

@@ -45,7 +45,7 @@ def _store_output_format(context: click.Context, parameter: click.Parameter, val
         form = str(parameter.opts[0]).removeprefix("--")
         before = context.meta.setdefault(_FORMAT_META_KEY, form)
         if before != form:
-            message = translate("--{one} and --{other} exclude each other")
+            message = translate("--{one} and --{other} are mutually exclusive")
             raise click.UsageError(message.format(one=before, other=form), context)
     return value
 
@@ -61,7 +61,7 @@ json_option = click.option(
     "as_json",
     is_flag=True,
     callback=_store_output_format,
-    help="Print JSON, a line for each row.",
+    help="Print the output as JSON, one object per line.",
 )
 
 pager_option = click.option(
@@ -69,7 +69,7 @@ pager_option = click.option(
     is_flag=True,
     expose_value=False,
     callback=_disable_pager,
-    help="Never show long output through $PAGER.",
+    help="Do not send long output through $PAGER.",
 )
 
 
@@ -79,8 +79,14 @@ def add_output_format_options(function: _F) -> _F:
     The command itself gets only ``as_json``; :func:`print_rows` reads the other options.
     """
     for name, help_text in (
-        ("--table", "Print a table for people; the default."),
-        ("--csv", "Print CSV with a header, all columns, values as in JSON."),
+        ("--table", "Print a human-readable table. This is the default."),
+        (
+            "--csv",
+            (
+                "Print all columns as CSV with a header row. Values are formatted as in the JSON "
+                "output."
+            ),
+        ),
     ):
         function = click.option(
             name, is_flag=True, expose_value=False, callback=_store_output_format, help=help_text
@@ -239,10 +245,11 @@ def _report_no_rows(context: click.Context | None) -> None:
     if given:
         words = ", ".join(given)
         print_message(
-            "nothing fits {words}; leave out or change one of these to see more", words=words
+            "no results match the filters ({words}); remove or change a filter to see more",
+            words=words,
         )
     else:
-        print_message("there is nothing to list")
+        print_message("no results")
 
 
 def iter_filter_parameters(context: click.Context) -> Iterator[click.Parameter]:

@@ -48,7 +48,9 @@ class DurationParamType(click.ParamType[timedelta]):
             return value
         found = _DURATION_PATTERN.fullmatch(str(value).strip().lower())
         if found is None:
-            message = translate("'{text}' is no length of time; write 30m, 2h or 3d")
+            message = translate(
+                "'{text}' is not a valid duration; use a value such as 30m, 2h or 3d"
+            )
             self.fail(message.format(text=value), param, ctx)
         return timedelta(**{DURATION_UNIT_NAMES[found[2]]: int(found[1])})
 
@@ -197,7 +199,7 @@ def validate_message_type_option(
 def _warn_of_unknown_cause(_context: click.Context, _parameter: click.Parameter, value: Any) -> Any:
     if value is not None and value not in _CAUSES:
         print_message(
-            "warning: {cause} is not a known cause; the causes are {causes}",
+            "warning: unknown cause {cause}; valid causes are {causes}",
             cause=value,
             causes=", ".join(_CAUSES),
         )
@@ -212,40 +214,45 @@ def add_delivery_filter_options(function: _F) -> _F:
                 "--system",
                 "system_id",
                 callback=validate_system_option,
-                help="Only of this system.",
+                help="Select only deliveries to this system.",
             ),
             click.option(
                 "--office",
                 "address",
                 callback=validate_office_option,
-                help="Only to the office with this code.",
+                help="Select only deliveries to the office with this code.",
             ),
             click.option(
                 "--state",
                 "states",
                 multiple=True,
                 type=click.Choice(FILTERABLE_STATES),
-                help="Only in this state; may be given several times.",
+                help="Select only deliveries in this state. Can be repeated.",
             ),
             click.option(
                 "--cause",
                 metavar="CAUSE",
                 callback=_warn_of_unknown_cause,
                 shell_complete=click.Choice(_CAUSES).shell_complete,
-                help="Only with this cause, such as no-system.",
+                help="Select only deliveries that are stuck for this reason, such as no-system.",
             ),
-            click.option("--document", help="Only of this DocumentId or number/notation."),
+            click.option(
+                "--document",
+                help="Select only deliveries of the document with this DocumentId or document "
+                "number.",
+            ),
             click.option(
                 "--older",
                 type=DurationParamType(),
-                help="Only what has waited longer: 30m, 2h, 3d.",
+                help="Select only deliveries that have been pending for longer than this "
+                "duration, such as 30m, 2h or 3d.",
             ),
             click.option(
                 "--limit",
                 default=10_000,
                 show_default=True,
                 type=click.IntRange(min=1),
-                help="At most so many.",
+                help="Maximum number of deliveries to select.",
             ),
         )
     ):

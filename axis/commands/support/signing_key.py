@@ -39,13 +39,14 @@ _PASSWORD_OPTIONS = (
         prompt=True,
         prompt_required=False,
         hide_input=True,
-        help="Of a P12 file; without a value it is asked for, so that nobody else sees it.",
+        help="Password of the P12 file. Omit the value to enter it at a hidden prompt, so that "
+        "other users cannot see it.",
     ),
     click.option(
         "--password-file",
         type=_EXISTING_FILE_TYPE,
         hide_input=True,
-        help="File with that password.",
+        help="File that contains the password of the P12 file.",
     ),
 )
 
@@ -71,8 +72,8 @@ def add_signing_key_options(*, required: bool) -> Callable[[CommandT], CommandT]
             "--key",
             type=_SigningKeyParamType(exists=True, dir_okay=False, path_type=Path),
             required=required,
-            help="The office's private key (PEM or P12, readable by its owner), or the pkcs11: URI"
-            " of a key in a token.",
+            help="Private key of the office, as a PEM or P12 file that only its owner can read, "
+            "or as the pkcs11: URI of a key on a USB token.",
         ),
         click.option(
             "--certificate",
@@ -80,7 +81,8 @@ def add_signing_key_options(*, required: bool) -> Callable[[CommandT], CommandT]
             cls=RenamedOption,
             formerly=["--cert"],
             type=_EXISTING_FILE_TYPE,
-            help="Its certificate (PEM, DER or P7B); a P12 file has it.",
+            help="Certificate for the private key (PEM, DER or P7B). Not needed with a P12 "
+            "file, which includes the certificate.",
         ),
     )
     return lambda command: reduce(
@@ -107,13 +109,13 @@ def create_signer_from_options(
     if source is None and isinstance(key, Path) and has_certificate(key):
         source = key
     if source is None:
-        message = translate("the certificate of this key is missing: give --certificate")
+        message = translate("no certificate was given for this key; specify one with --certificate")
         raise click.UsageError(message)
     certificate = parse_leaf_certificate(read_file(source), source=str(source), password=password)
     if isinstance(key, Path):
         return create_signer(load_key(key, password=password), certificate, pss=pss)
     if pss:
-        raise click.UsageError("--pss needs a key in a file")
+        raise click.UsageError("--pss requires a key file and cannot be used with a USB token")
     uri = parse_token_uri(key)
     opened = open_token_key(uri.module, token=uri.token, label=uri.label, pin_file=uri.pin_file)
     return create_token_signer(opened, certificate)

@@ -27,7 +27,11 @@ from axis.commands.system.credentials import (
 @click.argument("system_id", metavar="SYSTEM")
 @click.argument("digest", metavar="SHA256")
 @scope_option
-@click.option("--days", type=click.IntRange(min=1), help="How long; default: as it is valid.")
+@click.option(
+    "--days",
+    type=click.IntRange(min=1),
+    help="Number of days for which the binding is valid; default: until the certificate expires.",
+)
 @recorded_by_option
 @json_option
 @click.pass_obj
@@ -40,9 +44,11 @@ def bind(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Let a registered certificate prove in TLS that a caller is SYSTEM.
+    """Bind a TLS client certificate to SYSTEM.
 
-    The certificate is named by the first digits of its SHA-256; ``axis cert register`` adds one.
+    A client that presents the certificate is authenticated as SYSTEM. Identify the certificate by
+    the first digits of its SHA-256 fingerprint. It must first be registered with ``axis cert
+    register``.
 
     \b
     Examples:
@@ -63,7 +69,7 @@ def bind(
     if as_json:
         print_json_object({"sha256": sha256, "system_id": system_id, "changed": changed})
     else:
-        done = translate("is bound to") if changed else translate("was bound before to")
+        done = translate("is now bound to") if changed else translate("is already bound to")
         print_message(f"{sha256.hex()[:12]} {done} {system_id}")
 
 
@@ -72,7 +78,7 @@ def bind(
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None:
-    """List the certificates that speak for systems.
+    """List the TLS client certificates bound to systems.
 
     \b
     Examples:
@@ -101,7 +107,9 @@ def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None
 @json_option
 @click.pass_obj
 def release(session: CommandSession, system_id: str, digest: str, as_json: bool) -> None:
-    """End what a certificate says for SYSTEM; its offices may still sign with it.
+    """Unbind a TLS client certificate from SYSTEM.
+
+    The certificate no longer authenticates the system, but offices can still sign with it.
 
     \b
     Examples:
@@ -117,5 +125,5 @@ def release(session: CommandSession, system_id: str, digest: str, as_json: bool)
         print_message(
             "{sha256}: {how}",
             sha256=sha256.hex()[:12],
-            how=translate("released") if changed else translate("was not bound"),
+            how=translate("released") if changed else translate("not bound to this system"),
         )

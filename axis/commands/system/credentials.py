@@ -16,14 +16,16 @@ scope_option = click.option(
     "scope_words",
     type=click.Choice(["send", "receive", "directory", "statistics", "types"]),
     multiple=True,
-    help="What it is for; may be given more than once. Default: all but statistics and types.",
+    help="Scope to grant. Can be repeated. Default: all scopes except statistics and types.",
 )
 rotate_option = click.option(
     "--rotate",
     is_flag=True,
-    help="End the ones before, after an overlap of [access] overlap_days.",
+    help="Expire the previous credentials after the overlap period set in [access] overlap_days.",
 )
-note_option = click.option("--note", default="", help="What it is for, for people.")
+note_option = click.option(
+    "--note", default="", help="Free-text note on the purpose of the credential."
+)
 
 
 def parse_scopes(words: Sequence[str]) -> frozenset[AccessScope]:

@@ -15,7 +15,10 @@ from axis.commands.support.session import CommandSession
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, as_json: bool) -> None:
-    """List the systems, how many offices each acts for now, and when each called last.
+    """List the systems.
+
+    The list includes the number of offices that each system currently serves and the time of its
+    last request.
 
     \b
     Examples:
@@ -47,7 +50,9 @@ def list_(session: CommandSession, as_json: bool) -> None:
 @json_option
 @click.pass_obj
 def show(session: CommandSession, system_id: str, as_json: bool) -> None:
-    """Show a system: for whom it acts, when it called last, what waits for it.
+    """Show the details of a system.
+
+    The details include its offices, the time of its last request and its pending deliveries.
 
     \b
     Examples:

@@ -20,11 +20,19 @@ _DELIVERY_METHOD_CHOICES = click.Choice(["poll", "amqp", "webhook"])
 
 @click.command
 @click.argument("system_id")
-@click.option("--name", default="", help="What people call it.")
+@click.option("--name", default="", help="Display name of the system.")
 @click.option(
-    "--receives-by", type=_DELIVERY_METHOD_CHOICES, default="poll", help="How it gets deliveries."
+    "--receives-by",
+    type=_DELIVERY_METHOD_CHOICES,
+    default="poll",
+    help="Method by which the system receives deliveries.",
 )
-@click.option("--not-connected", is_flag=True, help="Hold its deliveries until it connects.")
+@click.option(
+    "--not-connected",
+    is_flag=True,
+    help="Mark the system as not connected. Its deliveries are held until it is marked as "
+    "connected.",
+)
 @recorded_by_option
 @json_option
 @click.pass_obj
@@ -37,7 +45,9 @@ def add(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Add a system; adding the same again is no change.
+    """Add a system.
+
+    Repeating the command with the same values has no effect.
 
     \b
     Examples:
@@ -61,12 +71,23 @@ def add(
 
 @click.command("set")
 @click.argument("system_id")
-@click.option("--name", help="What people call it.")
-@click.option("--receives-by", type=_DELIVERY_METHOD_CHOICES, help="How it gets deliveries.")
+@click.option("--name", help="Display name of the system.")
 @click.option(
-    "--state", type=click.Choice(["active", "suspended", "closed"]), help="May it send and receive?"
+    "--receives-by",
+    type=_DELIVERY_METHOD_CHOICES,
+    help="Method by which the system receives deliveries.",
 )
-@click.option("--connected/--not-connected", default=None, help="Whether deliveries are offered.")
+@click.option(
+    "--state",
+    type=click.Choice(["active", "suspended", "closed"]),
+    help="State of the system, which determines whether it may send and receive documents.",
+)
+@click.option(
+    "--connected/--not-connected",
+    default=None,
+    help="Mark the system as connected or not connected. Only connected systems receive "
+    "deliveries.",
+)
 @recorded_by_option
 @json_option
 @click.pass_obj
@@ -80,7 +101,7 @@ def set_(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Change what is recorded about a system.
+    """Update the details of a system.
 
     \b
     Examples:
@@ -106,8 +127,15 @@ def set_(
 @click.command
 @click.argument("system_id")
 @click.argument("codes", nargs=-1, required=True)
-@click.option("--below", is_flag=True, help="And for all offices under the named ones.")
-@click.option("--from", "from_text", metavar="DAY", help="From when on; default: since ever.")
+@click.option("--below", is_flag=True, help="Also assign the system to all subordinate offices.")
+@click.option(
+    "--from",
+    "from_text",
+    metavar="DAY",
+    help="Start date of the assignment; default: no start date, or now if another system "
+    "serves the "
+    "office.",
+)
 @recorded_by_option
 @json_option
 @click.pass_obj
@@ -120,10 +148,12 @@ def assign(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Let a system act for offices; the system that did so until then ends on that day.
+    """Assign a system to offices.
 
-    Without --from, an office that no system acts for yet is taken since ever; one that another
-    system acts for is taken over now.
+    The previous system's assignment ends on the day that the new assignment starts.
+
+    Without --from, the assignment applies retroactively to offices that have no system yet. For
+    offices that another system serves, it starts now.
 
     \b
     Examples:
@@ -146,8 +176,8 @@ def assign(
         print_message("offices assigned: {count}", count=planned.facts["offices"])
     for code in planned.childless:
         print_message(
-            "no office is recorded below {code}; name the offices by their codes, "
-            "or set their parent with: axis office move",
+            "the directory has no offices under {code}; specify the offices by code, or "
+            "set their parent with: axis office move",
             code=code,
         )
 

@@ -32,9 +32,13 @@ from axis.commands.system.credentials import (
     "source",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
     hide_input=True,
-    help="A secret that the system has already; default: a new random one.",
+    help="File that contains a secret the system already uses; default: generate a random secret.",
 )
-@click.option("--days", type=click.IntRange(min=1), help="How long it counts; default: no end.")
+@click.option(
+    "--days",
+    type=click.IntRange(min=1),
+    help="Number of days for which the secret is valid; default: no expiry.",
+)
 @rotate_option
 @note_option
 @recorded_by_option
@@ -50,9 +54,10 @@ def new(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Make a shared secret for SYSTEM and print it; the axis keeps it encrypted.
+    """Create a shared secret for SYSTEM and print it.
 
-    A line end at the end of a file does not belong to the secret.
+    The axis stores the secret in encrypted form. With --file, a trailing newline in the file is
+    ignored and the secret is not printed.
 
     \b
     Examples:
@@ -90,7 +95,8 @@ def new(
     if shown is not None:
         click.echo(shown)
     print_message(
-        "secret {secret_id} is recorded, encrypted; it is not shown again", secret_id=record.id
+        "secret {secret_id} was stored in encrypted form; it will not be shown again",
+        secret_id=record.id,
     )
 
 
@@ -99,7 +105,9 @@ def new(
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None:
-    """List shared secrets and how long they count; never the secrets themselves.
+    """List shared secrets and their expiry dates.
+
+    The secret values are never shown.
 
     \b
     Examples:
@@ -126,7 +134,9 @@ def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None
 @json_option
 @click.pass_obj
 def revoke(session: CommandSession, secret_id: str, as_json: bool) -> None:
-    """End a shared secret now, by the id that ``list`` shows; the doors know within a second.
+    """Revoke a shared secret.
+
+    SECRET is the ID shown by the ``list`` command. The revocation takes effect within a second.
 
     \b
     Examples:
@@ -142,5 +152,5 @@ def revoke(session: CommandSession, secret_id: str, as_json: bool) -> None:
         print_message(
             "{secret_id}: {how}",
             secret_id=secret_id,
-            how=translate("revoked") if changed else translate("had ended before"),
+            how=translate("revoked") if changed else translate("already expired or revoked"),
         )

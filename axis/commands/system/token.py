@@ -29,7 +29,9 @@ from axis.commands.system.credentials import (
 @click.argument("system_id", metavar="SYSTEM")
 @scope_option
 @click.option(
-    "--days", type=click.IntRange(min=1), help="How long it counts; default: [access] token_days."
+    "--days",
+    type=click.IntRange(min=1),
+    help="Number of days for which the token is valid; default: [access] token_days.",
 )
 @rotate_option
 @note_option
@@ -46,7 +48,9 @@ def new(
     recorded_by: str,
     as_json: bool,
 ) -> None:
-    """Make a token for SYSTEM and print it, once: the axis keeps only its hash.
+    """Create an access token for SYSTEM and print it.
+
+    The token is shown only once, because the axis stores only its hash.
 
     \b
     Examples:
@@ -79,13 +83,13 @@ def new(
         return
     click.echo(text)
     print_message(
-        "token {id} counts until {expires_at}; it is not shown again",
+        "token {id} is valid until {expires_at}; it will not be shown again",
         id=token.id,
         expires_at=token.term.expires_at,
     )
     if rotate:
         print_message(
-            "the tokens before end in {overlap_days} days at the latest",
+            "the previous tokens will expire within {overlap_days} days",
             overlap_days=session.settings.access.overlap_days,
         )
 
@@ -95,7 +99,9 @@ def new(
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None:
-    """List tokens with what they are for and how long they count; never the tokens themselves.
+    """List access tokens with their scopes and expiry dates.
+
+    The token values are never shown.
 
     \b
     Examples:
@@ -124,7 +130,9 @@ def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None
 @json_option
 @click.pass_obj
 def revoke(session: CommandSession, token_id: str, as_json: bool) -> None:
-    """End a token now, by the id that ``list`` shows; the doors know within a second.
+    """Revoke an access token.
+
+    TOKEN is the ID shown by the ``list`` command. The revocation takes effect within a second.
 
     \b
     Examples:
@@ -140,5 +148,5 @@ def revoke(session: CommandSession, token_id: str, as_json: bool) -> None:
         print_message(
             "{token_id}: {how}",
             token_id=token_id,
-            how=translate("revoked") if changed else translate("had ended before"),
+            how=translate("revoked") if changed else translate("already expired or revoked"),
         )

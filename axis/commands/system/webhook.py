@@ -25,7 +25,10 @@ from axis.commands.system.credentials import get_utc_now
 def set_(
     session: CommandSession, system_id: str, url: str, recorded_by: str, as_json: bool
 ) -> None:
-    """Tell SYSTEM at this https address of what waits for it; the courier begins within a second.
+    """Set the webhook URL of SYSTEM.
+
+    The webhook sender notifies the system of pending deliveries at this HTTPS address.
+    Notifications start within a second.
 
     \b
     Examples:
@@ -48,7 +51,8 @@ def set_(
         print_json_object({"system_id": system_id, "url": url, "public_key": public})
     else:
         print_message(
-            "{system_id}: {url}; give the system this key to verify notices with:",
+            "the webhook of {system_id} is set to {url}; configure the system to verify "
+            "notifications with this public key:",
             system_id=system_id,
             url=url,
         )
@@ -60,7 +64,10 @@ def set_(
 @json_option
 @click.pass_obj
 def show(session: CommandSession, system_id: str, as_json: bool) -> None:
-    """Show a webhook, the key that its notices are signed with, and how the endpoint takes them.
+    """Show the webhook of SYSTEM and its status.
+
+    The output includes the public key for verifying notifications and the endpoint's recent
+    responses.
 
     \b
     Examples:
@@ -100,7 +107,9 @@ def show(session: CommandSession, system_id: str, as_json: bool) -> None:
 @json_option
 @click.pass_obj
 def test(session: CommandSession, system_id: str, as_json: bool) -> None:
-    """Push a notice without deliveries, signed like all others, and show what comes back.
+    """Send a test notification and show the response.
+
+    The notification is signed in the usual way, but contains no deliveries.
 
     \b
     Examples:
@@ -128,17 +137,21 @@ def test(session: CommandSession, system_id: str, as_json: bool) -> None:
     cls=RenamedOption,
     formerly=["--since"],
     metavar="TIME",
-    help="Only what was routed from then on.",
+    help="Include only deliveries routed at or after this time.",
 )
 @click.option(
-    "--delivery", "ids", type=DELIVERY_ID_TYPE, multiple=True, help="Only this; again for more."
+    "--delivery",
+    "ids",
+    type=DELIVERY_ID_TYPE,
+    multiple=True,
+    help="Include only the delivery with this ID. Can be repeated.",
 )
 @json_option
 @click.pass_obj
 def replay(
     session: CommandSession, system_id: str, since: str | None, ids: tuple[UUID, ...], as_json: bool
 ) -> None:
-    """Tell SYSTEM again of everything that it has not confirmed.
+    """Notify SYSTEM again of all its unconfirmed deliveries.
 
     \b
     Examples:
@@ -158,7 +171,9 @@ def replay(
         print_json_object({"system_id": system_id, "deliveries": count})
     else:
         print_message(
-            "{system_id} is told again of {count} deliveries", system_id=system_id, count=count
+            "{system_id} will be notified again of {count} deliveries",
+            system_id=system_id,
+            count=count,
         )
 
 
@@ -167,7 +182,9 @@ def replay(
 @json_option
 @click.pass_obj
 def remove(session: CommandSession, system_id: str, as_json: bool) -> None:
-    """Tell SYSTEM no more; its deliveries wait in its mailbox as ever.
+    """Remove the webhook of SYSTEM.
+
+    No more notifications are sent. Pending deliveries remain available in the system's mailbox.
 
     \b
     Examples:
@@ -183,5 +200,5 @@ def remove(session: CommandSession, system_id: str, as_json: bool) -> None:
         print_message(
             "{system_id}: {how}",
             system_id=system_id,
-            how=translate("removed") if removed else translate("there was no webhook"),
+            how=translate("removed") if removed else translate("no webhook is configured"),
         )

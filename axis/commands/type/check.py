@@ -32,10 +32,13 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 @json_option
 @click.pass_context
 def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json: bool) -> None:
-    """Check a type folder, or a type that was added; and what it reads of payloads. Exit 1: no.
+    """Validate a message type and test it on sample payloads.
 
-    A payload is the root element of the type, without the frame around it. Where the type has a
-    schema in XSD 1.1, it is asked too.
+    The type is given as a folder, or as TYPE/VERSION if it has already been added. The command
+    prints the fields that the type extracts from each payload. Exits with 1 if validation fails.
+
+    A payload is an XML file that contains the type's root element without the enclosing package. If
+    the type has an XSD 1.1 schema, the payload is also validated against that schema.
 
     \b
     Examples:
@@ -67,7 +70,7 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
             progress=progress,
         )
     if not payloads:
-        print_message("{type} has no problem", type=f"{name}/{version}")
+        print_message("message type {type} is valid", type=f"{name}/{version}")
     bad = False
     for path in payloads:
         try:

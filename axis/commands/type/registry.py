@@ -33,7 +33,7 @@ _COLUMNS = ("type", "version", "state", "name", "messages", "takers")
 @add_output_format_options
 @click.pass_obj
 def list_(session: CommandSession, as_json: bool) -> None:
-    """List the message types with their versions, states and takers.
+    """List message types, their versions, states and subscribers.
 
     \b
     Examples:
@@ -60,9 +60,12 @@ def list_(session: CommandSession, as_json: bool) -> None:
 @add_output_format_options
 @click.pass_obj
 def show(session: CommandSession, type_id: str, as_json: bool) -> None:
-    """Show what a type says: where things stand, who sends and takes it, limits and deadline.
+    """Show the definition of a message type.
 
-    Without a version, the newest that was added.
+    The definition includes the field paths, the permitted senders and recipients, the limits and
+    the deadline.
+
+    If no version is given, the most recently added version is shown.
 
     \b
     Examples:
@@ -114,14 +117,17 @@ def show(session: CommandSession, type_id: str, as_json: bool) -> None:
 
 @click.command
 @click.argument("folder", type=_EXISTING_FOLDER_TYPE)
-@click.option("--dry-run", is_flag=True, help="Check, change nothing.")
+@click.option("--dry-run", is_flag=True, help="Validate the message type without adding it.")
 @json_option
 @click.pass_context
 def add(context: click.Context, folder: Path, dry_run: bool, as_json: bool) -> None:
-    """Add a version of a type from its folder <type>/<version>, or replace its files.
+    """Add a message type version, or replace its files.
 
-    All problems are listed at once. Files of a version that carried messages are replaced only
-    where they read all of these as before. It is carried once it is activated.
+    The files are read from FOLDER, whose path must end in <type>/<version>.
+
+    All validation errors are listed together. If the version has already been used, its files are
+    replaced only if the new files parse all existing messages in the same way. A new version must
+    be activated before the axis relays its messages.
 
     \b
     Examples:
@@ -153,11 +159,15 @@ def add(context: click.Context, folder: Path, dry_run: bool, as_json: bool) -> N
     if as_json:
         print_json_object({"type": name, "version": version, "new": fresh, "dry_run": dry_run})
     elif dry_run:
-        print_message("{type} has no problem; nothing was changed", type=type_id)
+        print_message("message type {type} is valid; nothing was changed", type=type_id)
     elif fresh:
-        print_message("{type} is added; axis type activate {type} lets it be carried", type=type_id)
+        print_message(
+            "added message type {type}; to start relaying its messages, run: axis type "
+            "activate {type}",
+            type=type_id,
+        )
     else:
-        print_message("the files of {type} are replaced", type=type_id)
+        print_message("replaced the files of message type {type}", type=type_id)
 
 
 @click.command
@@ -165,7 +175,9 @@ def add(context: click.Context, folder: Path, dry_run: bool, as_json: bool) -> N
 @json_option
 @click.pass_obj
 def activate(session: CommandSession, type_id: str, as_json: bool) -> None:
-    """Let messages of a version be carried from now on.
+    """Activate a message type version.
+
+    The axis starts relaying messages of this version immediately.
 
     \b
     Examples:
@@ -180,7 +192,10 @@ def activate(session: CommandSession, type_id: str, as_json: bool) -> None:
 @json_option
 @click.pass_obj
 def retire(session: CommandSession, type_id: str, as_json: bool) -> None:
-    """Carry no more messages of a version; what was carried can be read for ever.
+    """Retire a message type version.
+
+    The axis stops relaying messages of this version. Messages that were already relayed remain
+    readable.
 
     \b
     Examples:
@@ -204,7 +219,7 @@ def _change_type_state(
     if as_json:
         print_json_object({"type": rules.type, "version": rules.version, "state": wanted})
     else:
-        print_result("{type} is {state} now", type=rules.id, state=wanted)
+        print_result("message type {type} is now {state}", type=rules.id, state=wanted)
 
 
 def _build_type_row(rules: MessageTypeRules, lang: str) -> dict[str, object]:

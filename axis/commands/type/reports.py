@@ -53,14 +53,21 @@ _RANKING_COLUMNS = (
 
 @click.command
 @click.argument("name", metavar="[TYPE]", default="dossier", callback=validate_message_type_option)
-@click.option("--days", type=click.IntRange(1, 366), default=1, help="Refused within; default: 1.")
+@click.option(
+    "--days",
+    type=click.IntRange(1, 366),
+    default=1,
+    help="Include messages refused within this number of days; default: 1.",
+)
 @add_output_format_options
 @click.pass_obj
 def unsynced(session: CommandSession, name: str, days: int, as_json: bool) -> None:
-    """List what of a type is not where it belongs, since when, why, and who must act.
+    """List the undelivered messages of a type.
 
-    By the rule of 17:00 this list is empty at the end of the day. What was refused stays in it
-    until it is sent again, or for --days.
+    Each row shows how long the message has been pending, the cause and the responsible party.
+
+    Under the daily 17:00 deadline, this list should be empty at the end of each day. A refused
+    message stays in the list until it is sent again or the period given by --days ends.
 
     \b
     Examples:
@@ -92,14 +99,18 @@ def unsynced(session: CommandSession, name: str, days: int, as_json: bool) -> No
     cls=RenamedOption,
     formerly=["--day"],
     metavar="DAY",
-    help="In Vietnam; default: today.",
+    help="Date of the report, in Vietnam time; default: today.",
 )
 @add_output_format_options
 @click.pass_obj
 def day(session: CommandSession, day_text: str | None, as_json: bool) -> None:
-    """Show a day by message type: what arose until 17:00, arrived, was in time, is left and why.
+    """Show one day's statistics by message type.
 
-    The figures of axis report daily --by type. What arises after 17:00 belongs to the next day.
+    The report counts the messages created by 17:00, delivered, completed on time and still pending.
+    For pending messages, it gives the cause.
+
+    The statistics are the same as in `axis report daily --by type`. Messages created after 17:00
+    count towards the next day.
 
     \b
     Examples:
@@ -133,11 +144,11 @@ def day(session: CommandSession, day_text: str | None, as_json: bool) -> None:
 @add_output_format_options
 @click.pass_obj
 def league(session: CommandSession, name: str, story: str | None, as_json: bool) -> None:
-    """Rank the offices that were asked for something by when they answered.
+    """Rank offices by how early they responded to a request.
 
-    STORY is a template and period, or the code of a task; without it, the newest are shown. More
-    time that was given counts.
-    Documents that answer a task by its code are counted beside.
+    STORY is a report template and period, or a task code. Without STORY, the most recent cases are
+    shown. Deadline extensions are taken into account. Documents that respond to a task by citing
+    its code are counted separately.
 
     \b
     Examples:

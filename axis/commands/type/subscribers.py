@@ -20,9 +20,14 @@ if TYPE_CHECKING:
     from axis.envelope.types.compose import MessageAttachmentFile
 
 _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
-_office_option = click.option("--office", metavar="CODE", help="One office.")
+_office_option = click.option(
+    "--office", metavar="CODE", help="Change the subscription of this office."
+)
 _system_option = click.option(
-    "--system", "system_id", metavar="SYSTEM", help="All offices of a system."
+    "--system",
+    "system_id",
+    metavar="SYSTEM",
+    help="Change the subscription for all offices that this system serves.",
 )
 
 
@@ -35,7 +40,9 @@ _system_option = click.option(
 def accept(
     session: CommandSession, type_id: str, office: str | None, system_id: str | None, as_json: bool
 ) -> None:
-    """Record that an office, or all offices of a system, take messages of a version.
+    """Subscribe an office or system to a message type version.
+
+    A system's subscription covers all offices that it serves.
 
     \b
     Examples:
@@ -54,9 +61,9 @@ def accept(
 def decline(
     session: CommandSession, type_id: str, office: str | None, system_id: str | None, as_json: bool
 ) -> None:
-    """Record that an office or a system takes messages of a version no more.
+    """Unsubscribe an office or system from a message type version.
 
-    What is on its way is still delivered.
+    Messages that are already in transit are still delivered.
 
     \b
     Examples:
@@ -68,7 +75,13 @@ def decline(
 
 @click.command
 @click.argument("payload", type=_EXISTING_FILE_TYPE)
-@click.option("--type", "type_id", metavar="TYPE/VERSION", required=True, help="What it is.")
+@click.option(
+    "--type",
+    "type_id",
+    metavar="TYPE/VERSION",
+    required=True,
+    help="Message type and version of the payload.",
+)
 @click.option(
     "--attachment",
     "paths",
@@ -76,7 +89,7 @@ def decline(
     formerly=["--attach"],
     type=_EXISTING_FILE_TYPE,
     multiple=True,
-    help="A file to attach.",
+    help="File to attach. Can be repeated.",
 )
 @click.option(
     "--output",
@@ -85,10 +98,12 @@ def decline(
     cls=RenamedOption,
     formerly=["--out"],
     type=click.Path(path_type=Path),
-    help="Write here; default: stdout.",
+    help="Output file; default: standard output.",
 )
 def frame(payload: Path, type_id: str, paths: tuple[Path, ...], out: Path | None) -> None:
-    """Make an unsigned package of a payload; axis envelope sign signs it.
+    """Wrap a payload in an unsigned package.
+
+    Use `axis envelope sign` to sign the package.
 
     \b
     Examples:
@@ -134,7 +149,7 @@ def _record_subscription(
     codes = {"office": office, "system": system_id}
     given = [(kind, code) for kind, code in codes.items() if code is not None]
     if len(given) != 1:
-        raise click.UsageError("give either --office or --system")
+        raise click.UsageError("specify either --office or --system")
     [(kind, who)] = given
     version, changed = set_subscription_as_operator(
         session.engine, type_id, kind, who, takes=takes, now=datetime.now(UTC)
@@ -142,8 +157,8 @@ def _record_subscription(
     if as_json:
         print_json_object({"type": version, kind: who, "takes": takes, "changed": changed})
     elif takes:
-        print_result("{who} takes {type} now", who=who, type=version)
+        print_result("{who} is now subscribed to {type}", who=who, type=version)
     elif changed:
-        print_result("{who} takes {type} no more", who=who, type=version)
+        print_result("{who} is no longer subscribed to {type}", who=who, type=version)
     else:
-        print_message("{who} did not take {type}", who=who, type=version)
+        print_message("{who} was not subscribed to {type}", who=who, type=version)

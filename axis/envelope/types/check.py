@@ -206,20 +206,22 @@ def _check_rules(rules: MessageTypeRules, survey: SchemaInspector) -> Iterator[A
         )
     if rules.deadline is not None and rules.deadline.done != "confirmed":
         if rules.deadline.by != "due":
-            reason = f"deadline.done = {rules.deadline.done}: deadline.by = due"
+            reason = f"deadline.done = {rules.deadline.done} requires deadline.by = due"
             yield AxisError("type.rules-invalid", file=RULES_FILENAME, reason=reason)
         elif rules.deadline.done == "answered" and rules.league is None:
             yield AxisError(
                 "type.rules-invalid",
                 file=RULES_FILENAME,
-                reason="deadline.done = answered: [league]",
+                reason="deadline.done = answered requires a [league] section",
             )
     yield from _check_steps(rules, spots.get("read.step"))
     labelled = {*rules.read.facts, *rules.read.__struct_fields__, "revision"}
     for name in rules.labels:
         if name not in labelled:
             yield AxisError(
-                "type.rules-invalid", file=RULES_FILENAME, reason=f"labels.{name}: no such fact"
+                "type.rules-invalid",
+                file=RULES_FILENAME,
+                reason=f"labels.{name} refers to an undefined field",
             )
 
 

@@ -143,7 +143,7 @@ class _FolderResolver(etree.Resolver):
         name = url.removeprefix(_BASE_URL)
         data = self._files.get(name) if url.startswith(_BASE_URL) else None
         if data is None:
-            raise OSError(f"{url} is not in the folder")
+            raise OSError(f"{url} is not in the message type's folder")
         return self.resolve_string(data, context, base_url=url)
 
 

@@ -51,7 +51,7 @@ def check_alert_settings(settings: AlertSettings) -> None:
         raise AxisError("alert.settings", key="lang", got=settings.lang, expected="vi, en")
     if (settings.mail_to or settings.escalate_to) and not settings.smtp_host:
         raise AxisError(
-            "alert.settings", key="smtp_host", got="–", expected="the mail server's name"
+            "alert.settings", key="smtp_host", got="–", expected="the host name of the mail server"
         )
     for address in (*settings.mail_to, *settings.escalate_to):
         if "@" not in address or address != "".join(address.split()):
@@ -140,7 +140,7 @@ class AlertSender:
                 secret = read_key_file(self._settings.path(alerts.smtp_password))
                 server.login(alerts.smtp_user, secret.decode().strip())
             server.send_message(mail)
-        return "taken by the mail server"
+        return "accepted by the mail server"
 
     async def close(self) -> None:
         """Close the webhook connections."""

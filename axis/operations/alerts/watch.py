@@ -210,7 +210,7 @@ class HealthMonitor:
                 answer = await sender.send_webhook(message)
         except AxisError as error:
             increment_counter("axis_alert_messages", channel=message.channel, outcome="failed")
-            log.warning("a message was not taken", extra={"code": error.code})
+            log.warning("could not send an alert notification", extra={"code": error.code})
             await asyncio.to_thread(self._record_failure, message, error)
             return error
         increment_counter("axis_alert_messages", channel=message.channel, outcome="sent")

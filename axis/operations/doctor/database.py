@@ -78,13 +78,19 @@ def check_durability(context: CheckContext, findings: CheckFindings) -> None:
     if is_network_file_system(kind):
         findings.add(
             AxisError(
-                "doctor.place", path=str(path), got=kind, reason="SQLite cannot lock files there"
+                "doctor.place",
+                path=str(path),
+                got=kind,
+                reason="does not support SQLite file locking",
             )
         )
     elif kind in VOLATILE_FILE_SYSTEMS:
         findings.add(
             AxisError(
-                "doctor.place", path=str(path), got=kind, reason="forgets everything at a restart"
+                "doctor.place",
+                path=str(path),
+                got=kind,
+                reason="loses all data when the machine restarts",
             )
         )
 

@@ -95,7 +95,7 @@ def check_body_store(context: CheckContext, findings: CheckFindings) -> None:
     settings = context.settings.bodies
     root = context.settings.path(settings.path)
     if not root.is_dir():
-        raise BodyStoreFullError(reason=f"{root} is not there")
+        raise BodyStoreFullError(reason=f"{root} does not exist")
     check_bucket_safety(context.settings)
     store = open_configured_body_store(context.settings)
     probe = b"axis doctor " + os.urandom(4096)
@@ -114,7 +114,10 @@ def check_body_store(context: CheckContext, findings: CheckFindings) -> None:
     elif kind in VOLATILE_FILE_SYSTEMS:
         findings.add(
             AxisError(
-                "doctor.place", path=str(root), got=kind, reason="forgets everything at a restart"
+                "doctor.place",
+                path=str(root),
+                got=kind,
+                reason="loses all data when the machine restarts",
             )
         )
 

@@ -12,8 +12,8 @@ from axis.operations.doctor.values import CheckContext, CheckFindings
 _MIN_RABBITMQ_VERSION: Final = (3, 10)
 _MIN_DISK_FREE_LIMIT: Final = 1_000_000_000
 _PARKING_REASONS: Final = {
-    PARKED_QUEUE: "the relay could not even try them",
-    UNROUTED_QUEUE: "their systems had no queue",
+    PARKED_QUEUE: "the relay could not start processing these notifications",
+    UNROUTED_QUEUE: "the recipient systems had no queue",
 }
 #: Keys of a policy that make a queue drop messages.
 _EXPIRY_POLICY_KEYS: Final = ("message-ttl", "expires")
@@ -47,7 +47,7 @@ def check_broker_alarms(context: CheckContext, findings: CheckFindings) -> None:
         findings.add(
             AxisError(
                 "doctor.broker-alarm",
-                reason=", ".join(broker_state.alarms) or "a publish is not confirmed",
+                reason=", ".join(broker_state.alarms) or "a published message was not confirmed",
             )
         )
     for node in broker_state.nodes:

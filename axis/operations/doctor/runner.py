@@ -122,7 +122,9 @@ class _CheckThread:
             self._findings.add(error)
         except Exception as error:
             # Catch everything: a bug in one check must not hide the results of the others.
-            log.exception("a check failed", extra={"check": self._check.name})
+            log.exception(
+                "health check failed with an exception", extra={"check": self._check.name}
+            )
             self._findings.add(
                 _build_incomplete_error(self._check, f"{type(error).__name__}: {error}")
             )
@@ -136,7 +138,7 @@ class _CheckThread:
         """
         if not self._done.wait(max(0.0, until - time.monotonic())):
             waited = time.monotonic() - self._began
-            late = _build_incomplete_error(self._check, f"none within {waited:.1f} s")
+            late = _build_incomplete_error(self._check, f"timed out after {waited:.1f} s")
             return _build_outcome(self._check, CheckFindings(troubles=[late]), waited)
         return _build_outcome(self._check, self._findings, self._took_s)
 

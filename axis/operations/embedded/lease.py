@@ -170,7 +170,9 @@ def wait_for_keeper_exit(folder: Path, timeout_s: float = 90.0) -> None:
     deadline = time.monotonic() + timeout_s
     while is_keeper_running(folder):
         if time.monotonic() > deadline:
-            raise TimeoutError(f"the keeper in {folder} did not end in {timeout_s} s")
+            raise TimeoutError(
+                f"the supervisor process for {folder} did not exit within {timeout_s} s"
+            )
         time.sleep(0.02)
 
 

@@ -30,4 +30,6 @@ def find_free_ports(count: int) -> list[int]:
     finally:
         for candidate in bound:
             candidate.close()
-    raise OSError(f"no {count} free ports between {_PORT_RANGE.start} and {_PORT_RANGE.stop}")
+    raise OSError(
+        f"could not find {count} free ports between {_PORT_RANGE.start} and {_PORT_RANGE.stop}"
+    )

@@ -196,11 +196,11 @@ class PrivateServer(ABC):
         deadline = time.monotonic() + self.start_timeout_s
         while time.monotonic() < deadline:
             if not self.is_running:
-                return "it ended while it was starting"
+                return "the server exited during startup"
             if self._is_ready():
                 return None
             time.sleep(0.05)
-        return f"it was not ready after {self.start_timeout_s:.0f} s"
+        return f"the server was not ready after {self.start_timeout_s:.0f} s"
 
     def _require_running(self) -> None:
         if not self.is_running:

@@ -128,7 +128,9 @@ def complete_openid_signin(
     )
     for claim in (provider.claim, "sub"):
         if not isinstance(claims.get(claim), str) or not claims[claim]:
-            raise AxisError("signin.openid-refused", reason=f"no claim {claim}")
+            raise AxisError(
+                "signin.openid-refused", reason=f"the ID token is missing the claim {claim}"
+            )
     return OpenIDIdentity(
         name=claims[provider.claim], issuer=provider.issuer, subject=claims["sub"]
     )
@@ -196,5 +198,7 @@ def _request_json(client: httpx.Client, method: str, url: str, **options: Any) -
             "signin.openid-unavailable", issuer=host, reason=type(error).__name__
         ) from error
     if not isinstance(found, dict):
-        raise AxisError("signin.openid-unavailable", issuer=host, reason="no JSON object")
+        raise AxisError(
+            "signin.openid-unavailable", issuer=host, reason="the response is not a JSON object"
+        )
     return found

@@ -33,45 +33,49 @@ class PersonalDataCategory:
     kept: str  #: the retention period
 
 
-_UNLIMITED_RETENTION: Final = ("no end is set", "không đặt thời hạn")
+_UNLIMITED_RETENTION: Final = ("no time limit", "không giới hạn thời gian")
 _ACCOUNTABILITY_PURPOSE: Final = (
-    "to show later who changed what; the ledger commits to it",
-    "để sau này chứng minh ai đã thay đổi gì; sổ cái có cam kết về dữ liệu này",
+    "to prove who made each change; the ledger contains a cryptographic commitment to this data",
+    (
+        "để chứng minh người đã thực hiện từng thay đổi; sổ cái lưu giá trị cam kết mật mã của "
+        "dữ liệu này"
+    ),
 )
 
 #: The description and the purpose of each category of data.
 DATA_CATEGORIES: Final[Mapping[str, tuple[BilingualText, BilingualText]]] = {
     "subjects": (
-        ("documents whose subject has all words of the name",
-         "văn bản có trích yếu chứa đủ các từ của họ tên"),
-        ("to deliver, find and prove official documents",
-         "để chuyển, tra cứu và chứng minh việc gửi nhận văn bản"),
+        ("documents whose subject contains every word of the person's name",
+         "văn bản có trích yếu chứa tất cả các từ trong họ tên của cá nhân"),
+        ("to deliver and search for official documents, and to prove their delivery",
+         "để chuyển phát, tra cứu và chứng minh việc gửi, nhận văn bản"),
     ),
     "certificates": (
-        ("certificates in this name", "chứng thư số mang họ tên này"),
-        ("to verify signatures, also old ones", "để kiểm tra chữ ký, kể cả chữ ký cũ"),
+        ("certificates issued in the person's name", "chứng thư số cấp cho cá nhân có họ tên này"),
+        ("to verify current and past signatures", ("để kiểm tra chữ ký số, kể cả chữ ký trên "
+"văn bản cũ")),
     ),
     "searches": (
-        ("searches for this name, as keyed digests of the words",
-         "lượt tìm kiếm họ tên này, lưu dưới dạng mã băm có khóa"),
-        ("to show who looked for what", "để biết ai đã tìm gì"),
+        ("searches for the person's name, stored as keyed hashes of the search terms",
+         "các lượt tìm kiếm theo họ tên này (từ khóa được lưu dưới dạng mã băm có khóa)"),
+        ("to keep an audit trail of searches", "để truy vết hoạt động tìm kiếm của người dùng"),
     ),
     "contacts": (
-        ("contact of an office, and reminders sent to it",
-         "địa chỉ liên hệ của cơ quan và các lần nhắc việc đã gửi"),
-        ("to tell the office of late documents", "để báo cho cơ quan về văn bản chậm"),
+        ("office contact details and the reminders sent to that address",
+         "địa chỉ liên hệ của cơ quan và các thông báo nhắc việc đã gửi"),
+        ("to notify the office of overdue documents", "để thông báo cho cơ quan về văn bản quá hạn"),
     ),
     "account": (
-        ("roles, console account and its sessions",
-         "vai trò, tài khoản bảng điều khiển và các phiên đăng nhập"),
-        ("to control who may do what", "để kiểm soát ai được làm gì"),
+        ("roles, console account and sign-in sessions",
+         "vai trò, tài khoản trang quản trị và các phiên đăng nhập"),
+        ("to enforce access control", "để kiểm soát quyền truy cập"),
     ),
-    "acts": (("what the account changed or decided", "việc tài khoản đã làm"),
+    "acts": (("changes and decisions made by the account", "các thao tác do tài khoản thực hiện"),
              _ACCOUNTABILITY_PURPOSE),
     "readings": (
-        ("documents and searches that the account looked at",
+        ("documents and search results viewed by the account",
          "văn bản và kết quả tìm kiếm mà tài khoản đã xem"),
-        ("to show who looked at a document", "để biết ai đã xem văn bản"),
+        ("to keep an audit trail of document access", "để truy vết việc xem văn bản"),
     ),
 }  # fmt: skip
 

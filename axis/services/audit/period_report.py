@@ -28,12 +28,12 @@ from axis.store.engine import transaction
 _LEDGER_LABELS: Final[Mapping[Lang, Sequence[str]]] = {
     "vi": (
         "Năm",
-        "Số mục đã ký",
+        "Số bản ghi đã ký",
         "Mã băm gốc",
-        "Số mục được chứng kiến",
-        "Số mục có dấu thời gian",
+        "Số bản ghi đã được chứng kiến",
+        "Số bản ghi có dấu thời gian",
     ),
-    "en": ("Year", "Signed entries", "Root hash", "Witnessed entries", "Time-stamped entries"),
+    "en": ("Year", "Signed entries", "Root hash", "Witnessed entries", "Timestamped entries"),
 }
 
 

@@ -37,23 +37,26 @@ class AuditReportSection(NamedTuple):
 def get_report_heading(lang: Lang = "vi") -> str:
     """Return the heading of the audit report."""
     if lang == "vi":
-        return "Báo cáo kiểm toán trục liên thông văn bản"
-    return "Audit report of the document interconnection axis"
+        return "Báo cáo kiểm toán Trục liên thông văn bản"
+    return "Audit report for the document interconnection axis"
 
 
 def format_report_period(begin: date, end: date, lang: Lang = "vi") -> str:
     """Format the reporting period for the audit report."""
     if lang == "vi":
-        return f"Từ {begin:%d/%m/%Y} đến {end:%d/%m/%Y} (giờ Việt Nam)."
-    return f"From {begin:%d/%m/%Y} to {end:%d/%m/%Y} (time of Vietnam)."
+        return f"Từ ngày {begin:%d/%m/%Y} đến ngày {end:%d/%m/%Y} (giờ Việt Nam)."
+    return f"From {begin:%d/%m/%Y} to {end:%d/%m/%Y} (Vietnam time)."
 
 
 def format_chart_legend(days: Mapping[date, tuple[int, int]], lang: Lang = "vi") -> str:
     """Return the legend for the packages-per-day chart."""
     peak = max(sum(pair) for pair in days.values())
     if lang == "vi":
-        return f"Số gói tin mỗi ngày: chấp nhận (xanh), từ chối (đỏ); cao nhất {peak}"
-    return f"Packages each day: accepted (blue), refused (red); at most {peak}"
+        return (
+            f"Số gói tin theo ngày: tiếp nhận (màu xanh), từ chối (màu đỏ); cao nhất {peak} gói "
+            "tin/ngày"
+        )
+    return f"Packages per day: accepted (blue) and refused (red); daily peak: {peak}"
 
 
 def get_empty_section_text(lang: Lang) -> str:
@@ -72,36 +75,41 @@ def build_report_sections(
     accepted = sum(pair[0] for pair in statistics.days.values())
     refused = sum(pair[1] for pair in statistics.days.values())
     packages = [
-        (say("Chấp nhận", "Accepted"), accepted),
+        (say("Tiếp nhận", "Accepted"), accepted),
         (say("Từ chối", "Refused"), refused),
     ]
     due = [
-        (say("Đúng hạn", "In time"), statistics.due_kept),
+        (say("Đúng hạn", "On time"), statistics.due_kept),
         (say("Quá hạn", "Late"), statistics.due_missed),
     ]
     return [
         AuditReportSection(say("Sổ cái", "Ledger"), list(ledger.items())),
         AuditReportSection(say("Gói tin", "Packages"), packages, statistics.days),
         AuditReportSection(
-            say("Lý do từ chối", "Why packages were refused"), _build_refusal_rows(statistics, lang)
+            say("Lý do từ chối", "Reasons for refusal"), _build_refusal_rows(statistics, lang)
         ),
         AuditReportSection(say("Thời hạn xử lý", "Deadlines"), due),
         AuditReportSection(
-            say("Lượt gửi theo trạng thái", "Deliveries by state"),
+            say("Lượt chuyển phát theo trạng thái", "Deliveries by state"),
             [
                 (_get_state_label(name, lang), count)
                 for name, count in statistics.deliveries.items()
             ],
         ),
         AuditReportSection(
-            say("Lượt gửi bị giữ, theo lý do", "Deliveries that were stopped, by cause"),
+            say(
+                "Lượt chuyển phát bị gián đoạn, theo nguyên nhân", "Interrupted deliveries by cause"
+            ),
             [
                 (DELIVERY_CAUSES[name].get_text(lang) if name in DELIVERY_CAUSES else name, count)
                 for name, count in statistics.held.items()
             ],
         ),
         AuditReportSection(
-            say("Chữ ký yếu được chấp nhận theo ngoại lệ", "Weak signatures accepted by exception"),
+            say(
+                "Chữ ký số yếu được chấp nhận theo ngoại lệ",
+                "Weak signatures accepted under an exception",
+            ),
             [
                 (_WEAKNESS_LABELS.get(name, (name, name))[lang == "en"], n)
                 for name, n in statistics.weak.items()
@@ -112,8 +120,8 @@ def build_report_sections(
 
 #: The labels of the weaknesses of accepted signatures.
 _WEAKNESS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
-    SignatureWeakness.SHA1: ("chữ ký dùng SHA-1", "signed with SHA-1"),
-    SignatureWeakness.UNSIGNED: ("không ký", "not signed"),
+    SignatureWeakness.SHA1: ("chữ ký số dùng SHA-1", "signed with SHA-1"),
+    SignatureWeakness.UNSIGNED: ("không ký số", "not signed"),
     SignatureWeakness.AUTHORITY: (
         "chứng thư số thế hệ thứ nhất (G1)",
         "first-generation (G1) certificate",

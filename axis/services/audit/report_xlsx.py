@@ -49,7 +49,7 @@ def render_xlsx_report(
         days = write_sheet(
             book,
             name,
-            ["Ngày", "Chấp nhận", "Từ chối"] if vi else ["Day", "Accepted", "Refused"],
+            ["Ngày", "Tiếp nhận", "Từ chối"] if vi else ["Day", "Accepted", "Refused"],
             [(f"{day:%d/%m/%Y}", *pair) for day, pair in statistics.days.items()],
         )
         if statistics.days:

@@ -95,7 +95,7 @@ def download_crl(
     except AxisError as error:
         raise build_crl_error(url, "the response is not a complete CRL") from error
     if crl.next_update_utc is None or crl.next_update_utc < now:
-        raise build_crl_error(url, "it is out of date")
+        raise build_crl_error(url, "the downloaded CRL has expired")
     return crl
 
 
@@ -108,9 +108,9 @@ def check_crl_replacement(
         AxisError: ``certificate.list-not-fetched``: it has another issuer, or is older.
     """
     if new.issuer != old.issuer:
-        raise build_crl_error(url, "it is another authority's")
+        raise build_crl_error(url, "the downloaded CRL was issued by a different CA")
     if new.last_update_utc < old.last_update_utc:
-        raise build_crl_error(url, "it is older than the one at hand")
+        raise build_crl_error(url, "the downloaded CRL is older than the stored CRL")
 
 
 def build_crl_error(url: str, reason: str) -> AxisError:
@@ -133,7 +133,7 @@ def _save_crl(url: str, crl: x509.CertificateRevocationList, target: Path) -> bo
         temporary.write_bytes(crl.public_bytes(Encoding.DER))
         temporary.replace(target)
     except (OSError, ValueError) as error:
-        raise build_crl_error(url, f"it cannot be saved: {error}") from error
+        raise build_crl_error(url, f"the CRL could not be saved: {error}") from error
     return True
 
 
@@ -169,7 +169,7 @@ def download_url(
     opener = urllib.request.build_opener(NoRedirectHandler)
     headers, body = ({"Content-Type": post[0]}, post[1]) if post else ({}, None)
     if not url.startswith(("http://", "https://")):
-        raise DownloadFailedError("only http and https are allowed")
+        raise DownloadFailedError("only http and https URLs are allowed")
     try:
         for _ in range(_MAX_REDIRECTS + 1):
             request = urllib.request.Request(url, body, headers)  # noqa: S310  the scheme was checked
@@ -180,7 +180,7 @@ def download_url(
                 url = _follow_redirect(url, error, hosts)
     except (OSError, ValueError, http.client.HTTPException) as error:
         raise HostUnreachableError(str(error) or type(error).__name__) from error
-    raise DownloadFailedError(f"it redirects more than {_MAX_REDIRECTS} times")
+    raise DownloadFailedError(f"the server redirected more than {_MAX_REDIRECTS} times")
 
 
 def _follow_redirect(url: str, response: urllib.error.HTTPError, hosts: Collection[str]) -> str:
@@ -190,12 +190,12 @@ def _follow_redirect(url: str, response: urllib.error.HTTPError, hosts: Collecti
     """
     location = response.headers.get("Location")
     if response.code not in _REDIRECT_STATUSES or not location:
-        raise DownloadFailedError(f"HTTP {response.code} from {url}")
+        raise DownloadFailedError(f"{url} returned HTTP status {response.code}")
     target = urljoin(url, location)
     parts = urlsplit(target)
     if parts.scheme not in ("http", "https") or parts.hostname not in hosts or "@" in parts.netloc:
         raise DownloadFailedError(
-            f"it redirects to {target[:200]}, which is not on a configured host"
+            f"the server redirected to {target[:200]}, which is not on a configured host"
         )
     return target
 
@@ -210,7 +210,7 @@ def _read_body(response: http.client.HTTPResponse, max_bytes: int, total_s: floa
     while piece := response.read1(64 * 1024):
         data += piece
         if len(data) > max_bytes:
-            raise DownloadFailedError(f"over {max_bytes} bytes")
+            raise DownloadFailedError(f"the response is larger than {max_bytes} bytes")
         if time.monotonic() > deadline:
             raise TimeoutError(f"the download took more than {total_s:.0f} s")
     return bytes(data)

@@ -109,7 +109,9 @@ class OcspClient:
             try:
                 response, good = self._query(url, link, issuer, now)
                 if any(old.single.this_update_utc > response.this_update for old in known):
-                    raise DownloadFailedError("it is older than the one at hand")
+                    raise DownloadFailedError(
+                        "the new OCSP response is older than the stored response"
+                    )
                 save(response)
             except (DownloadFailedError, OSError) as error:
                 failures.append((url, str(error)))
@@ -137,7 +139,7 @@ class OcspClient:
         try:
             answers = _read_certificate_statuses(link, data)
         except AxisError as error:
-            raise DownloadFailedError("the response is not an OCSP response") from error
+            raise DownloadFailedError("the server did not return an OCSP response") from error
         try:
             good = self._check(answers, link, issuer, now)
         except CertificateRevokedError:
@@ -235,12 +237,12 @@ def _read_certificate_statuses(link: PathCertificate, data: bytes) -> list[OcspS
 def _explain_unusable_response(data: bytes, answers: Sequence[OcspStatus]) -> str:
     status = ocsp.load_der_ocsp_response(data).response_status
     if status is not ocsp.OCSPResponseStatus.SUCCESSFUL:
-        return f"refused: {status.name.lower()}"
+        return f"the OCSP responder refused the request: {status.name.lower()}"
     if any(answer.single.certificate_status is ocsp.OCSPCertStatus.UNKNOWN for answer in answers):
         return "unknown"
     if any(answer.single.next_update_utc is None for answer in answers):
-        return "the response has no nextUpdate"
-    return "stale, not authentic, or about another"
+        return "the response has no nextUpdate field"
+    return "the response is out of date, is not authentic or refers to a different certificate"
 
 
 def _find_midpoint(since: datetime, until: datetime) -> datetime:

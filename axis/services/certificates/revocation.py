@@ -197,12 +197,12 @@ def _check_crl(
     the real one out.
     """
     if not is_supported_crl(new):
-        raise build_crl_error(url, "it has a malformed or unsupported extension or entry")
+        raise build_crl_error(url, "the CRL has a malformed or unsupported extension or entry")
     if old is None or (old.next_update_utc or now) <= now or not authorities.knows_signer(old):
         return
     check_crl_replacement(url, new, old)
     if not authorities.knows_signer(new):
-        raise build_crl_error(url, "no installed authority signed it")
+        raise build_crl_error(url, "the CRL is not signed by any installed CA")
 
 
 def _add_intermediates(

@@ -213,7 +213,8 @@ class DeliveryNotifier:
                 reason = str(failures[0].facts.get("reason"))
                 save_queue_health(connection, system_id, degraded, reason)
                 log.warning(
-                    "a queue accepts nothing", extra={"system": system_id, "reason": reason}
+                    "a system's queue is not accepting notifications",
+                    extra={"system": system_id, "reason": reason},
                 )
             elif health != HEALTHY:
                 delete_queue_health(connection, system_id)

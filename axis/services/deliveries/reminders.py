@@ -172,7 +172,7 @@ class ReminderSender:
         save_reminders(connection, reminders, kind=kind, at=now)
         for delivery_id, contact in reminders:
             log.warning(
-                "a deadline is near or over",
+                "a deadline is approaching or has passed",
                 extra={"delivery": str(delivery_id), "kind": kind, "contact": contact},
             )
         return len(reminders)

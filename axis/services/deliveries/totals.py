@@ -57,10 +57,12 @@ class DeliveryGrouping(StrEnum):
 SET_ASIDE_KEY: Final = "set-aside"
 _VALIDATION_FAILED_CAUSE: Final = DeliveryCause(
     owner=ResponsibleParty.OPERATOR,
-    en="the axis failed to judge the package",
-    vi="trục gặp lỗi khi kiểm tra gói tin",
-    next_en="mend the cause that `axis doctor` names, then have them judged again: axis requeue",
-    next_vi="khắc phục lỗi mà `axis doctor` nêu, rồi cho kiểm tra lại: axis requeue",
+    en="an internal error prevented the axis from validating the package",
+    vi="Trục gặp lỗi khi kiểm tra gói tin",
+    next_en="fix the problem reported by `axis doctor`, then run `axis requeue` to validate the "
+    "packages again",
+    next_vi="khắc phục lỗi do `axis doctor` báo, sau đó chạy `axis requeue` để kiểm tra lại các "
+    "gói tin",
 )
 
 #: The recommended operator action for each cause that does not resolve itself.

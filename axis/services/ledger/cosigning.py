@@ -84,7 +84,10 @@ def collect_cosignatures(
         try:
             line = _request_cosignature(witness, last, known, folder, log_key)
         except WitnessUnusableError as error:
-            _LOG.warning("no cosignature", extra={"witness": witness.key.name, "code": error.code})
+            _LOG.warning(
+                "could not obtain a cosignature from a witness",
+                extra={"witness": witness.key.name, "code": error.code},
+            )
             continue
         with transaction(engine) as connection:
             insert_cosignature(
@@ -138,7 +141,9 @@ def _request_cosignature(
         cosigned_note = SignedNote(text=note.text, signatures=(*note.signatures, line))
         verify_checkpoint(str(cosigned_note), log_key, [witness.key])
     except (AxisError, StopIteration) as error:
-        raise WitnessUnusableError(name=witness.key.name, reason="no valid cosignature") from error
+        raise WitnessUnusableError(
+            name=witness.key.name, reason="the response contains no valid cosignature"
+        ) from error
     return str(line)
 
 

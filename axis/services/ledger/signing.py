@@ -64,7 +64,7 @@ def load_named_signer(settings: Settings, name: str) -> NoteSigner:
         return read_signer(settings.path(key), name)
     opened = _open_cached_token(key, settings.path(_TOKEN_STATE_NAME).parent)
     if not isinstance(opened.public, Ed25519PublicKey):
-        raise AxisError("notary.key", path="the token")
+        raise AxisError("notary.key", path="the PKCS#11 token")
     held = ExternalSigningKey(public=opened.public.public_bytes_raw(), sign=opened.sign)
     return NoteSigner(name, held)
 

@@ -71,7 +71,9 @@ def timestamp_latest_checkpoint(
     with transaction(engine) as connection:
         insert_timestamp(connection, timestamp)
     if failure is not None:
-        _LOG.warning("no time stamp", extra={"code": "ledger.timestamp"})
+        _LOG.warning(
+            "could not obtain a timestamp for the checkpoint", extra={"code": "ledger.timestamp"}
+        )
     return timestamp
 
 

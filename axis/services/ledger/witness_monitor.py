@@ -72,7 +72,7 @@ class WitnessMonitor:
                 if error.fault is FaultCategory.AXIS:
                     self._failure = error
                     return
-                _LOG.warning("attendance failed", extra={"code": error.code})
+                _LOG.warning("witness monitoring round failed", extra={"code": error.code})
 
 
 def run_witness_round(engine: sa.Engine, settings: Settings, now: Callable[[], datetime]) -> None:

@@ -128,7 +128,7 @@ def reorganise_offices(
     """Record a reorganisation that merges, splits, renames, recodes, moves or closes offices."""
     return update_directory(
         engine,
-        lambda directory: plan_reorganisation(directory, [act], source="the act"),
+        lambda directory: plan_reorganisation(directory, [act], source="the reorganisation"),
         kind=act.kind.value,
         by=by,
         at=now,

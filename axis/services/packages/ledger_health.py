@@ -74,7 +74,7 @@ class LedgerHealth:
             if strict and signed.log is not None:
                 require_cosignatures(self._engine, self._settings, log=signed.log, now=self._now())
         except CosignersOverdueError as error:
-            _LOG.warning("intake stopped", extra={"code": error.code})
+            _LOG.warning("package intake has been stopped", extra={"code": error.code})
             return "witnesses"
         except DatabaseUnavailableError:
             return "database-away"  # the ledger's state cannot be determined

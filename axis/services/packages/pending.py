@@ -68,7 +68,7 @@ class PackageResubmitter:
         now = self.clock()
         is_due = any(package.is_due(now) for package in await asyncio.to_thread(self._load_pending))
         if is_first or is_due or self._rounds % PARKED_CHECK_ROUNDS == 0:
-            async with self._open_channel("axis clock, packages") as channel:
+            async with self._open_channel("axis clock: package resubmission") as channel:
                 await self.record_parked(channel)
                 queue = await channel.queue_declare(INTAKE_QUEUE, passive=True)
                 packages = await asyncio.to_thread(self._load_pending)
@@ -92,7 +92,7 @@ class PackageResubmitter:
             BusUnavailableError: RabbitMQ cannot be reached.
             DatabaseUnavailableError: the database cannot be reached.
         """
-        async with self._open_channel("axis requeue, packages") as channel:
+        async with self._open_channel("axis requeue: package resubmission") as channel:
             await self.record_parked(channel)
             return await self.publish(channel, await asyncio.to_thread(self._load_pending, systems))
 
@@ -143,13 +143,16 @@ class PackageResubmitter:
             if isinstance(notice, IntakeNotice):
                 packages.append(notice)
             elif isinstance(notice, DeliveryNotice):
-                log.warning("published again later", extra={"delivery": str(notice.delivery_id)})
+                log.warning(
+                    "a parked delivery notification will be republished later",
+                    extra={"delivery": str(notice.delivery_id)},
+                )
         await asyncio.to_thread(self._record_set_aside, packages)
         # Published again, not requeued: RabbitMQ 4 drops messages that return here too often.
         publisher = NoticePublisher(channel, window=self.amqp.publish_window, timeout_s=10)
         results = await publisher.publish_all(("", PARKED_QUEUE, body) for body in unreadable)
         if any(results):
-            raise BusUnavailableError(reason="the parking queue takes nothing")
+            raise BusUnavailableError(reason="the parking queue is not accepting messages")
         if tags:
             await channel.basic_ack(tags[-1], multiple=True)
         self._unreadable = len(unreadable)

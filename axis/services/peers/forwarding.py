@@ -235,7 +235,7 @@ def postpone_forwarding(
 ) -> None:
     """Record why a peer did not accept a package, and schedule a retry."""
     log.warning(
-        "another axis has not taken a package; it is sent again later",
+        "a peer did not accept a package; forwarding will be retried later",
         extra={"peer": system_id, "package": str(package_id), "code": refusal.code},
     )
     with transaction(engine) as connection:

@@ -53,50 +53,65 @@ SENT_COLUMNS: Final = ColumnGroup(
             "documents",
             "Văn bản gửi",
             "Documents",
-            "gói văn bản được trục chấp nhận trong kỳ",
-            "document packages accepted in the period",
+            "số gói tin văn bản được Trục tiếp nhận trong kỳ",
+            "document packages accepted during the reporting period",
         ),
         _make_column(
             "changes",
             "Thu hồi, cập nhật, thay thế",
             "Changes",
-            "trong số văn bản gửi",
-            "of these, recalls, updates and replacements",
+            "số văn bản thu hồi, cập nhật, thay thế trong tổng số văn bản gửi",
+            "sent documents that are recalls, updates or replacements",
         ),
         _make_column(
             "sent_in_time",
             "Gửi đúng hạn",
             "Sent in time",
-            "chậm nhất buổi sáng ngày làm việc tiếp theo ngày ký (QĐ 28/2018/QĐ-TTg)",
-            "by noon of the working day after the day of signing (QĐ 28/2018/QĐ-TTg)",
+            "văn bản được gửi chậm nhất trong buổi sáng của ngày làm việc tiếp theo sau "
+            "ngày ký (QĐ 28/2018/QĐ-TTg)",
+            "documents sent by noon on the first working day after signing (QĐ 28/2018/QĐ-TTg)",
         ),
-        _make_column("sent_late", "Gửi muộn", "Sent late", "sau thời điểm đó", "after that"),
+        _make_column(
+            "sent_late",
+            "Gửi muộn",
+            "Sent late",
+            "văn bản được gửi sau buổi sáng của ngày làm việc tiếp theo sau ngày ký",
+            "documents sent after noon on the first working day after signing",
+        ),
         _make_column(
             "undated",
             "Không rõ ngày ký",
             "Undated",
-            "mã văn bản không ghi ngày",
-            "the DocumentId names no day",
+            "văn bản không có ngày ký trong mã định danh (DocumentId)",
+            "documents whose DocumentId contains no date",
         ),
         _make_column(
-            "strong", "Ký số mạnh", "Strong", "chữ ký đúng quy định", "signed as it must be"
+            "strong",
+            "Ký số mạnh",
+            "Strong",
+            "văn bản có chữ ký số đúng quy định",
+            "documents whose signature meets the requirements",
         ),
         _make_column(
             "weak",
             "Ký số yếu",
             "Weak",
-            "chấp nhận theo ngoại lệ (SHA-1)",
-            "let in by leave (SHA-1)",
+            "văn bản có chữ ký số yếu (SHA-1), được tiếp nhận theo ngoại lệ",
+            "documents with a weak signature (SHA-1), accepted under an exception",
         ),
         _make_column(
-            "unsigned", "Không ký", "Unsigned", "chấp nhận theo ngoại lệ", "let in by leave"
+            "unsigned",
+            "Không ký",
+            "Unsigned",
+            "văn bản không ký số, được tiếp nhận theo ngoại lệ",
+            "unsigned documents accepted under an exception",
         ),
         _make_column(
             "sends",
             "Lượt gửi",
             "Deliveries sent",
-            "mỗi nơi nhận của một văn bản là một lượt",
-            "one for each addressee of a document",
+            "số lượt chuyển phát đi; mỗi nơi nhận của một văn bản được tính là một lượt",
+            "outgoing deliveries, counted once for each recipient of a document",
         ),
     ),
 )
@@ -105,50 +120,76 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
     en="Received",
     columns=(
         _make_column(
-            "came", "Lượt đến", "Came", "lượt gửi đến trong kỳ", "deliveries routed to it"
+            "came",
+            "Lượt đến",
+            "Came",
+            "số lượt văn bản đến cơ quan trong kỳ",
+            "deliveries routed to the office during the reporting period",
         ),
         _make_column(
-            "express", "Trong đó khẩn", "Urgent", "độ khẩn từ 1 trở lên", "of Priority 1 or more"
+            "express",
+            "Trong đó khẩn",
+            "Urgent",
+            "số lượt văn bản đến có độ khẩn (Priority) từ 1 trở lên",
+            "incoming deliveries with a Priority of 1 or higher",
         ),
         _make_column(
             "in_time",
             "Nhận đúng hạn",
             "Taken in time",
-            "thường: trước trưa ngày làm việc tiếp theo; khẩn: trong thời gian quy định",
-            "normal: by noon of the next working day; urgent: within the time that is set",
+            "văn bản thường được nhận trước 12 giờ trưa ngày làm việc tiếp theo; văn bản "
+            "khẩn được nhận trong thời gian quy định",
+            "deliveries confirmed by noon on the next working day or, if urgent, within "
+            "the configured time limit",
         ),
         _make_column(
-            "late", "Nhận muộn", "Taken late", "sau hạn, trước khi chốt", "late, before the close"
+            "late",
+            "Nhận muộn",
+            "Taken late",
+            "văn bản được nhận sau thời hạn nhưng trước khi chốt số liệu",
+            "deliveries confirmed after the deadline but before the report was closed",
         ),
         _make_column(
             "not_taken",
             "Quá hạn chưa nhận",
             "Not taken",
-            "đã quá hạn mà chưa nhận khi chốt số liệu",
-            "late, and not taken at the close",
+            "văn bản đã quá hạn và chưa được nhận tại thời điểm chốt số liệu",
+            "overdue deliveries that were still unconfirmed when the report was closed",
         ),
         _make_column(
             "under_way",
             "Chưa đến hạn",
             "Not due yet",
-            "chỉ có ở số liệu tạm tính",
-            "only where the figures are provisional",
+            "văn bản chưa nhận nhưng còn trong hạn; chỉ có trong số liệu tạm tính",
+            "unconfirmed deliveries that are not due yet (provisional reports only)",
         ),
         _make_column(
-            "recalled", "Đã thu hồi", "Recalled", "trước khi nhận", "before anybody took it"
+            "recalled",
+            "Đã thu hồi",
+            "Recalled",
+            "văn bản bị thu hồi trước khi nơi nhận tải về",
+            "deliveries recalled before the recipient fetched them",
         ),
         _make_column(
-            "refused", "Hệ thống từ chối", "Refused", "bởi hệ thống nơi nhận", "by its system"
+            "refused",
+            "Hệ thống từ chối",
+            "Refused",
+            "văn bản bị hệ thống của nơi nhận từ chối",
+            "deliveries refused by the recipient's system",
         ),
         _make_column(
-            "lapsed", "Hết thời hạn lưu", "Lapsed", "hết hạn hoặc bị hủy", "expired or given up"
+            "lapsed",
+            "Hết thời hạn lưu",
+            "Lapsed",
+            "văn bản quá hạn chuyển phát hoặc bị hủy chuyển phát",
+            "deliveries that expired or were cancelled",
         ),
         _make_column(
             "redirected",
             "Chuyển nơi khác",
             "Redirected",
-            "không tính vào lượt đến",
-            "to another office; not among those that came",
+            "văn bản được chuyển hướng đến cơ quan khác; không tính vào lượt đến",
+            "deliveries redirected to another office; these are not counted as incoming deliveries",
         ),
     ),
 )
@@ -160,29 +201,43 @@ DUE_DATE_COLUMNS: Final = ColumnGroup(
             "asked",
             "Có hạn trong kỳ",
             "Asked",
-            "lượt đến có DueDate trong kỳ",
-            "deliveries whose DueDate is in the period",
+            "số lượt văn bản đến có hạn xử lý (DueDate) trong kỳ",
+            "deliveries whose due date (DueDate) falls within the reporting period",
         ),
         _make_column(
             "answered_in_time",
             "Trả lời đúng hạn",
             "In time",
-            "trạng thái 06 hoặc văn bản trả lời, đến hết ngày hạn",
-            "status 06 or a document that answers, by the end of that day",
-        ),
-        _make_column("answered_late", "Trả lời muộn", "Late", "sau ngày hạn", "after that day"),
-        _make_column(
-            "declined", "Trả lại", "Declined", "trạng thái 02 hoặc từ chối", "status 02, or refused"
+            "đã có trạng thái 06 hoặc văn bản trả lời trước khi hết ngày đến hạn",
+            "deliveries answered with status 06 or a reply document by the end of the due date",
         ),
         _make_column(
-            "unanswered", "Chưa trả lời", "Not answered", "khi chốt số liệu", "at the close"
+            "answered_late",
+            "Trả lời muộn",
+            "Late",
+            "văn bản được trả lời sau ngày đến hạn",
+            "deliveries answered after the due date",
+        ),
+        _make_column(
+            "declined",
+            "Trả lại",
+            "Declined",
+            "văn bản bị trả lại (trạng thái 02) hoặc bị từ chối nhận",
+            "deliveries returned with status 02 or refused",
+        ),
+        _make_column(
+            "unanswered",
+            "Chưa trả lời",
+            "Not answered",
+            "văn bản chưa được trả lời tại thời điểm chốt số liệu",
+            "deliveries that were still unanswered when the report was closed",
         ),
         _make_column(
             "awaited",
             "Chưa đến hạn",
             "Not due yet",
-            "chỉ có ở số liệu tạm tính",
-            "only where the figures are provisional",
+            "văn bản chưa trả lời nhưng còn trong hạn; chỉ có trong số liệu tạm tính",
+            "unanswered deliveries that are not due yet (provisional reports only)",
         ),
     ),
 )
@@ -193,8 +248,8 @@ DELIVERY_TIME_COLUMNS: Final = ColumnGroup(
     columns=tuple(
         _make_column(
             f"{lane}_{share}", f"{vi} {share}", f"{en} {share}",
-            f"{share[1:]}% lượt {vi.lower()} được nhận trong thời gian này",
-            f"{share[1:]} % of the {en.lower()} deliveries were taken within this",
+            f"{share[1:]}% số lượt văn bản {vi.lower()} được nhận trong khoảng thời gian này",
+            f"{share[1:]}% of {en.lower()} deliveries were confirmed within this time",
         )
         for lane, vi, en in (("normal", "Thường", "Normal"), ("express", "Khẩn", "Urgent"))
         for share in ("p50", "p90", "p99")
@@ -215,18 +270,23 @@ PDF_SIGNATURE_COLUMNS: Final = ColumnGroup(
             "pdf_invalid",
             "Không hợp lệ",
             "Invalid",
-            "chữ ký số bị hỏng, nội dung bị sửa, hoặc chứng thư không còn hiệu lực khi ký",
-            "a signature is broken, the content was changed, or a certificate was not valid",
+            "tệp PDF có chữ ký số bị hỏng, nội dung bị sửa hoặc chứng thư số không có hiệu "
+            "lực tại thời điểm ký",
+            "PDF files with a broken signature, modified content or an invalid certificate",
         ),
         _make_column(
-            "pdf_unsigned", "Chưa ký số", "Unsigned", "không có chữ ký số", "no signature"
+            "pdf_unsigned",
+            "Chưa ký số",
+            "Unsigned",
+            "tệp PDF không có chữ ký số",
+            "PDF files that have no signature",
         ),
         _make_column(
             "pdf_indeterminate",
             "Chưa xác định",
             "Indeterminate",
-            "chưa kiểm tra hoặc không đủ dữ liệu để kết luận",
-            "not checked yet, or the check was inconclusive",
+            "tệp PDF chưa được kiểm tra hoặc không đủ dữ liệu để kết luận",
+            "PDF files that have not been checked yet or whose check was inconclusive",
         ),
     ),
 )
@@ -240,61 +300,101 @@ COLUMN_GROUPS: Final = (
 
 DAILY_COLUMNS: Final = ColumnGroup(
     vi="Tồn lúc 17:00",
-    en="Left at 17:00",
+    en="Outstanding at 17:00",
     columns=(
         _make_column(
-            "sent", "Lượt gửi", "Sent", "lượt cơ quan gửi đi trong ngày", "deliveries that it sent"
+            "sent",
+            "Lượt gửi",
+            "Sent",
+            "số lượt văn bản cơ quan gửi đi trong ngày",
+            "deliveries sent by the office during the day",
         ),
         _make_column(
             "refused",
             "Trục từ chối",
             "Refused",
-            "gói tin gửi trong ngày bị trục từ chối, chưa gửi lại được",
-            "packages of the day that the axis refused, and that were not sent again",
+            "số gói tin gửi trong ngày bị Trục từ chối và chưa được gửi lại thành công",
+            "packages that the axis refused during the day and that have not been resent",
         ),
         _make_column(
             "arose",
             "Phát sinh",
             "Arose",
-            "lượt đến từ 17:00 hôm trước đến 17:00",
-            "deliveries to it from 17:00 of the day before to 17:00",
+            "số lượt văn bản đến từ 17:00 ngày hôm trước đến 17:00 ngày báo cáo",
+            "incoming deliveries from 17:00 on the previous day to 17:00 on the reporting day",
         ),
         _make_column(
-            "delivered", "Đã nhận", "Delivered", "trong số phát sinh", "of these, confirmed"
+            "delivered",
+            "Đã nhận",
+            "Delivered",
+            "số lượt phát sinh trong ngày đã được xác nhận đã nhận",
+            "the day's incoming deliveries that have been confirmed",
         ),
         _make_column(
-            "ended", "Kết thúc khác", "Ended", "thu hồi, từ chối …", "recalled, refused …"
+            "ended",
+            "Kết thúc khác",
+            "Ended",
+            "số lượt kết thúc vì lý do khác, như bị thu hồi hoặc bị từ chối",
+            "deliveries that ended for another reason, such as a recall or refusal",
         ),
-        _make_column("left", "Còn lại", "Left", "trong số phát sinh", "of these, still under way"),
         _make_column(
-            "backlog", "Tồn từ trước", "Backlog", "của các ngày trước", "from earlier days"
+            "left",
+            "Còn lại",
+            "Left",
+            "số lượt phát sinh trong ngày vẫn đang chuyển",
+            "the day's incoming deliveries that are still in transit",
+        ),
+        _make_column(
+            "backlog",
+            "Tồn từ trước",
+            "Backlog",
+            "số lượt văn bản còn tồn từ các ngày trước",
+            "deliveries still pending from previous days",
         ),
         _make_column(
             "due",
             "Đến hạn",
             "Due",
-            "có hạn trong ngày theo quy tắc của loại: 17:00, hoặc hạn đã giao (kể cả gia hạn)",
-            "due on the day by the rules of its type: 17:00, or the day that was set or extended",
+            "số lượt đến hạn trong ngày theo quy định của từng loại thông điệp: lúc 17:00 "
+            "hoặc theo hạn được giao (kể cả gia hạn)",
+            "deliveries due that day; depending on the message type, the deadline is 17:00 "
+            "or the assigned due date, including extensions",
         ),
         _make_column(
-            "in_time", "Đúng hạn", "In time", "trong số đến hạn", "of these, done by then"
+            "in_time",
+            "Đúng hạn",
+            "In time",
+            "số lượt đến hạn trong ngày đã hoàn thành đúng hạn",
+            "deliveries due that day that were completed by the deadline",
         ),
-        _make_column("late", "Quá hạn", "Late", "trong số đến hạn", "of these, not done by then"),
+        _make_column(
+            "late",
+            "Quá hạn",
+            "Late",
+            "số lượt đến hạn trong ngày không hoàn thành đúng hạn",
+            "deliveries due that day that were not completed by the deadline",
+        ),
         _make_column(
             "awaited",
             "Chưa đến hạn",
             "Not due yet",
-            "chưa xong, nhưng hạn còn ở phía trước; chỉ có ở số liệu tạm tính",
-            "not done, and the deadline is still to come; only where figures are provisional",
+            "số lượt chưa hoàn thành nhưng còn trong hạn; chỉ có trong số liệu tạm tính",
+            "incomplete deliveries that are not due yet (provisional reports only)",
         ),
         _make_column(
             "why",
             "Lý do",
             "Why",
-            "của những gì còn lại, bị từ chối, quá hạn; theo nguyên nhân",
-            "of all that is left, refused or late, by cause",
+            "số lượt còn tồn, bị từ chối hoặc quá hạn, phân theo nguyên nhân",
+            "pending, refused and overdue deliveries, counted by cause",
         ),
-        _make_column("owners", "Ai xử lý", "Owners", "ai phải xử lý tiếp", "who must act next"),
+        _make_column(
+            "owners",
+            "Ai xử lý",
+            "Owners",
+            "bên chịu trách nhiệm xử lý tiếp",
+            "the parties responsible for the next step",
+        ),
     ),
 )
 

@@ -24,8 +24,14 @@ class AnswerStatus(StrEnum):
 
 #: Causes for messages in progress that are neither held nor parked.
 _WAITING_CAUSE_TEXTS: Final = {
-    "routed": ("its system has not taken it", "hệ thống nơi nhận chưa lấy về"),
-    "fetched": ("its system has not confirmed it", "hệ thống nơi nhận chưa xác nhận"),
+    "routed": (
+        "the recipient's system has not fetched the message",
+        "hệ thống của nơi nhận chưa tải về",
+    ),
+    "fetched": (
+        "the recipient's system has not confirmed receipt",
+        "hệ thống của nơi nhận chưa xác nhận đã nhận",
+    ),
 }
 
 

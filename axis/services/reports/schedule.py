@@ -92,15 +92,15 @@ def parse_schedule_entry(said: ScheduledReport) -> ReportScheduleEntry:
         return InvalidScheduleError(name=said.name[:48] or "–", reason=reason)
 
     if not _NAME_PATTERN.fullmatch(said.name):
-        raise wrong("name: a-z 0-9 -")
+        raise wrong("a name that contains only a-z, 0-9 and hyphens")
     if sum(bool(place) for place in (said.office, said.province, said.level)) > 1:
-        raise wrong("office, province, level: one of them")
+        raise wrong("at most one of the keys office, province and level")
     if said.level and said.level not in set(OfficeLevel):
-        raise wrong(f"level: {', '.join(OfficeLevel)}")
+        raise wrong(f"one of these values for level: {', '.join(OfficeLevel)}")
     if not said.formats:
-        raise wrong(f"formats: {', '.join(ReportFormat)}")
+        raise wrong(f"one or more of these values for formats: {', '.join(ReportFormat)}")
     if said.lang not in ("vi", "en"):
-        raise wrong("lang: vi, en")
+        raise wrong("vi or en as the value of lang")
     for name, given, known in (
         ("report", (said.report,), PeriodKind),
         ("by", (said.by,), ReportGrouping),
@@ -110,11 +110,11 @@ def parse_schedule_entry(said: ScheduledReport) -> ReportScheduleEntry:
             if value not in {member.value for member in known}:
                 raise wrong(f"{name}: {', '.join(member.value for member in known)}")
     if said.by == ReportGrouping.TYPE and said.report != PeriodKind.DAILY:
-        raise wrong("by: type goes with daily")
+        raise wrong("a daily report when by is set to type")
     try:
         at = time.fromisoformat(said.at) if said.at else None
     except ValueError as error:
-        raise wrong("at: HH:MM") from error
+        raise wrong("a time in the format HH:MM for the key at") from error
     return ReportScheduleEntry(
         name=said.name,
         kind=PeriodKind(said.report),

@@ -46,18 +46,18 @@ _TOTAL_LABEL: Final = ("Tổng cộng", "Total")
 _NO_PROVINCE_LABEL: Final = ("Trung ương", "Central")
 _DURATION_COLUMNS: Final = frozenset(column.key for column in DELIVERY_TIME_COLUMNS.columns)
 _WAITING_CAUSE_TEXTS: Final = {
-    "waits-routed": ("chờ hệ thống nhận", "waits for its system"),
-    "waits-fetched": ("đã lấy, chưa xác nhận", "fetched, not confirmed"),
-    "waits-held": ("đang giữ", "held"),
-    "waits-parked": ("đang để riêng", "set aside"),
-    UNANSWERED_CAUSE: ("đã nhận, chưa trả lời", "has it, not answered"),
+    "waits-routed": ("chờ hệ thống của nơi nhận tải về", "waiting for the recipient's system"),
+    "waits-fetched": ("đã tải về, chưa xác nhận", "fetched but not confirmed"),
+    "waits-held": ("đang tạm giữ", "held"),
+    "waits-parked": ("đang tạm dừng", "parked"),
+    UNANSWERED_CAUSE: ("đã nhận, chưa trả lời", "received but not answered"),
 }
 _OWNER_LABELS: Final = {
-    "axis": ("trục", "axis"),
-    "operator": ("vận hành", "operator"),
+    "axis": ("Trục", "axis"),
+    "operator": ("đơn vị vận hành Trục", "operator"),
     "receiver": ("nơi nhận", "receiver"),
     "sender": ("nơi gửi", "sender"),
-    "nobody": ("không ai", "nobody"),
+    "nobody": ("không có", "nobody"),
 }
 
 
@@ -138,7 +138,11 @@ def build_period_sheet(
         for column in RECEIVED_COLUMNS.columns[2:]  # skip the total and its urgent subset
         if isinstance(count := total[column.key], int) and count
     ]
-    title = "Lượt đến theo kết quả" if lang == "vi" else "Deliveries by their outcome"
+    title = (
+        "Lượt văn bản đến theo kết quả chuyển phát"
+        if lang == "vi"
+        else "Incoming deliveries by outcome"
+    )
     return replace(sheet, chart=ReportChart(title=title, bars=bars))
 
 
@@ -185,7 +189,9 @@ def build_daily_sheet(
     under = sheet.under if by is ReportGrouping.TYPE else [*sheet.under, *sorted(sums)]
     causes = sorted(total.why.items(), key=lambda item: (-item[1], item[0]))
     chart = ReportChart(
-        title="Chưa xong, theo lý do" if lang == "vi" else "Not done, by cause",
+        title="Văn bản chưa hoàn thành theo nguyên nhân"
+        if lang == "vi"
+        else "Outstanding items by cause",
         bars=[(describe_open_cause(name, lang), count) for name, count in causes],
     )
     return replace(sheet, labels=(*sheet.labels, MESSAGE_TYPE_COLUMN), under=under, chart=chart)
@@ -214,8 +220,8 @@ def _summarize_day(name: str, day: DailyTally, lang: Lang) -> str:
         )
     awaited = f", {day.awaited} not due yet" if day.awaited else ""
     return (
-        f"{name}: {day.arose} arose, {day.delivered} delivered, {left} left; "
-        f"{day.due} due, {day.in_time} in time, {day.late} late{awaited}."
+        f"{name}: {day.arose} new, {day.delivered} delivered, {left} outstanding; {day.due} "
+        f"due, {day.in_time} on time, {day.late} late{awaited}."
     )
 
 
@@ -270,12 +276,15 @@ def _build_subtitle_lines(
         lines.append(translate(LEVEL_NAMES[scope.level]))
     as_of = f"{report.as_of.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"
     final = (
-        f"Số liệu tính đến {as_of}, giờ Việt Nam.",
-        f"Figures as of {as_of}, time of Vietnam.",
+        f"Số liệu tính đến {as_of} (giờ Việt Nam).",
+        f"Figures as of {as_of} (Vietnam time).",
     )
     provisional = (
-        f"Số liệu TẠM TÍNH đến {as_of}, giờ Việt Nam; kỳ báo cáo chưa chốt.",
-        f"PROVISIONAL figures as of {as_of}, time of Vietnam; not closed yet.",
+        f"Số liệu TẠM TÍNH đến {as_of} (giờ Việt Nam). Kỳ báo cáo chưa chốt số liệu.",
+        (
+            f"PROVISIONAL figures as of {as_of} (Vietnam time). The reporting period has not "
+            "been closed yet."
+        ),
     )
     lines.append(translate(final if report.closed else provisional))
     if report.revision > 1:
@@ -301,7 +310,12 @@ def _build_sheet(
     notes = []
     if not any(row.values.get(key) for row in rows for key in row.values):
         notes.append(
-            translate(("Không có văn bản nào trong kỳ.", "There was no document in this period."))
+            translate(
+                (
+                    "Không phát sinh văn bản trong kỳ báo cáo.",
+                    "There were no documents in this reporting period.",
+                )
+            )
         )
     first = (*LABEL_COLUMNS[by.value], MESSAGE_TYPE_COLUMN)[0].key
     as_of_utc = report.as_of.astimezone(UTC).isoformat(timespec="milliseconds")
@@ -367,8 +381,10 @@ def _format_closure_remark(place: OfficeSnapshot, lang: Lang) -> str:
     day = f"{place.ended_on:%d/%m/%Y}"
     successors = ", ".join(place.successors)
     if lang == "vi":
-        return f"kết thúc {day}" + (f"; {successors} tiếp nhận" if successors else "")
-    return f"ended {day}" + (f"; goes on as {successors}" if successors else "")
+        return f"chấm dứt hoạt động ngày {day}" + (
+            f"; cơ quan kế thừa: {successors}" if successors else ""
+        )
+    return f"closed on {day}" + (f"; succeeded by {successors}" if successors else "")
 
 
 def describe_open_cause(name: str, lang: Lang) -> str:
@@ -380,7 +396,7 @@ def describe_open_cause(name: str, lang: Lang) -> str:
     if name in _WAITING_CAUSE_TEXTS:
         return translate(_WAITING_CAUSE_TEXTS[name])
     reason = Refusal(code=name, fault=FaultCategory.INPUT).title(lang)
-    return translate((f"trục từ chối: {reason}", f"the axis refused it: {reason}"))
+    return translate((f"Trục từ chối: {reason}", f"refused by the axis: {reason}"))
 
 
 def _get_daily_values(day: DailyTally, lang: Lang) -> dict[str, ReportCell]:
@@ -409,7 +425,7 @@ def _format_date_range(period: ReportingPeriod, lang: Lang) -> str:
     if period.kind is PeriodKind.DAILY:
         before = _format_date(period.begin.date())
         return f"17:00 {before} – 17:00 {first}"
-    return f"Từ {first} đến {last}" if lang == "vi" else f"From {first} to {last}"
+    return f"Từ ngày {first} đến ngày {last}" if lang == "vi" else f"From {first} to {last}"
 
 
 def _format_date(day: date) -> str:

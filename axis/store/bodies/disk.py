@@ -89,7 +89,7 @@ class DiskBodyStore:
         with self.create_writer() as writer:
             writer.write(b"ready?")  # never committed, so the writer deletes it
         if not self.root.is_dir():
-            raise BodyStoreFullError(reason="the folder is gone")
+            raise BodyStoreFullError(reason="the storage folder no longer exists")
 
     def create_writer(self) -> DiskBodyWriter:
         """Return a writer for a new body.
@@ -288,7 +288,9 @@ class DiskBodyStore:
         """
         if self._has_bodies():
             return BodyMissingError(digest=digest.hex())
-        return BodyStoreFullError(reason=f"{self.root} holds no bodies; is its disk mounted?")
+        return BodyStoreFullError(
+            reason=f"{self.root} contains no package content; check that its disk is mounted"
+        )
 
     def _has_bodies(self) -> bool:
         with suppress(OSError):
@@ -302,7 +304,10 @@ class DiskBodyStore:
             BodyStoreFullError: the store is not there.
         """
         if not (incoming := self.root / INCOMING_FOLDER).is_dir():
-            reason = f"{incoming} is missing: mount its disk, or create it to begin an empty store"
+            reason = (
+                f"{incoming} is missing; mount its disk, or create the folder to start with an "
+                "empty store"
+            )
             raise BodyStoreFullError(reason=reason)
 
     @contextmanager

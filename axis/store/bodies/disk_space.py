@@ -44,7 +44,10 @@ class DiskSpaceGuard:
             except OSError as error:
                 raise BodyStoreFullError(reason=error.strerror or str(error)) from error
         if self._free < self._min_bytes:
-            reason = f"{self._free // 2**20} MiB are free, fewer than [intake] free_bytes"
+            reason = (
+                f"only {self._free // 2**20} MiB of disk space is free, which is below "
+                "[intake] free_bytes"
+            )
             raise BodyStoreFullError(reason=reason)
 
 

@@ -73,7 +73,7 @@ def check_bucket_safety(settings: Settings) -> None:
         raise AxisError(
             "body.store-unsafe",
             url=settings.bodies.url,
-            reason=f"{settings.bodies.endpoint} is not encrypted",
+            reason=f"the connection to {settings.bodies.endpoint} is not encrypted",
         )
     _check_conditional_writes(
         _open_s3(settings, settings.path(settings.bodies.path)), settings.bodies.url
@@ -91,13 +91,15 @@ def _check_conditional_writes(store: S3BodyStore, url: str) -> None:
     store.create(key, first)
     try:
         if store.create(key, bytes(32)):
-            reason = "it puts an object where there is one, although it is asked not to"
+            reason = "the store ignores conditional writes and overwrites existing objects"
             raise AxisError("body.store-unsafe", url=url, reason=reason)
         with translate_s3_errors():
             read = b"".join(store.stream_object(key, start=1, missing=b""))
         if read != first[1:]:
             raise AxisError(
-                "body.store-unsafe", url=url, reason="it gives out other bytes than were put"
+                "body.store-unsafe",
+                url=url,
+                reason="the data read back from the store differs from the data written",
             )
     finally:
         store.delete(key)
@@ -108,11 +110,13 @@ def _open_s3(settings: Settings, root: Path) -> S3BodyStore:
     location = urlsplit(options.url)
     if location.scheme != "s3" or not location.netloc:
         raise AxisError(
-            "body.store-settings", key="url", reason=f"{options.url} is not s3://BUCKET/PREFIX"
+            "body.store-settings",
+            key="url",
+            reason=f"{options.url} is not in the format s3://BUCKET/PREFIX",
         )
     if options.endpoint and urlsplit(options.endpoint).scheme not in ("http", "https"):
         raise AxisError(
-            "body.store-settings", key="endpoint", reason=f"{options.endpoint} is not a URL"
+            "body.store-settings", key="endpoint", reason=f"{options.endpoint} is not a valid URL"
         )
     try:
         from obstore.exceptions import BaseError
@@ -169,7 +173,7 @@ def _read_aws_credentials(path: Path) -> dict[str, str]:
         raise AxisError(
             "body.store-settings",
             key="credentials",
-            reason=f"{path} is no AWS credentials file ({type(error).__name__})",
+            reason=f"{path} is not a valid AWS credentials file ({type(error).__name__})",
         ) from None
     if token := section.get("aws_session_token"):
         found["session_token"] = token
@@ -180,5 +184,5 @@ def _read_setting_file(path: Path, key: str) -> str:
     try:
         return read_text(path)
     except (OSError, ValueError) as error:
-        reason = getattr(error, "strerror", "no text")
+        reason = getattr(error, "strerror", "not a text file")
         raise AxisError("body.store-settings", key=key, reason=f"{path}: {reason}") from error

@@ -347,7 +347,7 @@ class S3BodyStore:
 def _build_missing_error(digest: bytes, error: FileNotFoundError) -> AxisError:
     """Return the error for a missing object, which is either a lost body or a missing bucket."""
     if "NoSuchBucket" in str(error):
-        return BodyStoreFullError(reason="the bucket is not there")
+        return BodyStoreFullError(reason="the bucket does not exist")
     return BodyMissingError(digest=digest.hex())
 
 

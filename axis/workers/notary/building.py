@@ -66,7 +66,9 @@ class MerkleTreeBuilder:
             ):
                 self._tree.append(leaf)
             if self._tree.size != stop:
-                raise AxisError("notary.rewritten", size=stop, where="a gap in the records")
+                raise AxisError(
+                    "notary.rewritten", size=stop, where="entries are missing from the database"
+                )
             self._folder.write(self._tree.cut())
 
     def _load_tree_from_tiles(self, size: int, root: bytes | None) -> IncrementalMerkleTree | None:

@@ -67,7 +67,7 @@ def run_notary(
                 raise
             # Work in progress was committed either fully or not at all. The next takeover continues
             # from the database.
-            _LOG.warning("the notary is not active any more", extra={"code": error.code})
+            _LOG.warning("this notary is no longer the active notary", extra={"code": error.code})
             stop.wait(_STANDBY_RETRY_S)
 
 
@@ -101,7 +101,7 @@ def _run_as_active_notary(
 ) -> None:
     # 1. Take over. From here on, the previous notary can no longer write.
     term = ActiveNotary(engine, settings, holder=_get_process_identity(), now=now, elapsed=elapsed)
-    _LOG.info("the notary is active", extra={"epoch": term.epoch})
+    _LOG.info("this notary is now active", extra={"epoch": term.epoch})
     # 2. Witnesses and time stamps are handled in a thread, so that their outages delay nothing
     #    here.
     with WitnessMonitor(engine, settings, now) as witnesses:

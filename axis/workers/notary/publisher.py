@@ -190,7 +190,7 @@ class LogPublisher(MerkleTreeBuilder):
             self._memory.read_bytes().decode(errors="replace") if self._memory.exists() else None
         )
         for note, where in (
-            (recorded.note if recorded else None, "the records"),
+            (recorded.note if recorded else None, "database"),
             (memory, str(self._memory)),
             (self._folder.read_checkpoint(), str(self._folder.path / "checkpoint")),
         ):
@@ -219,7 +219,9 @@ class LogPublisher(MerkleTreeBuilder):
             self._engine, self._log, start, stop, chunk=LEAF_CHUNK_SIZE
         ):
             if nodes(0, index) != hash_leaf(leaf):
-                raise AxisError("notary.rewritten", size=index + 1, where="the tiles")
+                raise AxisError("notary.rewritten", size=index + 1, where="ledger tiles")
             index += 1
         if index != stop:
-            raise AxisError("notary.rewritten", size=index, where="a gap in the records")
+            raise AxisError(
+                "notary.rewritten", size=index, where="entries are missing from the database"
+            )

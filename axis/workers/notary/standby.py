@@ -65,7 +65,7 @@ class StandbyNotary:
         builder = self._builder[1]
         builder.grow(signed.size)
         if builder.root != signed.root:
-            raise AxisError("notary.rewritten", size=signed.size, where="the records")
+            raise AxisError("notary.rewritten", size=signed.size, where="database")
         # 3. Write the checkpoint. From here on, this machine detects if a later one contradicts it.
         folder.write_checkpoint(
             signed.note + "".join(f"{cosignature.line}\n" for cosignature in lines)

@@ -61,7 +61,9 @@ class ActiveNotary:
             self.epoch = claim_notary_role(connection, holder, now())
         self._signs = has_signing_key(settings)
         if not self._signs:
-            _LOG.warning("no signing key: entries get places, but nothing is signed")
+            _LOG.warning(
+                "no signing key is configured; ledger entries will be sequenced but not signed"
+            )
 
     def run_round(self) -> int:
         """Order and sign all pending entries, and return how many were added to the log.

@@ -128,6 +128,6 @@ class PackageInspectors:
             # A bug that one package triggers must not stop the others.
             if len(bodies) > 1:
                 return [self._inspect_in_process([body], types)[0] for body in bodies]
-            log.exception("a package could not be examined")
+            log.exception("package validation failed with an exception")
             results = [AxisError()]
         return [result.refusal if isinstance(result, AxisError) else result for result in results]

@@ -194,7 +194,7 @@ class InspectionProcessPool:
             self._all.add(inspector)
         if self._closed:
             self._discard(inspector)
-            raise AxisError("examine.unavailable", reason="the pool is closed")
+            raise AxisError("examine.unavailable", reason="the process pool has been shut down")
         return inspector
 
     def _discard(self, inspector: _InspectionProcess | None) -> None:
@@ -258,7 +258,7 @@ class _InspectionProcess:
         self._left = budget.packages
         if not self._pipe.poll(_START_TIMEOUT_S):
             self.end()
-            raise OSError("an examining process did not start")
+            raise OSError("a validation process failed to start")
         self.pid: Final = int(self._pipe.recv())
 
     @property
@@ -304,7 +304,7 @@ class _InspectionProcess:
         try:
             if self._pipe.poll(self._budget.wall_s):
                 return self._decode_results(self._pipe.recv_bytes(), expected)
-            return self._retire(f"over {self._budget.wall_s:g} s")
+            return self._retire(f"the time limit of {self._budget.wall_s:g} s was exceeded")
         except (EOFError, OSError):
             self._process.join(5)
             exitcode = self._process.exitcode
@@ -316,11 +316,11 @@ class _InspectionProcess:
         try:
             decoded = decode_inspection_results(payload)
         except ValueError:
-            return self._retire("its examiner gave no answer")
+            return self._retire("the validation process returned no valid result")
         if not decoded:
             return self._retire("out of memory")
         if len(decoded) != expected:
-            return self._retire("its examiner gave no answer")
+            return self._retire("the validation process returned no valid result")
         results: list[PackageInspection | Refusal] = []
         for result in decoded:
             if isinstance(result, AxisError):
@@ -347,10 +347,10 @@ class _InspectionProcess:
 
 def _describe_exit_code(exitcode: int | None) -> str:
     if exitcode == -signal.SIGXCPU:
-        return "over its time of CPU"
+        return "the CPU time limit was exceeded"
     if exitcode is not None and exitcode < 0:
-        return f"its examiner died of {signal.Signals(-exitcode).name}"
-    return "its examiner died"
+        return f"the validation process was terminated by {signal.Signals(-exitcode).name}"
+    return "the validation process exited unexpectedly"
 
 
 def _run_inspection_loop(

@@ -170,13 +170,16 @@ class RelayPipeline:
             if isinstance(result, Exception):
                 self._handle_failure(message, notice, result, outcome)
             elif result.refusal is not None and result.refusal.fault is FaultCategory.OUTAGE:
-                log.warning("cannot tell yet", extra={"code": result.refusal.code})
+                log.warning(
+                    "validation postponed because of a temporary failure",
+                    extra={"code": result.refusal.code},
+                )
                 outcome.again.append(message)
             elif result.refusal is not None and result.refusal.code == AxisError.code:
                 self._handle_failure(message, notice, AxisError(), outcome)
             else:
                 if result.refusal is not None and result.refusal.fault is FaultCategory.AXIS:
-                    log.critical("a broken invariant", extra={"code": result.refusal.code})
+                    log.critical("internal invariant violated", extra={"code": result.refusal.code})
                 validated.append((message, result))
         return validated
 
@@ -259,13 +262,15 @@ class RelayPipeline:
         failed.
         """
         if isinstance(error, AxisError) and error.fault is FaultCategory.OUTAGE:
-            log.warning("will be tried again", extra={"code": error.code})
+            log.warning(
+                "temporary failure; the package will be retried", extra={"code": error.code}
+            )
             outcome.again.append(taken)
             return
         cause = error.code if isinstance(error, AxisError) else type(error).__name__
         outcome.aside.append(SetAsidePackage(taken=taken, notice=notice, cause=cause))
         log.error(
-            "set aside",
+            "package parked",
             exc_info=None if isinstance(error, AxisError) else error,
             extra={"package": str(notice.package_id), "system": notice.system_id, "code": cause},
         )
@@ -358,7 +363,7 @@ class RelayPipeline:
                 message for message, error in zip(again, results, strict=True) if error is not None
             ]
             if again and self.publisher.is_closed:
-                raise BusUnavailableError(reason="the publishing channel is gone")
+                raise BusUnavailableError(reason="the publishing channel is closed")
             if again:
                 log.warning("waiting for RabbitMQ", extra={"notices": len(again)})
                 await asyncio.sleep(OUTAGE_PAUSE_S)
@@ -380,7 +385,7 @@ class RelayPipeline:
                 if error is None:
                     self.offered.append(notice.delivery_id)
                 else:
-                    log.warning("a receiver was not told", extra={"facts": dict(error.facts)})
+                    log.warning("could not notify a recipient", extra={"facts": dict(error.facts)})
 
     def _send_verdict_notices(
         self, committed: RecordedBatch, notices: Iterable[IntakeNotice]
@@ -416,7 +421,7 @@ async def _retry_on_database_outage(work: Callable[[], T]) -> T:
 def _parse_intake_notice(taken: ConsumedMessage) -> IntakeNotice:
     notice = parse_notice(taken.body, queue=INTAKE_QUEUE)
     if not isinstance(notice, IntakeNotice):
-        raise NoticeUnreadableError(queue=INTAKE_QUEUE, reason="another kind of notice")
+        raise NoticeUnreadableError(queue=INTAKE_QUEUE, reason="expected an intake notification")
     return notice
 
 

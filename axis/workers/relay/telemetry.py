@@ -38,7 +38,7 @@ def report_batch_telemetry(outcome: BatchOutcome, judged: Sequence[ValidatedPack
     for package in judged:
         envelope = package.inspection.envelope if package.inspection else None
         log.info(
-            "package judged",
+            "package validated",
             extra={
                 "package": str(package.notice.package_id),
                 "system": package.notice.system_id,

@@ -63,8 +63,8 @@ class RelayWorker:
     async def _run_session(self, stop: asyncio.Event) -> None:
         amqp = self.settings.amqp
         async with (
-            open_connection(amqp.url, name="axis relay, consumes") as consuming,
-            open_connection(amqp.url, name="axis relay, publishes") as publishing,
+            open_connection(amqp.url, name="axis relay: consumer") as consuming,
+            open_connection(amqp.url, name="axis relay: publisher") as publishing,
         ):
             channel = await open_channel(publishing, confirms=True)
             await declare_topology(channel)

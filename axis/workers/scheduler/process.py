@@ -140,7 +140,7 @@ class SchedulerProcess:
                 "OCSP", fetch_responses, every_s=min(OCSP_EVERY_S, settings.trust.fetch_every_s)
             ),
             _run_periodically(
-                "search and counts", index_and_count, every_s=settings.clock.interval_s
+                "search index and statistics", index_and_count, every_s=settings.clock.interval_s
             ),
             _run_periodically(
                 "attachments", check_attachments, every_s=settings.attachments.every_s
@@ -180,7 +180,9 @@ class SchedulerProcess:
         except BusUnavailableError as error:
             log.warning("waiting for RabbitMQ", extra={"facts": dict(error.facts)})
         except UnsafeQueueError as error:  # the work in the database is done already
-            log.error("RabbitMQ is unsafe", extra={"facts": dict(error.facts)})
+            log.error(
+                "RabbitMQ has an unsafe queue configuration", extra={"facts": dict(error.facts)}
+            )
 
     async def notify(self) -> int:
         """Publish any missing delivery notifications and return how many were sent.
@@ -250,8 +252,8 @@ async def _run_periodically(
             await work()
         except AxisError as error:
             extra = {"task": name, "code": error.code, "facts": dict(error.facts)}
-            log.warning("a task is put off", extra=extra)
+            log.warning("scheduled task postponed", extra=extra)
         except Exception:
             # Catch everything, because a bug in one task must not stop the other scheduled work.
-            log.exception("a task failed", extra={"task": name})
+            log.exception("scheduled task failed", extra={"task": name})
         await asyncio.sleep(every_s)

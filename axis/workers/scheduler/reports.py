@@ -165,7 +165,7 @@ class ReportScheduler:
                 ),
             )
             mark_alarms_ended(connection, "report.file-unwritable", [entry.name], at=now)
-        log.info("a report was written", extra={"report": entry.name, "period": period.key})
+        log.info("scheduled report written", extra={"report": entry.name, "period": period.key})
         return 1
 
     def _mail_next(self, now: datetime) -> int:
@@ -225,7 +225,9 @@ class ReportScheduler:
     def _raise_alarm(self, error: AxisError, subject: str) -> None:
         with transaction(self.engine) as connection:
             save_alarm(connection, error.refusal, subject, at=self.clock())
-        log.error("a report waits", extra={"report": subject, "code": error.code})
+        log.error(
+            "could not generate a scheduled report", extra={"report": subject, "code": error.code}
+        )
 
     @property
     def _express(self) -> timedelta:
@@ -242,7 +244,9 @@ def read_report_schedule(
         try:
             entry = parse_schedule_entry(text)
             if entry.name in entries:
-                raise InvalidScheduleError(name=entry.name, reason="name: one of its own")
+                raise InvalidScheduleError(
+                    name=entry.name, reason="a name that no other entry uses"
+                )
             entries[entry.name] = entry
         except InvalidScheduleError as error:
             errors.append(error)

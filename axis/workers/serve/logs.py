@@ -51,7 +51,9 @@ def configure_logging(settings: LogSettings, process: str) -> None:
         ("level", settings.level, _LOG_LEVELS),
     ):
         if value not in known:
-            reason = f"[logs] {key} = {value!r}; there are: {', '.join(known)}"
+            reason = (
+                f"[logs] {key} = {value!r} is not supported; valid values are {', '.join(known)}"
+            )
             raise AxisError("settings.invalid", source="[logs]", reason=reason)
     handler = _AxisLogHandler(sys.stderr)
     handler.setFormatter(

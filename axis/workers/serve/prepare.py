@@ -31,8 +31,8 @@ _LEGACY_BROKER_LINES: Final = re.compile(
 )
 
 _NEW_CONFIG_HEADER: Final = """\
-# Settings of this axis. `./run docs` builds a page with every key, settings.html.
-# A change counts from the next start.
+# Settings for the axis. Run `./run docs` to build settings.html, which describes every setting.
+# Changes take effect after a restart.
 """
 
 

@@ -81,7 +81,7 @@ async def check_queues(settings: Settings) -> None:
     """
     async with (
         asyncio.timeout(_QUEUE_CHECK_TIMEOUT_S),
-        open_connection(settings.amqp.url, name="axis, looks at the queues") as connection,
+        open_connection(settings.amqp.url, name="axis: queue check") as connection,
     ):
         await declare_topology(await open_channel(connection, confirms=False))
 
@@ -124,13 +124,13 @@ def wait_for_database(
     finally:
         engine.dispose()
     if is_waiting:
-        sys.stderr.write(f"axis {process}: the database answers, work begins\n")
+        sys.stderr.write(f"axis {process}: the database is available; starting\n")
         sys.stderr.flush()
 
 
 def log_startup_error(process: str, refusal: Refusal) -> None:
     """Log a one-line explanation of why a process cannot start."""
-    _print_error_line(process, "does not start", refusal)
+    _print_error_line(process, "cannot start", refusal)
 
 
 def _print_error_line(process: str, what: str, refusal: Refusal) -> None:

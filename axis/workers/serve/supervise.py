@@ -89,7 +89,7 @@ class ProcessSupervisor:
                 wanted.update(on_demand(self._settings))
 
         # In a thread, because an unavailable database would block the restarts.
-        threading.Thread(target=look, name="looks for work", daemon=True).start()
+        threading.Thread(target=look, name="on-demand process monitor", daemon=True).start()
         while not stop.wait(WATCH_INTERVAL_S):
             self.restart_exited()
             if also is not None:
@@ -106,7 +106,7 @@ class ProcessSupervisor:
                 child.pause_s = 0.1 if steady else min(child.pause_s * 2, MAX_RESTART_DELAY_S)
                 child.due = now + child.pause_s
                 log.error(
-                    "a process died",
+                    "a process exited unexpectedly",
                     extra={"worker": name, "exit": child.process.exitcode, "pause": child.pause_s},
                 )
             elif child.due is not None and now >= child.due:
@@ -171,7 +171,7 @@ def _run_child_process(
         parent.join()
         os.kill(os.getpid(), signal.SIGTERM)
 
-    threading.Thread(target=watch, name="watches the supervisor", daemon=True).start()
+    threading.Thread(target=watch, name="supervisor monitor", daemon=True).start()
     # The supervisor gets the signal too, and stops this process.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:

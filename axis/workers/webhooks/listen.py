@@ -74,7 +74,7 @@ class WebhookQueueListener:
             try:
                 await self._listen(self._systems, stop)
             except (BusUnavailableError, UnsafeQueueError, OSError) as error:
-                log.warning("the queues cannot be listened to", extra={"reason": str(error)})
+                log.warning("cannot consume from the webhook queues", extra={"reason": str(error)})
                 await asyncio.sleep(_RETRY_DELAY_S)
 
     async def _listen(self, systems: frozenset[str], stop: asyncio.Event) -> None:
@@ -128,7 +128,7 @@ class WebhookQueueListener:
             return False
         except Exception:
             # The deliveries are found in the database later; other systems are not held up.
-            log.exception("notices were not recorded", extra={"system": system_id})
+            log.exception("could not record notifications", extra={"system": system_id})
         return True
 
     def record_notifications(self, system_id: str, notices: Sequence[DeliveryNotice]) -> None:

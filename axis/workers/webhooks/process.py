@@ -266,7 +266,7 @@ class WebhookSender:
             mark_pushes_failed(connection, _get_delivery_ids(claimed), due=due, answer=reason)
             save_webhook_health(connection, webhook.system_id, worse, reason)
         log.warning(
-            "an endpoint takes nothing",
+            "a webhook endpoint is not accepting notifications",
             extra={"system": webhook.system_id, "code": error.code, "failures": worse.failures},
         )
 

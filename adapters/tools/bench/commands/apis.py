@@ -23,18 +23,37 @@ if TYPE_CHECKING:
 
 
 @click.command
-@click.option("--trips", default=2000, show_default=True, help="Round trips of each measurement.")
-@click.option("--size", default=26000, show_default=True, help="Bytes of the attachment, Base64.")
+@click.option(
+    "--trips", default=2000, show_default=True, help="Number of round trips per measurement."
+)
+@click.option(
+    "--size",
+    default=26000,
+    show_default=True,
+    help="Attachment size in bytes, after Base64 encoding.",
+)
 @click.option(
     "--connections",
     default="1,16,128",
     show_default=True,
-    help="Numbers of connections, with commas between.",
+    help="Comma-separated list of connection counts to measure.",
 )
-@click.option("--polls", default=1000, show_default=True, help="Idle long polls; 0: none.")
-@click.option("--large/--no-large", default=True, help="50 MB up and down.")
 @click.option(
-    "--minutes", type=click.FloatRange(min=0.1), help="Spread over so long; default: at full speed."
+    "--polls",
+    default=1000,
+    show_default=True,
+    help="Number of idle long polls to hold open. Use 0 to skip this measurement.",
+)
+@click.option(
+    "--large/--no-large",
+    default=True,
+    help="Also measure the upload and download of a 50 MB package.",
+)
+@click.option(
+    "--minutes",
+    type=click.FloatRange(min=0.1),
+    help="Spread the load over this number of minutes. By default, the benchmark runs at full "
+    "speed.",
 )
 @add_server_options
 @add_output_options("doors")
@@ -51,9 +70,13 @@ def doors(
     pg: str | None,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure round trips over HTTP: submit, verdict, mailbox, fetch, confirm; and the memory.
+    """Measure round trips and memory usage of the HTTP API.
 
-    Prints one JSON object, on a terminal a table. Exits 1 if an answer was wrong.
+    In each round trip, a package is submitted and validated. The recipient then lists its mailbox,
+    fetches the package and confirms the delivery.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise. The exit code is
+    1 if any response was incorrect.
 
     \b
     Examples:

@@ -22,19 +22,43 @@ if TYPE_CHECKING:
 
 
 @click.command
-@click.option("--scale", default=0.1, show_default=True, help="1 is a day: 90,323 packages.")
-@click.option("--workers", default=2, show_default=True, help="Relay processes.")
-@click.option("--examiners", default=0, show_default=True, help="Processes of each that read.")
-@click.option("--backlog", default=1000, show_default=True, help="Documents under way at once.")
 @click.option(
-    "--minutes", type=click.FloatRange(min=0.1), help="Spread over so long; default: at full speed."
+    "--scale",
+    default=0.1,
+    show_default=True,
+    help="Traffic volume as a multiple of one day's national traffic (90,323 packages).",
 )
-@click.option("--seed", default=1, show_default=True, help="Of the order of the documents.")
+@click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
+@click.option(
+    "--examiners",
+    default=0,
+    show_default=True,
+    help="Number of validation processes per relay process. With 0, the relay validates packages "
+    "itself.",
+)
+@click.option(
+    "--backlog",
+    default=1000,
+    show_default=True,
+    help="Maximum number of documents in transit at the same time.",
+)
+@click.option(
+    "--minutes",
+    type=click.FloatRange(min=0.1),
+    help="Spread the load over this number of minutes. By default, the benchmark runs at full "
+    "speed.",
+)
+@click.option(
+    "--seed",
+    default=1,
+    show_default=True,
+    help="Random seed that determines the order of the documents.",
+)
 @add_server_options
 @click.option(
     "--second-opinion/--no-second-opinion",
     default=True,
-    help="Verify each signature by two implementations.",
+    help="Verify each signature with two independent implementations.",
 )
 @add_output_options("day")
 @click.pass_context
@@ -51,12 +75,17 @@ def day(
     second_opinion: bool,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure a day of the nation: documents, confirmations, statuses and their ledger.
+    """Measure performance with one day of national traffic.
 
-    61 % statuses, documents of 30 kB to 10 MB to 3.6 offices each; counted from the first package
-    handed in until everything is confirmed and covered by a signed checkpoint. A whole day writes
-    some 20 GB below the axis's home. Prints one JSON object, on a terminal a table. Exits 1 if
-    anything was lost, doubled or refused, or if the machine was not loaded.
+    The simulated traffic includes documents, confirmations, statuses and their ledger entries.
+
+    Statuses make up 61% of the packages. Documents range from 30 kB to 10 MB and have 3.6
+    recipients on average. Time is measured from the first submission until all deliveries are
+    confirmed and covered by a signed checkpoint. A full day writes about 20 GB to the home folder
+    of the axis.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise. The exit code is
+    1 if any package was lost, duplicated or refused, or if the machine was not under full load.
 
     \b
     Examples:

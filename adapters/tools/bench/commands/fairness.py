@@ -22,12 +22,30 @@ if TYPE_CHECKING:
 
 
 @click.command
-@click.option("--circulars", default=40, show_default=True, help="Circulars to every office.")
-@click.option("--large", default=60, show_default=True, help="Documents of 10 MB.")
-@click.option("--offices", default=3321, show_default=True, help="Offices that each goes to.")
-@click.option("--every-ms", default=50, show_default=True, help="Between two express documents.")
-@click.option("--workers", default=2, show_default=True, help="Relay processes.")
-@click.option("--examiners", default=1, show_default=True, help="Processes of each that read.")
+@click.option(
+    "--circulars", default=40, show_default=True, help="Number of circulars to send to all offices."
+)
+@click.option("--large", default=60, show_default=True, help="Number of 10 MB documents to send.")
+@click.option(
+    "--offices",
+    default=3321,
+    show_default=True,
+    help="Number of offices that receive each circular.",
+)
+@click.option(
+    "--every-ms",
+    default=50,
+    show_default=True,
+    help="Interval between urgent documents, in milliseconds.",
+)
+@click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
+@click.option(
+    "--examiners",
+    default=1,
+    show_default=True,
+    help="Number of validation processes per relay process. With 0, the relay validates packages "
+    "itself.",
+)
 @add_server_options
 @add_output_options("fairness")
 @click.pass_context
@@ -43,11 +61,16 @@ def fairness(
     pg: str | None,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure how long an express document takes while circulars and large documents go on.
+    """Measure the latency of urgent documents under heavy load.
 
-    Its way ends when its receiver has confirmed it; the aim is 1 s for 99 of 100. Prints one JSON
-    object, on a terminal a table. Exits 1 if anything was lost, doubled or refused, or if fewer
-    than 100 express documents went beside the flood.
+    The background load consists of circulars and large documents.
+
+    Latency is measured until the recipient confirms the document. The target is 1 s at the 99th
+    percentile.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise. The exit code is
+    1 if any package was lost, duplicated or refused, or if fewer than 100 urgent documents were
+    sent during the background load.
 
     \b
     Examples:

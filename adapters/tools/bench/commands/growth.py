@@ -27,29 +27,29 @@ if TYPE_CHECKING:
     type=click.IntRange(min=1),
     default=1_000_000,
     show_default=True,
-    help="How many documents went before.",
+    help="Number of existing documents in the large database.",
 )
 @click.option(
     "--beside",
     type=click.IntRange(min=1),
     default=10_000,
     show_default=True,
-    help="How many in the other database.",
+    help="Number of existing documents in the small database used for comparison.",
 )
 @click.option(
     "--docs",
     type=click.IntRange(min=1),
     default=3000,
     show_default=True,
-    help="How many packages a run.",
+    help="Number of packages per run.",
 )
-@click.option("--workers", default=2, show_default=True, help="Relay processes.")
+@click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
 @click.option(
     "--pairs",
     type=click.IntRange(min=1),
     default=3,
     show_default=True,
-    help="How often to measure in each database.",
+    help="Number of runs on each database.",
 )
 @add_server_options
 @add_output_options("growth")
@@ -65,11 +65,14 @@ def growth(
     pg: str | None,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure what documents and questions cost after many others and after few.
+    """Compare performance on a large and a small database.
 
-    The relay, a system's mailbox, trace and a step of a purge, in turn in both. Prints one JSON
-    object, on a terminal a table. Exits 1 if anything was lost, doubled or refused. Ten million
-    documents of the past need some 20 GB and half an hour.
+    The benchmark alternates between the two databases. It measures the relay, a mailbox query, a
+    document trace and one purge step. Ten million existing documents require about 20 GB and half
+    an hour.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise. The exit code is
+    1 if any package was lost, duplicated or refused.
 
     \b
     Examples:

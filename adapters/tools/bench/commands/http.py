@@ -24,26 +24,47 @@ if TYPE_CHECKING:
 
 
 @click.command("http")
-@click.option("--docs", default=1000, show_default=True, help="Packages of each measurement.")
-@click.option("--size", default=5000, show_default=True, help="Bytes of the attachment, Base64.")
+@click.option("--docs", default=1000, show_default=True, help="Number of packages per measurement.")
+@click.option(
+    "--size",
+    default=5000,
+    show_default=True,
+    help="Attachment size in bytes, after Base64 encoding.",
+)
 @click.option(
     "--connections",
     default="16,1",
     show_default=True,
-    help="Numbers of connections, with commas between.",
+    help="Comma-separated list of connection counts to measure.",
 )
-@click.option("--examiners", default=1, show_default=True, help="Processes of each that read.")
 @click.option(
-    "--receipts", is_flag=True, help="Want signed receipts in the answers, and fetch them again."
+    "--examiners",
+    default=1,
+    show_default=True,
+    help="Number of validation processes per relay process. With 0, the relay validates packages "
+    "itself.",
 )
-@click.option("--beside", metavar="URL", help="Another server on this machine to measure in turn.")
+@click.option(
+    "--receipts",
+    is_flag=True,
+    help="Request signed receipts in the responses, and fetch the receipts again afterwards.",
+)
+@click.option(
+    "--beside",
+    metavar="URL",
+    help="URL of another server on this machine to compare with. The two servers are measured "
+    "alternately.",
+)
 @click.option(
     "--requests",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="What the other server gets: each request a line with an id that the answer must"
-    " contain, media type and length, with tabs between, and then the body.",
+    help="File of requests to send to the --beside server. Each request consists of a header "
+    "line followed by the body. The header line has three tab-separated fields: an ID that "
+    "the response must contain, the media type and the body length.",
 )
-@click.option("--pid", type=int, help="Process of the other server, to count its processor time.")
+@click.option(
+    "--pid", type=int, help="Process ID of the --beside server, used to measure its CPU time."
+)
 @add_server_options
 @add_output_options("http")
 @click.pass_context
@@ -61,10 +82,12 @@ def http(
     pg: str | None,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure signed packages over kept connections, each until its result.
+    """Measure package submission over persistent HTTP connections.
 
-    Prints one JSON object, on a terminal a table. Exits 1 if anything was lost, doubled or
-    refused.
+    Each signed package is timed until its validation result arrives.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise. The exit code is
+    1 if any package was lost, duplicated or refused.
 
     \b
     Examples:
@@ -74,7 +97,7 @@ def http(
     from adapters.tools.bench.submissions import SubmissionBenchOptions, run_submission_bench
 
     if (beside is None) != (requests is None):
-        raise click.UsageError("--beside and --requests go together")
+        raise click.UsageError("--beside and --requests must be used together")
     bench = SubmissionBenchOptions(
         docs=docs,
         size_bytes=size,
@@ -103,7 +126,7 @@ def _parse_target(url: str, pid: int | None) -> BenchTarget:
     parts = urlsplit(url)
     if parts.scheme != "http" or parts.hostname not in ("127.0.0.1", "::1", "localhost"):
         raise click.UsageError(
-            "--beside takes a URL of this machine, such as http://127.0.0.1:8080/"
+            "--beside must be an HTTP URL on this machine, such as http://127.0.0.1:8080/"
         )
     port = parts.port or 80
     try:

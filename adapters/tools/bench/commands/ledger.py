@@ -14,16 +14,25 @@ from adapters.tools.bench.commands.options import (
 
 
 @click.command
-@click.option("--entries", default=200_000, show_default=True, help="How many entries to append.")
-@click.option("--workers", default=2, show_default=True, help="Appending processes.")
-@click.option("--pg", help="Empty PostgreSQL database to use; default: a server of its own.")
+@click.option(
+    "--entries", default=200_000, show_default=True, help="Number of ledger entries to append."
+)
+@click.option(
+    "--workers", default=2, show_default=True, help="Number of processes that append entries."
+)
+@click.option(
+    "--pg",
+    help="URL of an empty PostgreSQL database to use. By default, a temporary server is started.",
+)
 @click.option(
     "--proof-log",
     default=1_000_000,
     show_default=True,
-    help="Entries of the log that proofs are made from.",
+    help="Number of entries in the ledger used to measure proof generation.",
 )
-@click.option("--processes", type=int, help="Verifying processes; default: one a processor.")
+@click.option(
+    "--processes", type=int, help="Number of verification processes. The default is one per CPU."
+)
 @add_output_options("ledger")
 @click.pass_context
 def ledger(
@@ -35,9 +44,13 @@ def ledger(
     processes: int | None,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure appending, sequencing and signing, proofs from tiles, and whole verification.
+    """Measure the performance of the ledger.
 
-    Prints one JSON object, on a terminal a table. Exits 1 if the log did not verify.
+    The benchmark covers appending, sequencing and signing entries, generating proofs from Merkle
+    tree tiles, and verifying the entire ledger.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise. The exit code is
+    1 if ledger verification fails.
 
     \b
     Examples:

@@ -44,17 +44,27 @@ def add_output_options(bench: str) -> Callable[[_F], _F]:
     """
 
     def give(function: _F) -> _F:
-        @click.option("--json", "form", flag_value="json", help="Print JSON, on a terminal too.")
-        @click.option("--table", "form", flag_value="table", help="Print a table, in a pipe too.")
+        @click.option(
+            "--json",
+            "form",
+            flag_value="json",
+            help="Print the results as JSON, even on a terminal.",
+        )
+        @click.option(
+            "--table",
+            "form",
+            flag_value="table",
+            help="Print the results as a table, even if the output is redirected.",
+        )
         @click.option(
             "--html",
             type=click.Path(dir_okay=False, writable=True, path_type=Path),
-            help="Write a page with plots, too.",
+            help="Also write an HTML report with charts to this file.",
         )
         @click.option(
             "--compare",
             type=click.Path(exists=True, dir_okay=False, path_type=Path),
-            help="Figures of a run before (--json), to show the difference.",
+            help="Compare the results with this file, saved from an earlier run with --json.",
         )
         @wraps(function)
         def called(
@@ -82,8 +92,14 @@ def _read_previous_results(compare: Path, bench: str) -> Mapping[str, Any]:
 
 def add_server_options(function: _F) -> _F:
     """Add ``--amqp`` and ``--pg`` to a command."""
-    function = click.option("--pg", help="PostgreSQL to use; default: one of its own.")(function)
-    return click.option("--amqp", help="RabbitMQ to use; default: one of its own.")(function)
+    function = click.option(
+        "--pg",
+        help="URL of the PostgreSQL server to use. By default, a temporary server is started.",
+    )(function)
+    return click.option(
+        "--amqp",
+        help="URL of the RabbitMQ server to use. By default, a temporary server is started.",
+    )(function)
 
 
 def parse_connection_counts(connections: str) -> list[int]:
@@ -91,7 +107,7 @@ def parse_connection_counts(connections: str) -> list[int]:
     try:
         return [int(word) for word in connections.split(",")]
     except ValueError as error:
-        raise click.UsageError("--connections takes numbers with commas between") from error
+        raise click.UsageError("--connections must be a comma-separated list of numbers") from error
 
 
 @contextmanager
@@ -158,7 +174,7 @@ def report_results(
     compared = compare_results(output.before, shown) if output.before is not None else []
     if output.html is not None:
         output.html.write_text(_render_results_page(shown, compared), encoding="utf-8")
-        print_message("the page is {file}", file=output.html)
+        print_message("HTML report written to {file}", file=output.html)
     if output.form == "table" or (output.form is None and sys.stdout.isatty()):
         _print_results_table(shown, compared)
     else:
@@ -188,7 +204,7 @@ def _render_results_page(results: Mapping[str, Any], compared: Sequence[MetricDi
     from adapters.tools.bench.page import render_results_page
 
     words = {
-        "wrong": translate("these figures say nothing"),
+        "wrong": translate("these results are not valid"),
         "machine": translate("machine"),
         "figures": translate("figures"),
         "figure": translate("figure"),

@@ -21,22 +21,38 @@ if TYPE_CHECKING:
 
 
 @click.command
-@click.option("--docs", default=5000, show_default=True, help="How many packages.")
-@click.option("--size", default=5000, show_default=True, help="Bytes of the attachment, Base64.")
-@click.option("--workers", default=2, show_default=True, help="Relay processes.")
-@click.option("--examiners", default=1, show_default=True, help="Processes of each that read.")
+@click.option("--docs", default=5000, show_default=True, help="Number of packages to send.")
+@click.option(
+    "--size",
+    default=5000,
+    show_default=True,
+    help="Attachment size in bytes, after Base64 encoding.",
+)
+@click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
+@click.option(
+    "--examiners",
+    default=1,
+    show_default=True,
+    help="Number of validation processes per relay process. With 0, the relay validates packages "
+    "itself.",
+)
 @add_server_options
-@click.option("--pairs", default=1, show_default=True, help="How often to measure.")
+@click.option("--pairs", default=1, show_default=True, help="Number of benchmark runs.")
 @click.option(
     "--floor",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Yardstick script to run in turn on the same servers; prints the ratio of the medians.",
+    help="Baseline script to run alternately with the relay on the same servers. The ratio of "
+    "the median results is printed.",
 )
-@click.option("--scaling", is_flag=True, help="Measure with one worker, two, … up to --workers.")
+@click.option(
+    "--scaling",
+    is_flag=True,
+    help="Repeat the measurement for each number of relay processes from 1 to --workers.",
+)
 @click.option(
     "--second-opinion/--no-second-opinion",
     default=True,
-    help="Verify each signature by two implementations.",
+    help="Verify each signature with two independent implementations.",
 )
 @add_output_options("relay")
 @click.pass_context
@@ -54,10 +70,12 @@ def relay(
     second_opinion: bool,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure signed packages per second from the intake to confirmed delivery notices.
+    """Measure relay throughput in signed packages per second.
 
-    Prints one JSON object, on a terminal a table. Exits 1 if anything was lost, doubled or
-    refused, or if the machine was not loaded.
+    Time is measured from the intake queue until RabbitMQ has confirmed the delivery notifications.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise. The exit code is
+    1 if any package was lost, duplicated or refused, or if the machine was not under full load.
 
     \b
     Examples:
@@ -68,7 +86,7 @@ def relay(
     from adapters.tools.bench.relay import RelayBenchOptions, run_scaling_bench
 
     if scaling and (floor is not None or pairs > 1):
-        raise click.UsageError("--scaling goes without --floor and --pairs")
+        raise click.UsageError("--scaling cannot be used with --floor or --pairs")
     bench = RelayBenchOptions(
         docs=docs,
         size_bytes=size,
@@ -87,17 +105,31 @@ def relay(
 
 @click.command
 @click.argument("script", type=click.Path(exists=True, dir_okay=False, path_type=Path))
-@click.option("--pairs", default=3, show_default=True, help="How often to measure each size.")
-@click.option("--workers", default=2, show_default=True, help="Relay processes.")
-@click.option("--examiners", default=1, show_default=True, help="Processes of each that read.")
+@click.option(
+    "--pairs", default=3, show_default=True, help="Number of runs for each attachment size."
+)
+@click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
+@click.option(
+    "--examiners",
+    default=1,
+    show_default=True,
+    help="Number of validation processes per relay process. With 0, the relay validates packages "
+    "itself.",
+)
 @click.option(
     "--size",
     "sizes",
     type=int,
     multiple=True,
-    help="Bytes of the attachment, Base64; may repeat. Default: 5000, 30000 and 300000.",
+    help="Attachment size in bytes, after Base64 encoding. Can be repeated. The default sizes "
+    "are 5000, 30000 and 300000.",
 )
-@click.option("--docs", type=int, help="Packages of a run; default: some seconds' worth.")
+@click.option(
+    "--docs",
+    type=int,
+    help="Number of packages per run. By default, the number is chosen so that a run takes a few "
+    "seconds.",
+)
 @add_server_options
 @add_output_options("floor")
 @click.pass_context
@@ -113,11 +145,16 @@ def floor(
     pg: str | None,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure the relay beside a yardstick at several sizes, in turn, and print the ratios.
+    """Compare relay throughput with a baseline script.
 
-    SCRIPT takes --amqp, --pg, --size, --docs and --workers, and prints one JSON object with
-    docs_per_s. Each figure is the median of its runs. Prints one JSON object, on a terminal a
-    table. Exits 1 if anything was lost, doubled or refused, or if the machine was not loaded.
+    The relay and SCRIPT run alternately at several attachment sizes, and the throughput ratios are
+    printed.
+
+    SCRIPT must accept --amqp, --pg, --size, --docs and --workers, and print one JSON object with
+    the field docs_per_s. Each reported value is the median of its runs.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise. The exit code is
+    1 if any package was lost, duplicated or refused, or if the machine was not under full load.
 
     \b
     Examples:
@@ -146,10 +183,20 @@ def floor(
 
 
 @click.command
-@click.option("--docs", default=10, show_default=True, help="How many circulars.")
-@click.option("--offices", default=3321, show_default=True, help="Offices that each goes to.")
-@click.option("--systems", default=34, show_default=True, help="Systems that serve them.")
-@click.option("--workers", default=2, show_default=True, help="Relay processes.")
+@click.option("--docs", default=10, show_default=True, help="Number of circulars to send.")
+@click.option(
+    "--offices",
+    default=3321,
+    show_default=True,
+    help="Number of offices that receive each circular.",
+)
+@click.option(
+    "--systems",
+    default=34,
+    show_default=True,
+    help="Number of systems that serve the recipient offices.",
+)
+@click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
 @add_server_options
 @add_output_options("fanout")
 @click.pass_context
@@ -163,10 +210,12 @@ def fanout(
     pg: str | None,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure circulars to every commune: deliveries recorded and announced per second.
+    """Measure the delivery rate for circulars sent to every commune.
 
-    Prints one JSON object, on a terminal a table. Exits 1 if anything was lost, doubled or
-    refused.
+    The benchmark reports how many deliveries are recorded and notified per second.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise. The exit code is
+    1 if any package was lost, duplicated or refused.
 
     \b
     Examples:
@@ -184,16 +233,27 @@ def fanout(
 
 
 @click.command
-@click.option("--offices", default=123_000, show_default=True, help="Size of the country.")
-@click.option("--pg", help="PostgreSQL database without tables; default: a SQLite file.")
+@click.option(
+    "--offices",
+    default=123_000,
+    show_default=True,
+    help="Number of offices in the generated directory.",
+)
+@click.option(
+    "--pg",
+    help="URL of a PostgreSQL database that has no tables. By default, a SQLite file is used.",
+)
 @add_output_options("directory")
 @click.pass_context
 def directory(
     context: click.Context, offices: int, pg: str | None, output: BenchOutputOptions
 ) -> None:
-    """Measure the directory: import, load, memory, resolution, refresh.
+    """Measure the performance of the office directory.
 
-    Prints one JSON object, on a terminal a table.
+    The benchmark covers importing, loading and refreshing the directory, its memory usage, and
+    recipient lookups.
+
+    Results are printed as a table on a terminal, and as one JSON object otherwise.
 
     \b
     Examples:

@@ -14,12 +14,20 @@ from axis.commands.support.output import print_json_object, print_table
     default=2_800_000.0,
     show_default=True,
     type=click.FloatRange(min=1),
-    help="Documents and statuses of a month; the default is the nation's.",
+    help="Number of documents and statuses per month. The default is the national volume.",
 )
-@click.option("--json", "as_json", is_flag=True, help="Print one object.")
-@click.option("--markdown", "as_page", is_flag=True, help="Print the tables in Markdown.")
+@click.option("--json", "as_json", is_flag=True, help="Print the estimate as one JSON object.")
+@click.option(
+    "--markdown",
+    "as_page",
+    is_flag=True,
+    help="Print the capacity tables for the national volume in Markdown format. Ignores --month.",
+)
 def scale(per_month: float, as_json: bool, as_page: bool) -> None:
-    """Reckon machines, disks and what breaks first, from what was measured; runs nothing.
+    """Estimate the hardware needed for a given traffic volume.
+
+    The command estimates the number of machines, the disk space and the first bottleneck from
+    earlier measurements. It does not run a benchmark.
 
     \b
     Examples:

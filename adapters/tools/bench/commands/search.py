@@ -15,12 +15,14 @@ from axis.commands.support.output import print_message
 
 
 @click.command
-@click.option("--docs", default=100_000, show_default=True, help="How many documents.")
+@click.option("--docs", default=100_000, show_default=True, help="Number of documents to generate.")
 @click.option(
-    "--offices", default=123_000, show_default=True, help="How many offices the directory has."
+    "--offices", default=123_000, show_default=True, help="Number of offices in the directory."
 )
-@click.option("--asked", default=200, show_default=True, help="How often each question is asked.")
-@click.option("--pg", help="PostgreSQL to use; default: one of its own.")
+@click.option("--asked", default=200, show_default=True, help="Number of times to run each query.")
+@click.option(
+    "--pg", help="URL of the PostgreSQL server to use. By default, a temporary server is started."
+)
 @add_output_options("search")
 @click.pass_context
 def search(
@@ -31,10 +33,10 @@ def search(
     pg: str | None,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure search, trace and the pages of the console among generated documents.
+    """Measure search, trace and console response times on generated documents.
 
-    Prints one JSON object, on a terminal a table. Ten million documents need some 20 GB and half
-    an hour.
+    Results are printed as a table on a terminal, and as one JSON object otherwise. Ten million
+    documents require about 20 GB and half an hour.
 
     \b
     Examples:

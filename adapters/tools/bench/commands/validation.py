@@ -14,16 +14,27 @@ from adapters.tools.bench.commands.options import (
 
 
 @click.command
-@click.option("--size", "sizes", type=int, multiple=True, help="Bytes of a package; may repeat.")
+@click.option(
+    "--size", "sizes", type=int, multiple=True, help="Package size in bytes. Can be repeated."
+)
 @click.option(
     "--shape",
     type=click.Choice(["whole", "manifest"]),
     default="whole",
-    help="The shape of their signatures.",
+    help="Signature format of the test packages.",
 )
-@click.option("--seconds", default=3.0, show_default=True, help="How long for each size.")
-@click.option("--signxml", is_flag=True, help="Measure that library too.")
-@click.option("--types", default=0, help="Carry so many message types beside, in three versions.")
+@click.option(
+    "--seconds",
+    default=3.0,
+    show_default=True,
+    help="Measurement time for each package size, in seconds.",
+)
+@click.option("--signxml", is_flag=True, help="Also measure the signxml library for comparison.")
+@click.option(
+    "--types",
+    default=0,
+    help="Number of additional message types to register, each with three versions.",
+)
 @add_output_options("examine")
 @click.pass_context
 def examine(
@@ -35,9 +46,12 @@ def examine(
     types: int,
     output: BenchOutputOptions,
 ) -> None:
-    """Measure examining against bare parse, C14N, SHA-256 and RSA of the same bytes.
+    """Measure the time needed to validate a package.
 
-    Medians in milliseconds for each size. Prints one JSON object, on a terminal a table.
+    The baseline is the time needed for only XML parsing, C14N, SHA-256 and RSA on the same package.
+
+    The median time is reported in milliseconds for each package size. Results are printed as a
+    table on a terminal, and as one JSON object otherwise.
 
     \b
     Examples:
@@ -59,21 +73,24 @@ def examine(
 
 
 @click.command
-@click.option("--megabytes", default=2048, show_default=True, help="MiB of the attachment.")
+@click.option("--megabytes", default=2048, show_default=True, help="Attachment size in MiB.")
 @click.option(
     "--folder",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
-    help="On which disk; three times the size must be free. Default: that of temporary files.",
+    help="Folder on the disk to measure. It needs free space of three times the attachment "
+    "size. The default is the system's temporary folder.",
 )
 @add_output_options("parts")
 @click.pass_context
 def parts(
     context: click.Context, megabytes: int, folder: Path | None, output: BenchOutputOptions
 ) -> None:
-    """Measure time and memory of an attachment that travels apart: brought, resumed, given out.
+    """Measure the time and memory needed for a detached attachment.
 
-    The peak of memory is what the kernel counted above the idle process. Prints one JSON object,
-    on a terminal a table.
+    The benchmark covers an upload, a resumed upload and a download.
+
+    Peak memory usage is the value reported by the kernel minus the usage of the idle process.
+    Results are printed as a table on a terminal, and as one JSON object otherwise.
 
     \b
     Examples:

@@ -33,23 +33,26 @@ def check_change_target(moment: EventSnapshot) -> Iterator[str]:
             target = records.packages[request.target_package_id]
             if target.received_at > change.received_at:
                 yield (
-                    f"{moment.get_package_name(change)} concerns "
-                    f"{moment.get_package_name(target)}, sent after it"
+                    f"{moment.get_package_name(change)} was applied to "
+                    f"{moment.get_package_name(target)}, which was sent later"
                 )
             receivers = set(moment.get_envelope(change).addresses)
             delivery = records.deliveries[request.delivery_id]
             is_recall = change.business_type == BusinessType.RECALL or change.status_code == "13"
             if is_recall and not receivers & _get_receiver_codes(moment, axis, delivery):
                 yield (
-                    f"{moment.get_package_name(change)} also concerns the copy for "
-                    f"{delivery.address}"
+                    f"{moment.get_package_name(change)} also affected the delivery to "
+                    f"{delivery.address}, which is not one of its recipients"
                 )
             if target.business_type == BusinessType.NEW:
                 reached.setdefault(change.id, set()).add(target.id)
         for change_id, targets in reached.items():
             if len(targets) > 1:
                 change = records.packages[change_id]
-                yield f"{moment.get_package_name(change)} concerns {len(targets)} documents"
+                yield (
+                    f"{moment.get_package_name(change)} was applied to {len(targets)} documents "
+                    "instead of one"
+                )
 
 
 def check_recall_coverage(moment: EventSnapshot) -> Iterator[str]:
@@ -95,7 +98,7 @@ def check_recall_coverage(moment: EventSnapshot) -> Iterator[str]:
                 not code.endswith(".ambiguous")
                 or _find_recall_candidates(records, candidates) <= due.keys()
             ):
-                yield f"{moment.get_package_name(change)} is refused: {code}"
+                yield f"{moment.get_package_name(change)} was refused unexpectedly: {code}"
             continue
         outcomes = {
             request.delivery_id: request.outcome
@@ -116,18 +119,21 @@ def check_recall_coverage(moment: EventSnapshot) -> Iterator[str]:
                 continue  # it was recalled before, so this recall means the other document
             if outcome is None:
                 yield (
-                    f"{moment.get_package_name(change)} is accepted; {delivery.address} is "
-                    f"not asked"
+                    f"{moment.get_package_name(change)} was accepted, but no recall request "
+                    f"was created for {delivery.address}"
                 )
             elif delivery.fetched_at is not None and outcome in {
                 ChangeOutcome.STOPPED,
                 ChangeOutcome.MOOT,
             }:
-                yield f"{delivery.address} has it, and the sender reads: {outcome.value}"
+                yield (
+                    f"{delivery.address} has already fetched the document, but the sender sees "
+                    f"the recall outcome {outcome.value}"
+                )
             elif not _is_received(delivery) and after.state in FETCHABLE_STATES:
                 yield (
-                    f"{moment.get_package_name(change)} is accepted; {delivery.address} can "
-                    f"still take it"
+                    f"{moment.get_package_name(change)} was accepted, but "
+                    f"{delivery.address} can still fetch the recalled document"
                 )
 
 
@@ -227,7 +233,8 @@ def check_receiver_can_report(moment: EventSnapshot) -> Iterator[str]:
             }
             if waits and all(request.answer_package_id != package.id for request in after):
                 yield (
-                    f"{moment.get_package_name(package)} answers nothing that was asked: {refusal}"
+                    f"{moment.get_package_name(package)} was not recorded as the response "
+                    f"to a pending request (validation result: {refusal})"
                 )
         elif code in {"01", "02", "03"} and not package.accepted:
             had = [
@@ -240,7 +247,7 @@ def check_receiver_can_report(moment: EventSnapshot) -> Iterator[str]:
             ]
             is_first = any(delivery.status_code is None for delivery in had)
             if is_first and not (code == "02" and _is_ambiguous(refusal, before, had)):
-                yield f"{moment.get_package_name(package)} is refused: {refusal}"
+                yield f"{moment.get_package_name(package)} was refused unexpectedly: {refusal}"
 
 
 def _is_ambiguous(refusal: str, records: DatabaseSnapshot, deliveries: Iterable[Delivery]) -> bool:
@@ -272,7 +279,7 @@ def check_recall_request_delivery(moment: EventSnapshot) -> Iterator[str]:
             for delivery in records.list_deliveries(request.package_id)
         ):
             name = moment.get_package_name(records.packages[request.package_id])
-            yield f"{name} waits for an answer of {asked}, which does not get it"
+            yield f"{name} requires a response from {asked}, but has no delivery to that office"
 
 
 def check_added_receivers(moment: EventSnapshot) -> Iterator[str]:
@@ -316,4 +323,7 @@ def check_added_receivers(moment: EventSnapshot) -> Iterator[str]:
                 for delivery in records.deliveries.values()
             )
             if not has_some:
-                yield f"{moment.get_package_name(package)} is accepted; {address} gets nothing"
+                yield (
+                    f"{moment.get_package_name(package)} was accepted, but the added recipient "
+                    f"{address} does not receive the document"
+                )

@@ -28,7 +28,7 @@ class _SavepointConnection(sqlite3.Connection):
     def begin(self) -> None:
         self.injector.count_database_step(InjectionPoint.BEGIN)
         if self.is_busy:
-            raise AssertionError("a transaction began within another")
+            raise AssertionError("a transaction was started inside another transaction")
         self.execute("savepoint work")
         self.is_busy = True
 

@@ -35,14 +35,14 @@ class ModelFaultKind(StrEnum):
     Each value is the description that appears in reports.
     """
 
-    DIES = "the process dies"
-    AWAY = "the database is away"
-    UNANSWERED = "the answer of a COMMIT is lost"
-    REFUSES = "RabbitMQ refuses notices"
-    UNCONFIRMED = "the confirm of notices is lost"
-    NO_STORE = "the store of bodies is away"
-    BEHIND = "the clock is a day behind"
-    AHEAD = "the clock is a day ahead"
+    DIES = "the process crashes"
+    AWAY = "the database is unavailable"
+    UNANSWERED = "the response to a COMMIT is lost"
+    REFUSES = "RabbitMQ rejects notifications"
+    UNCONFIRMED = "the publisher confirm for notifications is lost"
+    NO_STORE = "the content store is unavailable"
+    BEHIND = "the system clock is one day behind"
+    AHEAD = "the system clock is one day ahead"
 
 
 #: The steps at which each fault can happen; a wrong clock is wrong during the whole event.

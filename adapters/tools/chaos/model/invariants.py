@@ -51,7 +51,10 @@ def check_all_addressees_routed(moment: EventSnapshot) -> Iterator[str]:
             for address in envelope.addresses:
                 is_here = axis == NATIONAL_AXIS or SYSTEM_BY_OFFICE.get(address, ("",))[0] == axis
                 if is_here and address != GROUP_ADDRESS and address not in reached:
-                    yield f"nothing was recorded for {address} of {package.subject}"
+                    yield (
+                        f"no delivery was recorded for recipient {address} of document "
+                        f"{package.subject}"
+                    )
         replaced = {delivery.redirect_of for delivery in records.deliveries.values()}
         for delivery in records.deliveries.values():
             has_ended = delivery.state not in UNFINISHED_STATES | {DeliveryState.CONFIRMED}
@@ -59,9 +62,12 @@ def check_all_addressees_routed(moment: EventSnapshot) -> Iterator[str]:
                 delivery.held_reason not in DELIVERY_CAUSES
             ):
                 state = delivery.state.value
-                yield f"the delivery to {delivery.address} is {state} without a cause"
+                yield f"the delivery to {delivery.address} is {state}, but no reason is recorded"
             if delivery.state is DeliveryState.REDIRECTED and delivery.id not in replaced:
-                yield f"the delivery to {delivery.address} was redirected to nobody"
+                yield (
+                    f"the delivery to {delivery.address} was redirected, but no replacement "
+                    "delivery exists"
+                )
 
 
 def check_no_duplicate_delivery(moment: EventSnapshot) -> Iterator[str]:
@@ -72,12 +78,12 @@ def check_no_duplicate_delivery(moment: EventSnapshot) -> Iterator[str]:
     due_again = moment.find_reopened()
     for axis, before, after in moment.iter_state_changes():
         if before.state is DeliveryState.CONFIRMED and (axis, before.id) not in due_again:
-            yield f"{after.address} had confirmed, and is {after.state.value}"
+            yield f"the delivery to {after.address} changed from confirmed to {after.state.value}"
     for records in moment.after.values():
         seen: set[tuple[UUID, str]] = set()
         for delivery in records.deliveries.values():
             if (delivery.package_id, delivery.address) in seen:
-                yield f"{delivery.address} has two deliveries of one package"
+                yield f"{delivery.address} has two deliveries of the same package"
             seen.add((delivery.package_id, delivery.address))
             source = records.deliveries.get(delivery.redirect_of) if delivery.redirect_of else None
             if (
@@ -85,7 +91,9 @@ def check_no_duplicate_delivery(moment: EventSnapshot) -> Iterator[str]:
                 and source.state in FETCHABLE_STATES
                 and delivery.state in FETCHABLE_STATES
             ):
-                yield f"{source.address} and {delivery.address} can both take what was redirected"
+                yield (
+                    f"both {source.address} and {delivery.address} can fetch the redirected package"
+                )
 
 
 def check_termination_reasons(moment: EventSnapshot) -> Iterator[str]:
@@ -102,20 +110,32 @@ def check_termination_reasons(moment: EventSnapshot) -> Iterator[str]:
             if waited < LIFETIME_BY_LANE[delivery.lane] - MAX_CLOCK_SKEW * (
                 1 if moment.is_clock_right else 2
             ):
-                yield f"the delivery to {delivery.address} expired after {waited.days} days"
+                yield (
+                    f"the delivery to {delivery.address} expired too early, after {waited.days} "
+                    "days"
+                )
         elif delivery.state is DeliveryState.REFUSED and not moment.effects.by_system:
-            yield f"the delivery to {delivery.address} was refused, and not by its system"
+            yield (
+                f"the delivery to {delivery.address} is marked as refused, but the receiving "
+                "system did not refuse it"
+            )
         elif delivery.state is DeliveryState.RECALLED:
             asked = moment.after[axis].requests
             if not any(
                 r.delivery_id == delivery.id and r.outcome is ChangeOutcome.STOPPED for r in asked
             ):
-                yield f"the delivery to {delivery.address} was recalled by nobody"
+                yield (
+                    f"the delivery to {delivery.address} is marked as recalled, but no recall "
+                    "request stopped it"
+                )
         elif (
             delivery.state in {DeliveryState.UNDELIVERABLE, DeliveryState.REDIRECTED}
             and not moment.effects.by_operator
         ):
-            yield f"the delivery to {delivery.address} is {delivery.state.value} by nobody's act"
+            yield (
+                f"the delivery to {delivery.address} became {delivery.state.value} without an "
+                "operator action"
+            )
 
 
 def _has_ended_at_peer(moment: EventSnapshot, axis: str, delivery: Delivery) -> bool:
@@ -143,8 +163,8 @@ def check_resubmission_reopens(moment: EventSnapshot) -> Iterator[str]:
             is_lost = delivery.state in {DeliveryState.REFUSED, DeliveryState.UNDELIVERABLE}
             if is_lost or (delivery.state is DeliveryState.EXPIRED and delivery.fetched_at is None):
                 yield (
-                    f"{moment.get_package_name(package)} is accepted again; {delivery.address} "
-                    f"gets nothing"
+                    f"{moment.get_package_name(package)} was resubmitted and accepted, but "
+                    f"the delivery to {delivery.address} was not reopened"
                 )
 
 
@@ -154,10 +174,16 @@ def check_fetch_and_confirm(moment: EventSnapshot) -> Iterator[str]:
         if refused.step == "confirm":
             delivery = moment.after[refused.axis].deliveries[refused.delivery_id]
             state = delivery.state.value
-            yield f"{delivery.address} confirms what is {state}, and reads {refused.code}"
+            yield (
+                f"{delivery.address} could not confirm a fetched delivery in state {state}: "
+                f"{refused.code}"
+            )
         elif refused.step == "fetch":
             delivery = moment.after[refused.axis].deliveries[refused.delivery_id]
-            yield f"{delivery.address} is offered what it cannot fetch: {refused.code}"
+            yield (
+                f"{delivery.address} could not fetch a delivery that was offered to it: "
+                f"{refused.code}"
+            )
 
 
 def check_body_availability(moment: EventSnapshot) -> Iterator[str]:
@@ -165,7 +191,7 @@ def check_body_availability(moment: EventSnapshot) -> Iterator[str]:
     for records in moment.after.values():
         for delivery in records.deliveries.values():
             if delivery.state in FETCHABLE_STATES and delivery.package_id in records.purged:
-                yield f"{delivery.address} is offered a document whose bytes were purged"
+                yield f"{delivery.address} is offered a document whose content has been deleted"
 
 
 def check_system_assignment(moment: EventSnapshot) -> Iterator[str]:
@@ -194,7 +220,10 @@ def check_system_assignment(moment: EventSnapshot) -> Iterator[str]:
         )
         if wanted != delivery.system_id:
             actual = delivery.system_id
-            yield f"the delivery to {delivery.address} waits at {actual}, not at {wanted}"
+            yield (
+                f"the delivery to {delivery.address} is assigned to system {actual} instead of "
+                f"{wanted}"
+            )
 
 
 def check_webhook_notification(moment: EventSnapshot) -> Iterator[str]:
@@ -210,7 +239,9 @@ def check_webhook_notification(moment: EventSnapshot) -> Iterator[str]:
             and waits
             and not records.pushes.get(delivery.id, (False, False))[1]
         ):
-            yield f"the endpoint of {delivery.address} is never told of what waits"
+            yield (
+                f"the webhook endpoint of {delivery.address} was not notified of a pending delivery"
+            )
 
 
 def check_release_date(moment: EventSnapshot) -> Iterator[str]:
@@ -221,7 +252,9 @@ def check_release_date(moment: EventSnapshot) -> Iterator[str]:
             DeliveryState.OFFERED,
         }
         if is_released and moment.now - after.routed_at > timedelta(days=1):
-            yield f"what was released to {after.address} is listed under a day long ago"
+            yield (
+                f"the delivery to {after.address} was released, but its routing date was not reset"
+            )
 
 
 def check_peer_agreement(moment: EventSnapshot) -> Iterator[str]:
@@ -238,13 +271,16 @@ def check_peer_agreement(moment: EventSnapshot) -> Iterator[str]:
             continue
         state = states.get((here.packages[delivery.package_id].digest, delivery.address))
         if state is DeliveryState.CONFIRMED and delivery.state is not DeliveryState.CONFIRMED:
-            yield f"{delivery.address} has confirmed; its sender reads {delivery.state.value}"
+            yield (
+                f"{delivery.address} has confirmed the delivery, but the sender sees the state "
+                f"{delivery.state.value}"
+            )
         elif (
             state is None
             and delivery.state in UNFINISHED_STATES - {DeliveryState.HELD, DeliveryState.PARKED}
             and not _targets_only_expired(moment, delivery)
         ):
-            yield f"the axis of {delivery.address} has not got what waits for it"
+            yield f"the peer that serves {delivery.address} has not received a pending delivery"
 
 
 def _targets_only_expired(moment: EventSnapshot, delivery: Delivery) -> bool:

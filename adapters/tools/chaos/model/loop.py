@@ -16,7 +16,7 @@ class _SimulatedTimeSelector(selectors.DefaultSelector):
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
         """Return the I/O events that are ready now, without blocking."""
         if timeout is None:
-            raise RuntimeError("the loop waits for what never comes")
+            raise RuntimeError("the simulated event loop is deadlocked")
         self.slept_s += max(timeout, 0.0)
         return super().select(0)
 

@@ -71,13 +71,13 @@ def run_model_checker(
     result = ModelCheckResult()
     with _suppress_logging(), ModelSimulation() as world, QueuedSimulation() as running:
         # 1. All scenarios, as in every test run.
-        say("every order of the events of {count} scenes", count=len(SCENARIOS))
+        say("checking {count} scenarios in every event order", count=len(SCENARIOS))
         for scenario in SCENARIOS.values():
             _check_scenario(world, scenario, result, lambda _walked: False)
         if result.broken:
             return result
         # 2. Random walks, alternating with combinations of two scenarios.
-        say("random walks from seed {seed}", seed=seed)
+        say("checking random event sequences, starting with seed {seed}", seed=seed)
         pairs = _generate_scenario_pairs(seed)
         while time.monotonic() < until:
             for _ in range(20):

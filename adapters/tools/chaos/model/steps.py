@@ -128,7 +128,8 @@ def check_termination(world: ModelSimulation) -> Sequence[ModelViolation]:
     return [
         ModelViolation(
             promise=TERMINATION_INVARIANT,
-            what=f"{delivery.address} is {delivery.state.value} for ever",
+            what=f"the delivery to {delivery.address} stays in state {delivery.state.value} "
+            "indefinitely",
         )
         for delivery in world.get_records(NATIONAL_AXIS).deliveries.values()
         if delivery.state in UNFINISHED_STATES

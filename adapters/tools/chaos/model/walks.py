@@ -217,12 +217,13 @@ def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
     served = {CITY_SYSTEM, TOWN_SYSTEM, REMOTE_SYSTEM, NEW_SYSTEM}
     return [
         *(
-            ModelViolation(promise=VERDICT_INVARIANT, what=f"{name} has no verdict")
+            ModelViolation(promise=VERDICT_INVARIANT, what=f"{name} has no validation result")
             for name, _ in world.situation.intake
         ),
         *(
             ModelViolation(
-                promise=DELIVERY_INVARIANT, what=f"{delivery.address} still has to take something"
+                promise=DELIVERY_INVARIANT,
+                what=f"{delivery.address} still has a pending delivery after recovery",
             )
             for name in (NATIONAL_AXIS, PROVINCIAL_AXIS)
             for delivery in world.get_records(name).deliveries.values()

@@ -39,14 +39,15 @@ def run_two_axes_demo(
     home.mkdir(parents=True)
     reporter = DemoReporter(lang, echo)
     reporter.print_heading(
-        "Starting RabbitMQ, with a virtual host for each axis",
-        "Khởi động RabbitMQ, mỗi trục một máy chủ ảo",
+        "Starting RabbitMQ with one virtual host for each installation",
+        "Khởi động RabbitMQ, mỗi Trục dùng một máy chủ ảo (virtual host) riêng",
     )
     with PrivateRabbitMQ(home / "rabbitmq", disposable=True) as broker:
         reporter.print_heading(
-            "Two axes: the national one for the Government Office, another for a province and its "
-            "communes",
-            "Hai trục: trục quốc gia cho Văn phòng Chính phủ, trục của tỉnh cho tỉnh và các xã",
+            "Setting up a national axis for the Government Office and a provincial axis "
+            "for a province and its communes",
+            "Thiết lập Trục quốc gia phục vụ Văn phòng Chính phủ và Trục cấp tỉnh phục vụ "
+            "một tỉnh cùng các xã trực thuộc",
         )
         nation = PeeredDemoAxis(
             home / "truc-quoc-gia",
@@ -83,10 +84,12 @@ def run_two_axes_demo(
                     _run_steps(nation, province, onward, back, sample_packages, reporter)
                 )
             except TimeoutError:
-                reporter.check(False, "what should follow did not come", "bước tiếp theo không tới")
+                reporter.check(
+                    False, "timed out waiting for the next step", "hết thời gian chờ bước tiếp theo"
+                )
             reporter.print_heading(
-                "7. Both ledgers, every row and hash up to the signed roots",
-                "7. Cả hai sổ cái, từng dòng và mã băm tới gốc đã ký",
+                "7. Verifying every entry and hash in both ledgers against the signed root hashes",
+                "7. Đối chiếu từng bản ghi và mã băm của cả hai sổ cái với mã băm gốc đã ký",
             )
             for side in sides:
                 verify_ledger(side, reporter)

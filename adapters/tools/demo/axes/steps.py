@@ -66,10 +66,10 @@ class TwoAxesDemo:
 
     async def _send_directive(self) -> tuple[SentDemoDocument, Received]:
         self.teller.print_heading(
-            "1. The Government Office, at home on the national axis, writes to a province and a "
-            "commune that are at home on the provincial one",
-            "1. Văn phòng Chính phủ, thuộc trục quốc gia, gửi văn bản tới một tỉnh và một xã "
-            "thuộc trục của tỉnh",
+            "1. The Government Office (on the national axis) sends a document to a "
+            "province and a commune (on the provincial axis)",
+            "1. Văn phòng Chính phủ (thuộc Trục quốc gia) gửi văn bản đến một tỉnh và một "
+            "xã (thuộc Trục cấp tỉnh)",
         )
         sent = await self._send(
             GOVERNMENT_OFFICE, self.papers.build_directive(GOVERNMENT_OFFICE, (PROVINCE, COMMUNE))
@@ -79,8 +79,9 @@ class TwoAxesDemo:
 
     async def _send_statuses(self, directive: SentDemoDocument, received: Received) -> None:
         self.teller.print_heading(
-            "2. The commune reports that it arrived (01) and was registered (03)",
-            "2. Xã báo đã đến (01) và đã vào sổ (03)",
+            "2. The commune reports that the document has arrived (01) and has been "
+            "registered (03)",
+            "2. Xã phản hồi trạng thái văn bản đã đến (01) và đã vào sổ (03)",
         )
         for code in (StatusCode.ARRIVED, StatusCode.REGISTERED):
             submission = await self.clients.get_client(COMMUNE).report(received, code)
@@ -89,8 +90,10 @@ class TwoAxesDemo:
                 status.delivery.sha256 == submission.sha256
                 and isinstance(status.envelope, StatusEnvelope)
                 and status.envelope.status_code is code,
-                f"{code.value} is back over the other link, as the commune signed it",
-                f"trạng thái {code.value} đã về qua đường nối kia, nguyên vẹn như xã đã ký",
+                f"status {code.value} came back over the return link, exactly as the "
+                "commune signed it",
+                f"trạng thái {code.value} đã được chuyển về qua kết nối chiều ngược lại, "
+                "nguyên vẹn như bản xã đã ký",
             )
 
         async def is_known() -> bool:
@@ -105,13 +108,14 @@ class TwoAxesDemo:
 
         self.teller.check(
             await wait_until(is_known),
-            "the national axis knows that both offices have it, and that the commune registered it",
-            "trục quốc gia biết cả hai nơi đã nhận, và xã đã vào sổ",
+            "the national axis shows that both offices received the document and that the "
+            "commune registered it",
+            "Trục quốc gia ghi nhận cả hai cơ quan đã nhận văn bản và xã đã vào sổ",
         )
 
     async def _send_report(self) -> None:
         self.teller.print_heading(
-            "3. The commune reports up to the Government Office",
+            "3. The commune sends a report to the Government Office",
             "3. Xã gửi báo cáo lên Văn phòng Chính phủ",
         )
         sent = await self._send(COMMUNE, self.papers.build_report(COMMUNE, GOVERNMENT_OFFICE))
@@ -119,8 +123,10 @@ class TwoAxesDemo:
 
     async def _interrupt_link(self) -> None:
         self.teller.print_heading(
-            "4. The line between the axes breaks at the worst moment; both go on working",
-            "4. Đường truyền giữa hai trục đứt vào lúc xấu nhất; cả hai trục vẫn làm việc",
+            "4. The link between the two installations fails during a transfer, and both "
+            "keep running",
+            "4. Hai Trục mất kết nối với nhau khi đang chuyển văn bản, cả hai vẫn tiếp tục "
+            "hoạt động",
         )
         self.onward.mode = ProxyMode.LOSE_POST_RESPONSES
         first = await self._send(
@@ -134,8 +140,8 @@ class TwoAxesDemo:
         self.back.disconnect()
         self.teller.check(
             lost,
-            "cut when the other axis had accepted and its answer was not yet back",
-            "đứt khi trục kia đã tiếp nhận mà câu trả lời chưa về tới nơi",
+            "the link was cut after the peer accepted the package, but before its response arrived",
+            "kết nối bị ngắt sau khi trục liên kết đã tiếp nhận gói tin nhưng chưa kịp phản hồi",
         )
         second = await self._send(
             GOVERNMENT_OFFICE,
@@ -149,12 +155,14 @@ class TwoAxesDemo:
         sides = (self.nation, self.province)
         self.teller.check(
             await wait_until(lambda: all(side.is_link_down() for side in sides)),
-            "both axes know that the link is down (axis peer status) and keep what waits for it",
-            "cả hai trục đều biết đường nối đang hỏng (axis peer status) và giữ văn bản nằm chờ",
+            "both installations report that the link is down (axis peer status) and keep "
+            "their pending deliveries",
+            "cả hai Trục đều báo mất kết nối (axis peer status) và lưu giữ các văn bản "
+            "đang chờ chuyển",
         )
         self.teller.print_heading(
-            "5. The line is mended; everything arrives, once",
-            "5. Đường truyền được nối lại; mọi văn bản đều đến, đúng một lần",
+            "5. The link is restored, and every document arrives exactly once",
+            "5. Kết nối được khôi phục, mỗi văn bản đến nơi nhận đúng một lần",
         )
         self.onward.reconnect()
         self.back.reconnect()
@@ -164,14 +172,16 @@ class TwoAxesDemo:
         twice = [key for key, count in Counter(self.clients.taken).items() if count > 1]
         self.teller.check(
             at_rest and not twice and not await self.clients.has_pending_deliveries(),
-            f"{len(self.clients.taken)} deliveries in all, none twice, none left on the way",
-            f"tổng cộng {len(self.clients.taken)} lượt giao, không lượt nào lặp, không sót văn bản",
+            f"{len(self.clients.taken)} deliveries in total, with no duplicates and none "
+            "still in transit",
+            f"tổng cộng {len(self.clients.taken)} lượt chuyển phát, không có lượt nào trùng "
+            "lặp hoặc còn đang chuyển",
         )
 
     async def _check_receipts(self, directive: SentDemoDocument, received: Received) -> None:
         self.teller.print_heading(
-            "6. Receipts from both ledgers, which name each other's entries",
-            "6. Biên nhận từ hai sổ cái, dẫn chiếu mục của nhau",
+            "6. The receipts from each ledger refer to entries in the other ledger",
+            "6. Biên nhận của mỗi sổ cái dẫn chiếu đến bản ghi trong sổ cái còn lại",
         )
         of_sender = await self.clients.wait_for_receipts(
             GOVERNMENT_OFFICE, directive.submission, directive.package
@@ -188,19 +198,19 @@ class TwoAxesDemo:
         self.teller.check(
             len(relayed) == 2
             and all(_get_cited_entry(receipt) == cited_here for receipt in relayed),
-            f"the national ledger names {cited_here}",
-            f"sổ cái quốc gia dẫn {cited_here}",
+            f"the national ledger refers to entry {cited_here}",
+            f"sổ cái của Trục quốc gia dẫn chiếu bản ghi {cited_here}",
         )
         self.teller.check(
             _get_cited_entry(there) == cited_there,
-            f"the provincial ledger names {cited_there}",
-            f"sổ cái của tỉnh dẫn {cited_there}",
+            f"the provincial ledger refers to entry {cited_there}",
+            f"sổ cái của Trục cấp tỉnh dẫn chiếu bản ghi {cited_there}",
         )
         bodies = {receipt.verified.values.get("body") for receipt in (here, there)}
         self.teller.check(
             bodies == {f"sha256:{directive.digest}"},
-            f"both are about the same bytes ({directive.digest[:12]})",
-            f"cả hai nói về cùng một dãy byte ({directive.digest[:12]})",
+            f"both receipts cover the same package content ({directive.digest[:12]})",
+            f"hai biên nhận ứng với cùng một nội dung gói tin ({directive.digest[:12]})",
         )
 
     async def _send(self, office: str, sample: SamplePackage) -> SentDemoDocument:
@@ -210,8 +220,8 @@ class TwoAxesDemo:
         sign = sample.envelope.code.sign
         self.teller.check(
             submission.state == "accepted",
-            f"{sign} accepted at home",
-            f"{sign}: trục nhà đã tiếp nhận",
+            f"document {sign} was accepted by the sender's axis",
+            f"văn bản {sign} đã được Trục của nơi gửi tiếp nhận",
         )
         return SentDemoDocument(package=package, sign=sign, submission=submission)
 
@@ -227,8 +237,8 @@ class TwoAxesDemo:
         shown = ", ".join(sorted(digest[:12] for digest in found))
         self.teller.check(
             found == wanted and bodies_same,
-            f"{title} has {shown}: the bytes that were signed, and the sender's signature holds",
-            f"{title} đã nhận {shown}: đúng dãy byte đã ký, chữ ký của nơi gửi còn nguyên giá trị",
+            f"{title} received {shown} unchanged, and the sender's signature is valid",
+            f"{title} đã nhận {shown} nguyên vẹn, chữ ký số của nơi gửi hợp lệ",
         )
         return received
 

@@ -63,7 +63,7 @@ def run_message_types_demo(
     shutil.rmtree(home, ignore_errors=True)
     home.mkdir(parents=True)
     teller = DemoReporter(lang, echo)
-    teller.print_heading("Starting RabbitMQ and an axis", "Khởi động RabbitMQ và trục")
+    teller.print_heading("Starting RabbitMQ and the axis", "Khởi động RabbitMQ và Trục")
     with ExitStack() as stack:
         if broker_url is None:
             broker = stack.enter_context(PrivateRabbitMQ(home / "rabbitmq", disposable=True))
@@ -74,7 +74,10 @@ def run_message_types_demo(
         asyncio.run(place.wait_until_ready())
         day = choose_reporting_day(get_current_time())
         if (wait_s := (day.begin - get_current_time()).total_seconds()) > 0:
-            teller.print_heading("Waiting until 17:00 has passed", "Chờ qua 17:00")
+            teller.print_heading(
+                "Waiting for the next reporting period, which starts at 17:00",
+                "Chờ kỳ báo cáo tiếp theo bắt đầu lúc 17:00",
+            )
             time.sleep(wait_s)
         with suppress(_ProgramFailedError):
             _MessageTypesDemo(place, teller, day).run_steps()
@@ -109,8 +112,9 @@ class _MessageTypesDemo:
 
     def _send_dossiers(self) -> None:
         self._teller.print_heading(
-            "1. A procedure system sends the steps of its dossiers; one step is missing",
-            "1. Hệ thống một cửa gửi các bước của hồ sơ; thiếu một bước",
+            "1. An administrative procedure system sends the processing steps of its "
+            "dossiers, but omits one step",
+            "1. Hệ thống một cửa gửi các bước xử lý hồ sơ nhưng bỏ sót một bước",
         )
         for number, steps in DOSSIER_STEPS.items():
             for revision, (step, state) in enumerate(steps, 1):
@@ -119,15 +123,19 @@ class _MessageTypesDemo:
         sent = self._run_example("procedure_system", "send", code=1)
         self._teller.check(
             sent.count("accepted") == 6 and "order.revision-early" in sent,
-            "6 steps accepted; revision 3 came before revision 2 and was refused with its number",
-            "6 bước được tiếp nhận; bản 3 đến trước bản 2 nên bị từ chối, nêu bản còn thiếu",
+            "6 steps were accepted; revision 3 arrived before revision 2 and was refused "
+            "with an error that names the missing revision",
+            "đã tiếp nhận 6 bước; phiên bản 3 đến trước phiên bản 2 nên bị từ chối, thông "
+            "báo lỗi nêu rõ phiên bản còn thiếu",
         )
         self._check_open_messages({"waits-routed": 6, "order.revision-early": 1})
 
     def _synchronise_portal(self) -> None:
         self._teller.print_heading(
-            "2. The portal takes what waits; the missing step is sent, then all the rest",
-            "2. Cổng lấy những gì đang chờ; gửi bước còn thiếu, rồi phần còn lại",
+            "2. The portal fetches its pending messages, and then the missing step and the "
+            "remaining steps are sent",
+            "2. Cổng dịch vụ công tải về các thông điệp đang chờ, sau đó bước còn thiếu và "
+            "các bước còn lại được gửi bổ sung",
         )
         self._run_example("portal")
         self._check_open_messages({"order.revision-early": 1})
@@ -139,14 +147,16 @@ class _MessageTypesDemo:
         self._teller.check(
             [(dossier["number"], dossier["revision"]) for dossier in kept]
             == [(number, len(steps)) for number, steps in DOSSIER_STEPS.items()],
-            "the portal has the last step of every dossier, each in order",
-            "Cổng có bước mới nhất của mọi hồ sơ, đúng thứ tự",
+            "the portal received the steps in order and has the latest step of every dossier",
+            "Cổng dịch vụ công đã nhận các bước đúng thứ tự và có bước xử lý mới nhất của "
+            "mọi hồ sơ",
         )
 
     def _request_report_and_task(self) -> None:
         self._teller.print_heading(
-            "3. The Government Office asks for a report and assigns a task; a province answers",
-            "3. Văn phòng Chính phủ yêu cầu báo cáo và giao nhiệm vụ; tỉnh trả lời",
+            "3. The Government Office requests a report and assigns a task, and a province "
+            "responds",
+            "3. Văn phòng Chính phủ yêu cầu báo cáo và giao nhiệm vụ, tỉnh gửi phản hồi",
         )
         due = self._day.key
         to = ("--to", PROVINCE, "--to", PORTAL)
@@ -159,16 +169,16 @@ class _MessageTypesDemo:
         tables = list((self._place.home / "report_collector").glob("*.csv"))
         self._teller.check(
             [path.name for path in tables] == [f"TTHC-01_{PERIOD}_{PROVINCE}_ho-so.csv"],
-            "the report is there as a table of typed cells",
-            "báo cáo đã về, là bảng có kiểu dữ liệu",
+            "the report was received as a table of typed values",
+            "đã nhận báo cáo dưới dạng bảng số liệu có cấu trúc",
         )
         self._check_ranking("report", f"TTHC-01/{PERIOD}", {PROVINCE: "in-time", PORTAL: "waits"})
         self._check_ranking("task", TASK_CODE, {PROVINCE: "in-time"}, documents=1)
 
     def _check_daily_report(self) -> None:
         self._teller.print_heading(
-            "4. The day by type, and what is left at 17:00",
-            "4. Trong ngày theo loại, và còn tồn lúc 17:00",
+            "4. The daily report shows totals by message type and the backlog at 17:00",
+            "4. Báo cáo ngày thống kê theo loại thông điệp và số còn tồn lúc 17:00",
         )
         self._run_example("portal")
         report = close_daily_report(
@@ -192,13 +202,14 @@ class _MessageTypesDemo:
         }
         self._teller.check(
             statistics == EXPECTED_COUNTS and not any(day.refused for day in found.values()),
-            "the report of 17:00 is right about all four types: everything arrived",
-            "báo cáo 17:00 đúng với cả bốn loại: tất cả đã đến nơi",
+            "the 17:00 report has correct totals for all four types and shows that all "
+            "messages were delivered",
+            "báo cáo lúc 17:00 có số liệu đúng cho cả bốn loại, mọi thông điệp đã được chuyển phát",
         )
         self._teller.check(
             found.get("report", DailyTally()).why == {UNANSWERED_CAUSE: 1},
-            "one report is late, and it says why: it was asked for, and not answered",
-            "một báo cáo quá hạn, nêu rõ lý do: đã yêu cầu, chưa trả lời",
+            "one report is shown as overdue because the request for it was not answered",
+            "một báo cáo được ghi nhận là quá hạn do cơ quan được yêu cầu chưa phản hồi",
         )
 
     def _check_open_messages(self, expected: Mapping[str, int]) -> None:
@@ -218,8 +229,9 @@ class _MessageTypesDemo:
             )
         self._teller.check(
             counts == expected,
-            f"the list of 17:00 has {sum(expected.values())}, each with its reason",
-            f"danh sách 17:00 có {sum(expected.values())} mục, mỗi mục nêu lý do",
+            f"the 17:00 backlog lists {sum(expected.values())} messages, each with a reason",
+            f"danh sách tồn lúc 17:00 có {sum(expected.values())} thông điệp, mỗi thông "
+            "điệp đều ghi rõ lý do",
         )
 
     def _check_ranking(
@@ -232,8 +244,8 @@ class _MessageTypesDemo:
         answering = sum(office.documents for _, office, _ in ranked)
         self._teller.check(
             statuses == expected and answering == documents,
-            f"{name} {key}: who has answered, and who has not",
-            f"{name} {key}: ai đã trả lời, ai chưa",
+            f"the ranking for {name} {key} shows which offices have responded and which have not",
+            f"bảng xếp hạng của {name} {key} thể hiện các cơ quan đã phản hồi và chưa phản hồi",
         )
 
     def _write_dossier_step(self, number: str, revision: int, step: str, state: str) -> None:
@@ -267,8 +279,8 @@ class _MessageTypesDemo:
             self._teller.print_note(done.stderr[-2000:])
         self._teller.check(
             is_right,
-            f"{program} {' '.join(arguments[:1])} ended as it should",
-            f"{program} {' '.join(arguments[:1])} kết thúc đúng",
+            f"{program} {' '.join(arguments[:1])} finished with the expected exit code",
+            f"{program} {' '.join(arguments[:1])} kết thúc với mã thoát đúng như dự kiến",
         )
         if not is_right:
             raise _ProgramFailedError

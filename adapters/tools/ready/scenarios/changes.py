@@ -20,7 +20,7 @@ CHANGE_SCENARIOS: Final = (
     VendorScenario(
         name="update",
         title=BilingualText(
-            "a document that you have is updated", "văn bản bạn đã nhận được cập nhật nội dung"
+            "a document that you have received is updated", "văn bản đã nhận được nơi gửi cập nhật"
         ),
         steps=(
             send_document(),
@@ -29,15 +29,17 @@ CHANGE_SCENARIOS: Final = (
             _REQUIRE_ANSWER,
         ),
         hint=BilingualText(
-            "it has the DocumentId of the first one: do not drop it as a duplicate",
-            "bản cập nhật có cùng DocumentId với bản đầu: đừng bỏ đi như bản trùng",
+            "an update has the same DocumentId as the original document, so do not discard "
+            "it as a duplicate",
+            "bản cập nhật có cùng DocumentId với văn bản gốc nên không được loại bỏ như "
+            "một bản trùng lặp",
         ),
     ),
     VendorScenario(
         name="update-early",
         title=BilingualText(
-            "an update arrives before its document was fetched",
-            "bản cập nhật đến trước khi văn bản gốc được lấy về",
+            "an update arrives before the original document has been fetched",
+            "bản cập nhật đến trước khi văn bản gốc được tải về",
         ),
         steps=(
             send_document(interrupted=RequestInterruption.BUSY),
@@ -46,14 +48,14 @@ CHANGE_SCENARIOS: Final = (
             _REQUIRE_ANSWER,
         ),
         hint=BilingualText(
-            "keep the update until its document is there, and take both",
-            "giữ bản cập nhật đến khi có văn bản gốc, và nhận cả hai",
+            "keep the update until the original document is available, and accept both",
+            "lưu bản cập nhật cho đến khi có văn bản gốc và tiếp nhận cả hai",
         ),
     ),
     VendorScenario(
         name="update-twice",
         title=BilingualText(
-            "an updated document is updated again", "văn bản đã cập nhật lại được cập nhật lần nữa"
+            "a document is updated a second time", "văn bản được cập nhật lần thứ hai"
         ),
         steps=(
             send_document(),
@@ -64,14 +66,14 @@ CHANGE_SCENARIOS: Final = (
             _REQUIRE_ANSWER,
         ),
         hint=BilingualText(
-            "each update needs an answer of its own", "mỗi lần cập nhật cần một trả lời riêng"
+            "each update requires a separate response", "mỗi lần cập nhật phải được phản hồi riêng"
         ),
     ),
     VendorScenario(
         name="replacement",
         title=BilingualText(
-            "a document that you have is replaced by another",
-            "văn bản bạn đã nhận bị thay thế bằng văn bản khác",
+            "a document that you have received is replaced by a new document",
+            "văn bản đã nhận bị thay thế bằng văn bản mới",
         ),
         steps=(
             send_document(),
@@ -80,14 +82,15 @@ CHANGE_SCENARIOS: Final = (
             _REQUIRE_ANSWER,
         ),
         hint=BilingualText(
-            "ReplacementInfo says which document ends; the new one has its own DocumentId",
-            "ReplacementInfo nêu văn bản bị thay thế; bản mới có DocumentId riêng",
+            "ReplacementInfo identifies the replaced document; the new document has its "
+            "own DocumentId",
+            "ReplacementInfo cho biết văn bản bị thay thế; văn bản mới có DocumentId riêng",
         ),
     ),
     VendorScenario(
         name="recall-after-reading",
         title=BilingualText(
-            "a document that you have is recalled", "văn bản bạn đã nhận bị thu hồi"
+            "a document that you have received is recalled", "văn bản đã nhận bị thu hồi"
         ),
         steps=(
             send_document(),
@@ -96,15 +99,16 @@ CHANGE_SCENARIOS: Final = (
             _REQUIRE_ANSWER,
         ),
         hint=BilingualText(
-            "a clerk decides; until then the sender sees no answer",
-            "văn thư quyết định; trước đó nơi gửi chưa thấy trả lời",
+            "a clerk must decide on the recall; until then, the sender sees no response",
+            "văn thư phải quyết định có đồng ý thu hồi hay không; trong thời gian chờ, nơi "
+            "gửi chưa nhận được phản hồi",
         ),
     ),
     VendorScenario(
         name="recall-before-reading",
         title=BilingualText(
-            "a document is recalled before you could fetch it",
-            "văn bản bị thu hồi trước khi bạn kịp lấy về",
+            "a document is recalled before your system has fetched it",
+            "văn bản bị thu hồi trước khi được tải về",
         ),
         steps=(
             send_document(interrupted=RequestInterruption.BUSY),
@@ -113,15 +117,15 @@ CHANGE_SCENARIOS: Final = (
             _REQUIRE_CONFIRMATION,
         ),
         hint=BilingualText(
-            "the recall may name a document that you never got",
-            "lệnh thu hồi có thể nêu văn bản bạn chưa từng nhận",
+            "a recall can refer to a document that your system never received",
+            "yêu cầu thu hồi có thể dẫn chiếu văn bản mà hệ thống của bạn chưa từng nhận",
         ),
     ),
     VendorScenario(
         name="recall-for-one",
         title=BilingualText(
-            "a document for two of your offices is recalled from one",
-            "văn bản gửi hai đơn vị của bạn chỉ bị thu hồi ở một đơn vị",
+            "a document sent to two of your offices is recalled from only one of them",
+            "văn bản gửi đến hai cơ quan trên cùng hệ thống chỉ bị thu hồi tại một cơ quan",
         ),
         steps=(
             send_document(PROVINCE, COMMUNE),
@@ -130,8 +134,8 @@ CHANGE_SCENARIOS: Final = (
             _REQUIRE_ANSWER,
         ),
         hint=BilingualText(
-            "the other office keeps the document, and answers nothing",
-            "đơn vị kia vẫn giữ văn bản và không trả lời",
+            "the office that is not named in the recall keeps the document and does not respond",
+            "cơ quan không có tên trong yêu cầu thu hồi vẫn giữ văn bản và không phải phản hồi",
         ),
     ),
 )

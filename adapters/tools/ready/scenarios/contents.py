@@ -38,18 +38,19 @@ _REQUIRE_STATUS: Final = require(MUST_FETCH, MUST_CONFIRM, MUST_REPORT_STATUS)
 CONTENT_SCENARIOS: Final = (
     VendorScenario(
         name="new",
-        title=BilingualText("a new document arrives", "một văn bản mới đến"),
+        title=BilingualText("a new document arrives", "có văn bản đến mới"),
         steps=(send_document(), _REQUIRE_STATUS),
         hint=BilingualText(
-            "fetching is not enough: the document waits until your system confirms it",
-            "lấy về chưa đủ: văn bản còn chờ cho đến khi hệ thống của bạn xác nhận",
+            "a fetched document remains pending until your system confirms it",
+            "văn bản đã tải về vẫn ở trạng thái đang chờ cho đến khi hệ thống của bạn xác "
+            "nhận đã nhận",
         ),
     ),
     VendorScenario(
         name="letters",
         title=BilingualText(
-            "every Vietnamese letter in the subject and in a file's name",
-            "đủ mọi chữ cái tiếng Việt trong trích yếu và tên tệp",
+            "the subject and a file name contain every accented Vietnamese letter",
+            "trích yếu và tên tệp chứa tất cả chữ cái tiếng Việt có dấu",
         ),
         steps=(
             send_document(
@@ -59,128 +60,145 @@ CONTENT_SCENARIOS: Final = (
             _REQUIRE_STATUS,
         ),
         hint=BilingualText(
-            "texts are UTF-8 everywhere; a file's name has up to 200 bytes, which is fewer letters",
-            "mọi chữ đều là UTF-8; tên tệp dài tới 200 byte, tức là ít chữ cái hơn",
+            "all text is encoded in UTF-8; a file name can be up to 200 bytes long, and an "
+            "accented letter takes several bytes",
+            "mọi chuỗi ký tự đều dùng mã UTF-8; tên tệp có thể dài đến 200 byte và mỗi chữ "
+            "cái có dấu chiếm nhiều byte",
         ),
     ),
     VendorScenario(
         name="line-breaks",
-        title=BilingualText("a subject with line breaks", "trích yếu có xuống dòng"),
+        title=BilingualText("the subject contains line breaks", "trích yếu chứa ký tự xuống dòng"),
         steps=(
             send_document(subject="V/v họp giao ban\nquý IV\r\nvà tổng kết năm"),
             _REQUIRE_STATUS,
         ),
         hint=BilingualText(
-            "a list, a log or an HTTP header of yours may end at the first line",
-            "danh sách, nhật ký hoặc header HTTP của bạn có thể bị cắt ở dòng đầu",
+            "check that your lists, logs and HTTP headers do not cut off the subject at "
+            "the first line break",
+            "kiểm tra để bảo đảm trích yếu không bị cắt tại ký tự xuống dòng đầu tiên "
+            "trong danh sách, nhật ký và header HTTP",
         ),
     ),
     VendorScenario(
         name="markup",
         title=BilingualText(
-            "a subject with characters of HTML and XML", "trích yếu có ký tự của HTML và XML"
+            "the subject contains HTML and XML special characters",
+            "trích yếu chứa ký tự đặc biệt của HTML và XML",
         ),
         steps=(
             send_document(subject="V/v <b>\"A&B\"</b> & giá trị < 5% <!-- mẫu --> '2026'"),
             _REQUIRE_STATUS,
         ),
         hint=BilingualText(
-            "read the XML with a parser, and escape texts where you show them",
-            "đọc XML bằng thư viện, và thoát ký tự ở nơi hiển thị",
+            "read the XML with a parser, and escape text before you display it",
+            "đọc XML bằng thư viện phân tích XML và mã hóa (escape) các ký tự đặc biệt "
+            "trước khi hiển thị",
         ),
     ),
     VendorScenario(
         name="no-number",
-        title=BilingualText("an invitation without a number", "giấy mời không có số"),
+        title=BilingualText("an invitation has no document number", "giấy mời không có số văn bản"),
         steps=(send_document(variant=remove_document_number), _REQUIRE_STATUS),
         hint=BilingualText(
-            'CodeNumber is "N/A": it is no key, and a status names the document by DocumentId',
-            'CodeNumber là "N/A": không dùng làm khóa; trạng thái nêu văn bản bằng DocumentId',
+            'CodeNumber is "N/A" here, so do not use it as a key; a status identifies its '
+            "document by DocumentId",
+            'CodeNumber có giá trị "N/A" nên không thể dùng làm khóa; gói tin trạng thái '
+            "xác định văn bản bằng DocumentId",
         ),
     ),
     VendorScenario(
         name="empty-file",
-        title=BilingualText("an attachment of no bytes", "tệp đính kèm rỗng, 0 byte"),
+        title=BilingualText("an attachment is empty (0 bytes)", "tệp đính kèm rỗng (0 byte)"),
         steps=(send_document(content=b""), _REQUIRE_STATUS),
         hint=BilingualText(
-            "an empty file is a file, not a failed download", "tệp rỗng vẫn là tệp, không phải lỗi"
+            "treat an empty attachment as a valid file, not as a failed download",
+            "tệp đính kèm rỗng vẫn là tệp hợp lệ, không phải lỗi tải về",
         ),
     ),
     VendorScenario(
         name="many-files",
-        title=BilingualText("a document with 40 attachments", "văn bản có 40 tệp đính kèm"),
+        title=BilingualText("a document has 40 attachments", "văn bản có 40 tệp đính kèm"),
         steps=(send_many_attachments(40), _REQUIRE_STATUS),
         hint=BilingualText(
-            "match contents to names by ContentId, not by their order",
-            "ghép nội dung với tên tệp theo ContentId, không theo thứ tự",
+            "match attachment contents to file names by ContentId, not by position",
+            "ghép nội dung tệp đính kèm với tên tệp theo ContentId, không theo thứ tự xuất hiện",
         ),
     ),
     VendorScenario(
         name="large-file",
-        title=BilingualText("an attachment of 16 MiB", "tệp đính kèm 16 MiB"),
+        title=BilingualText(
+            "a document has a 16 MiB attachment", "văn bản có tệp đính kèm dung lượng 16 MiB"
+        ),
         steps=(send_document(content=_LARGE_CONTENT), _REQUIRE_STATUS),
         hint=BilingualText(
-            "raise the limits of your web server, database and XML parser",
-            "nâng giới hạn của máy chủ web, cơ sở dữ liệu và thư viện XML",
+            "raise the size limits of your web server, database and XML parser",
+            "tăng giới hạn dung lượng của máy chủ web, cơ sở dữ liệu và thư viện phân tích XML",
         ),
     ),
     VendorScenario(
         name="separate-file",
         title=BilingualText(
-            "a large attachment that travels apart from its document",
-            "tệp đính kèm lớn được gửi riêng, tách khỏi văn bản",
+            "a document has a large detached attachment",
+            "văn bản có tệp đính kèm gửi riêng dung lượng lớn",
         ),
         steps=(
             send_detached_attachment(),
             require(MUST_FETCH, MUST_FETCH_ATTACHMENTS, MUST_CONFIRM, MUST_REPORT_STATUS),
         ),
         hint=BilingualText(
-            "write it to disk piece by piece; it does not fit into memory",
-            "ghi ra đĩa từng phần; tệp này không vừa bộ nhớ",
+            "stream the attachment to disk, because it may not fit in memory",
+            "ghi tệp đính kèm ra đĩa theo từng phần vì tệp có thể lớn hơn bộ nhớ khả dụng",
         ),
     ),
     VendorScenario(
         name="express",
-        title=BilingualText('an express document ("hỏa tốc")', "một văn bản hỏa tốc"),
+        title=BilingualText('a very urgent ("hỏa tốc") document arrives', "có văn bản hỏa tốc đến"),
         steps=(send_document(variant=set_express_priority), _REQUIRE_STATUS),
         hint=BilingualText(
-            "ask often enough; AMQP has a queue of its own for urgent documents",
-            "hỏi hộp thư đủ thường xuyên; AMQP có hàng đợi riêng cho văn bản khẩn",
+            "poll the mailbox frequently; with AMQP, urgent documents arrive in a separate queue",
+            "truy vấn hộp thư thường xuyên; với AMQP, văn bản khẩn được chuyển qua hàng đợi riêng",
         ),
     ),
     VendorScenario(
         name="reference",
         title=BilingualText(
-            "a document that refers to an earlier one", "văn bản dẫn chiếu một văn bản trước đó"
+            "a document refers to an earlier document",
+            "văn bản dẫn chiếu một văn bản đã gửi trước đó",
         ),
         steps=(send_document(), send_document(variant=refer_to_previous_document), _REQUIRE_STATUS),
         hint=BilingualText(
-            "ResponseFor does not make it an update: only BussinessDocType does",
-            "có ResponseFor không có nghĩa là cập nhật: chỉ BussinessDocType cho biết điều đó",
+            "only BussinessDocType marks a document as an update; ResponseFor does not",
+            "chỉ xác định bản cập nhật theo BussinessDocType; văn bản có ResponseFor chưa "
+            "chắc là bản cập nhật",
         ),
     ),
     VendorScenario(
         name="reply-due",
         title=BilingualText(
-            "a document that must be answered within five days",
-            "văn bản phải trả lời trong năm ngày",
+            "a document requires a reply within five days",
+            "văn bản yêu cầu trả lời trong năm ngày",
         ),
         steps=(send_document(variant=set_due_date), require(MUST_FETCH, MUST_CONFIRM, MUST_REPLY)),
         hint=BilingualText(
-            "show DueDate to the clerk; the axis counts a reply only by its ResponseFor",
-            "hiện DueDate cho văn thư; trục chỉ tính là trả lời khi có ResponseFor",
+            "show DueDate to the clerk; the axis recognises a reply only by its "
+            "ResponseFor element",
+            "hiển thị hạn xử lý (DueDate) cho văn thư; Trục chỉ ghi nhận văn bản trả lời "
+            "dựa trên phần ResponseFor",
         ),
     ),
     VendorScenario(
         name="unknown-type",
         title=BilingualText(
-            "a message of a type that your system does not know",
-            "gói tin thuộc loại mà hệ thống của bạn chưa biết",
+            "a message has a type that your system does not support",
+            "thông điệp thuộc loại mà hệ thống của bạn chưa hỗ trợ",
         ),
         steps=(send_task(), require(MUST_FETCH, MUST_CONFIRM)),
         hint=BilingualText(
-            "keep the file and show it to a person; it must not stop what comes after it",
-            "lưu tệp lại và báo cho người phụ trách; không để nó chặn các gói tin sau",
+            "store the file and notify an administrator; an unsupported message must not "
+            "block later deliveries",
+            "lưu tệp và thông báo cho quản trị viên; không để thông điệp chưa được hỗ trợ "
+            "làm tắc các gói tin đến sau",
         ),
         apis=frozenset(VendorApi) - {VendorApi.VXP},
     ),

@@ -30,48 +30,52 @@ INTERRUPTION_SCENARIOS: Final = (
     VendorScenario(
         name="later",
         title=BilingualText(
-            "the axis is busy and says: come again later", "trục đang bận và báo: hãy quay lại sau"
+            "the axis is busy and asks your system to retry later",
+            "Trục đang bận và yêu cầu thử lại sau",
         ),
         steps=(
             send_document(interrupted=RequestInterruption.LATER),
             require(MUST_FETCH, MUST_CONFIRM),
         ),
         hint=BilingualText(
-            "429 and 503 are no refusal; Retry-After says when to come again",
-            "429 và 503 không phải là từ chối; Retry-After cho biết khi nào gọi lại",
+            "HTTP 429 and 503 are temporary errors, not refusals; the Retry-After header "
+            "says when to retry",
+            "HTTP 429 và 503 là lỗi tạm thời, không có nghĩa là bị từ chối; header "
+            "Retry-After cho biết thời điểm thử lại",
         ),
         apis=HTTP_BASED_APIS,
     ),
     VendorScenario(
         name="cut-line",
         title=BilingualText(
-            "the line breaks in the middle of a document", "đứt đường truyền giữa chừng văn bản"
+            "the connection drops during a download", "mất kết nối khi đang tải văn bản về"
         ),
         steps=(
             send_document(interrupted=RequestInterruption.CUT),
             require(MUST_REFETCH, MUST_CONFIRM),
         ),
         hint=BilingualText(
-            "half a file can look like a whole one", "nửa tệp có thể trông như tệp nguyên vẹn"
+            "a truncated file can be mistaken for a complete file",
+            "tệp tải về chưa đầy đủ có thể bị nhầm là tệp nguyên vẹn",
         ),
         apis=HTTP_BASED_APIS,
     ),
     VendorScenario(
         name="away",
         title=BilingualText(
-            "the axis cannot be reached for a while", "không kết nối được với trục trong một lúc"
+            "the axis is temporarily unreachable", "tạm thời không kết nối được với Trục"
         ),
         steps=(stop_apis(), send_document(), restart_apis(), _REQUIRE_STATUS),
         hint=BilingualText(
-            "connect again by yourself, without a restart of your system",
-            "tự kết nối lại, không cần khởi động lại hệ thống",
+            "your system must reconnect automatically, without being restarted",
+            "hệ thống phải tự động kết nối lại mà không cần khởi động lại",
         ),
     ),
     VendorScenario(
         name="credentials",
         title=BilingualText(
-            "your credentials end, and an operator renews them a little later",
-            "thông tin truy cập của bạn hết hạn, lát sau được gia hạn",
+            "your credentials expire, and the operator renews them shortly afterwards",
+            "thông tin xác thực hết hạn và được đơn vị vận hành Trục gia hạn ngay sau đó",
         ),
         steps=(
             start_interruption(ALL_REQUESTS, RequestInterruption.DENIED),
@@ -81,15 +85,18 @@ INTERRUPTION_SCENARIOS: Final = (
             require(MUST_FETCH, MUST_CONFIRM),
         ),
         hint=BilingualText(
-            "after 401 (VXP: ErrorCode 15) a system often stops asking until it is restarted",
-            "sau 401 (VXP: ErrorCode 15) hệ thống thường ngừng hỏi cho đến khi khởi động lại",
+            "a common mistake is to stop polling after HTTP 401 (VXP: ErrorCode 15) until "
+            "the system is restarted",
+            "lỗi thường gặp là hệ thống ngừng truy vấn sau khi nhận HTTP 401 (VXP: "
+            "ErrorCode 15) cho đến khi được khởi động lại",
         ),
         apis=HTTP_BASED_APIS,
     ),
     VendorScenario(
         name="send-later",
         title=BilingualText(
-            "the axis is busy when your system sends", "trục đang bận đúng lúc hệ thống của bạn gửi"
+            "the axis is busy when your system submits a package",
+            "Trục đang bận khi hệ thống của bạn gửi gói tin",
         ),
         steps=(
             start_interruption(SUBMIT_REQUESTS, RequestInterruption.LATER),
@@ -97,16 +104,18 @@ INTERRUPTION_SCENARIOS: Final = (
             _REQUIRE_STATUS,
         ),
         hint=BilingualText(
-            "keep what you send until there is a verdict, also a status",
-            "giữ lại gói tin đã gửi, kể cả trạng thái, đến khi có kết quả",
+            "keep every outgoing package, including statuses, until you receive its "
+            "validation result",
+            "lưu mọi gói tin gửi đi, kể cả gói tin trạng thái, cho đến khi nhận được kết "
+            "quả kiểm tra",
         ),
         apis=HTTP_BASED_APIS,
     ),
     VendorScenario(
         name="send-lost",
         title=BilingualText(
-            "the answer to what your system sent gets lost",
-            "mất trả lời cho gói tin hệ thống của bạn đã gửi",
+            "the response to a submission is lost",
+            "hệ thống gửi gói tin nhưng không nhận được phản hồi",
         ),
         steps=(
             start_interruption(SUBMIT_REQUESTS, RequestInterruption.CUT),
@@ -114,8 +123,9 @@ INTERRUPTION_SCENARIOS: Final = (
             require(MUST_FETCH, MUST_CONFIRM, MUST_REPORT_STATUS, MUST_RESEND),
         ),
         hint=BilingualText(
-            "the axis has it already: the same bytes again stay one package",
-            "trục đã có gói tin: gửi lại đúng các byte cũ vẫn là một gói tin",
+            "the axis has already received the package; resending the identical file does "
+            "not create a duplicate",
+            "Trục đã nhận được gói tin; việc gửi lại chính tệp đó không tạo ra gói tin trùng lặp",
         ),
         apis=HTTP_BASED_APIS,
     ),

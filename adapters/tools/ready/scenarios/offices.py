@@ -27,58 +27,60 @@ OFFICE_SCENARIOS: Final = (
     VendorScenario(
         name="two-offices",
         title=BilingualText(
-            "one document for two offices of your system",
-            "một văn bản gửi hai đơn vị cùng dùng hệ thống của bạn",
+            "a document is addressed to two offices that your system serves",
+            "một văn bản gửi đến hai cơ quan cùng dùng hệ thống của bạn",
         ),
         steps=(send_document(PROVINCE, COMMUNE), _REQUIRE_STATUS),
         hint=BilingualText(
-            "these are two deliveries with one DocumentId: know each by its own id, "
-            "not by DocumentId",
-            "đây là hai lượt giao có cùng DocumentId: phân biệt bằng mã lượt giao, "
-            "không bằng DocumentId",
+            "the two deliveries have the same DocumentId, so distinguish them by delivery ID",
+            "hai lượt chuyển phát có cùng DocumentId nên phải phân biệt bằng mã lượt chuyển phát",
         ),
     ),
     VendorScenario(
         name="many-recipients",
         title=BilingualText(
-            "a document with many recipients, one of them yours",
-            "văn bản có nhiều nơi nhận, trong đó có đơn vị của bạn",
+            "a document has many recipients, including one of your offices",
+            "văn bản có nhiều nơi nhận, trong đó có một cơ quan dùng hệ thống của bạn",
         ),
         steps=(send_circular(), _REQUIRE_STATUS),
         hint=BilingualText(
-            "look for your offices in all To elements; there may be 5,000",
-            "tìm đơn vị của bạn trong mọi phần tử To; có thể tới 5.000",
+            "look for your offices in every To element; a document can have 5,000 recipients",
+            "tìm các cơ quan của bạn trong tất cả phần tử To; một văn bản có thể có đến "
+            "5.000 nơi nhận",
         ),
     ),
     VendorScenario(
         name="merged",
         title=BilingualText(
-            "a document under the old code of an office that was merged into yours",
-            "văn bản gửi theo mã cũ của đơn vị đã sáp nhập vào đơn vị của bạn",
+            "a document is addressed to the former code of an office that was merged into yours",
+            "văn bản gửi theo mã định danh cũ của cơ quan đã sáp nhập vào cơ quan của bạn",
         ),
         steps=(send_document(MERGED_OFFICE), _REQUIRE_STATUS),
         hint=BilingualText(
-            "the code in To is no longer one of your offices; the delivery says who took it over",
-            "mã trong phần tử To không còn là đơn vị của bạn; lượt giao cho biết đơn vị kế thừa",
+            "the code in To no longer belongs to one of your offices; the delivery "
+            "identifies the successor office",
+            "mã định danh trong phần tử To không còn thuộc cơ quan nào của bạn; thông tin "
+            "lượt chuyển phát cho biết cơ quan kế thừa",
         ),
     ),
     VendorScenario(
         name="redirected",
         title=BilingualText(
-            "a document for another office is redirected to yours",
-            "văn bản gửi đơn vị khác được chuyển hướng tới đơn vị của bạn",
+            "a document addressed to another office is redirected to your office",
+            "văn bản gửi cơ quan khác được chuyển hướng đến cơ quan của bạn",
         ),
         steps=(send_redirected_document(), _REQUIRE_STATUS),
         hint=BilingualText(
-            "your office is not in To; the delivery says for whom it is",
-            "đơn vị của bạn không có trong To; lượt giao cho biết nơi nhận",
+            "your office is not listed in To; the delivery identifies the actual recipient",
+            "cơ quan của bạn không có trong phần tử To; thông tin lượt chuyển phát cho "
+            "biết nơi nhận thực tế",
         ),
     ),
     VendorScenario(
         name="duplicate",
         title=BilingualText(
-            "the sender sends the same document again, signed anew",
-            "nơi gửi gửi lại đúng văn bản ấy, ký lại từ đầu",
+            "the sender signs the same document again and resends it",
+            "cơ quan gửi ký lại và gửi lại cùng một văn bản",
         ),
         steps=(
             send_document(),
@@ -87,15 +89,15 @@ OFFICE_SCENARIOS: Final = (
             require(MUST_FETCH, MUST_CONFIRM),
         ),
         hint=BilingualText(
-            "confirm the second delivery too, even if you keep only one document",
-            "xác nhận cả lượt giao thứ hai, dù bạn chỉ giữ một văn bản",
+            "confirm the second delivery as well, even if you keep only one copy of the document",
+            "xác nhận cả lượt chuyển phát thứ hai, kể cả khi chỉ lưu một bản của văn bản",
         ),
     ),
     VendorScenario(
         name="one-id",
         title=BilingualText(
-            "two documents of one sender have the same DocumentId",
-            "hai văn bản khác nhau của một nơi gửi trùng DocumentId",
+            "two different documents from the same sender have the same DocumentId",
+            "hai văn bản khác nhau của cùng một nơi gửi có DocumentId trùng nhau",
         ),
         steps=(
             send_document(),
@@ -105,26 +107,28 @@ OFFICE_SCENARIOS: Final = (
             _REQUIRE_STATUS,
         ),
         hint=BilingualText(
-            "keep both: a DocumentId is written by people, and is no unique key",
-            "giữ cả hai: DocumentId do người viết, không phải khóa duy nhất",
+            "keep both documents; a DocumentId is entered manually and is not guaranteed "
+            "to be unique",
+            "lưu cả hai văn bản; DocumentId do người dùng nhập nên không bảo đảm là duy nhất",
         ),
     ),
     VendorScenario(
         name="certificate-ends-soon",
         title=BilingualText(
-            "the sender's certificate ends in three days",
-            "chứng thư của nơi gửi còn hạn ba ngày",
+            "the sender's certificate expires in three days",
+            "chứng thư số của nơi gửi sẽ hết hạn sau ba ngày",
         ),
         steps=(send_with_expiring_certificate(timedelta(days=3)), _REQUIRE_STATUS),
         hint=BilingualText(
-            "it is valid to its last second", "chứng thư có giá trị đến giây cuối cùng"
+            "a certificate remains valid until the moment it expires",
+            "chứng thư số vẫn có hiệu lực cho đến thời điểm hết hạn",
         ),
     ),
     VendorScenario(
         name="certificate-ended",
         title=BilingualText(
-            "the sender's certificate ended after it signed",
-            "chứng thư của nơi gửi hết hạn sau khi đã ký",
+            "the sender's certificate expired after the document was signed",
+            "chứng thư số của nơi gửi hết hạn sau khi văn bản được ký",
         ),
         steps=(
             send_with_expiring_certificate(timedelta(seconds=4), is_over=True),
@@ -132,8 +136,10 @@ OFFICE_SCENARIOS: Final = (
             _REQUIRE_STATUS,
         ),
         hint=BilingualText(
-            "judge a certificate at the time when the axis accepted the document, not now",
-            "xét chứng thư tại lúc trục tiếp nhận văn bản, không phải lúc này",
+            "validate the certificate as of the time when the axis accepted the document, "
+            "not the current time",
+            "kiểm tra hiệu lực của chứng thư số tại thời điểm Trục tiếp nhận văn bản, "
+            "không phải tại thời điểm hiện tại",
         ),
     ),
 )

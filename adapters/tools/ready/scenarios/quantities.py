@@ -23,17 +23,21 @@ _REQUIRE_CONFIRMATION: Final = require(MUST_FETCH, MUST_CONFIRM)
 VOLUME_SCENARIOS: Final = (
     VendorScenario(
         name="rush",
-        title=BilingualText("the rush before 17:00", "cao điểm trước 17 giờ"),
+        title=BilingualText(
+            "many documents arrive during the peak before 17:00",
+            "nhiều văn bản đến dồn dập vào giờ cao điểm trước 17:00",
+        ),
         steps=(send_many_documents(lambda sizes: sizes.rush), _REQUIRE_CONFIRMATION),
         hint=BilingualText(
-            "take the next document without waiting for the next round of your timer",
-            "lấy ngay văn bản tiếp theo, không đợi đến lượt hẹn giờ sau",
+            "fetch the next document immediately instead of waiting for the next polling cycle",
+            "tải ngay văn bản tiếp theo, không chờ đến chu kỳ truy vấn sau",
         ),
     ),
     VendorScenario(
         name="backlog",
         title=BilingualText(
-            "more documents wait than one list shows", "số văn bản chờ nhiều hơn một danh sách"
+            "the pending documents do not fit on one page of the mailbox",
+            "số văn bản đang chờ vượt quá một trang danh sách",
         ),
         steps=(
             start_interruption(ALL_REQUESTS, RequestInterruption.BUSY),
@@ -42,8 +46,9 @@ VOLUME_SCENARIOS: Final = (
             _REQUIRE_CONFIRMATION,
         ),
         hint=BilingualText(
-            "ask for the list again until it is empty; one answer has at most a page",
-            "hỏi lại danh sách đến khi rỗng; mỗi trả lời chỉ có tối đa một trang",
+            "request the list repeatedly until it is empty, because each response contains "
+            "at most one page",
+            "truy vấn lại cho đến khi danh sách rỗng vì mỗi phản hồi chỉ chứa tối đa một trang",
         ),
     ),
 )

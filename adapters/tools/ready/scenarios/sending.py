@@ -24,15 +24,17 @@ SENDING_SCENARIOS: Final = (
         title=BilingualText("your system sends a document", "hệ thống của bạn gửi văn bản"),
         steps=(require(MUST_SEND),),
         hint=BilingualText(
-            "From must be an office of your system, and the certificate must be its own",
-            "From phải là đơn vị của hệ thống bạn, ký bằng chứng thư của đơn vị đó",
+            "From must name an office that your system serves, and the package must be "
+            "signed with that office's certificate",
+            "trường From phải ghi một cơ quan dùng hệ thống của bạn và gói tin phải được "
+            "ký bằng chứng thư số của cơ quan đó",
         ),
     ),
     VendorScenario(
         name="status-order",
         title=BilingualText(
-            "statuses about your document arrive out of order (03, then 01)",
-            "trạng thái về văn bản của bạn đến sai thứ tự (03 rồi mới 01)",
+            "statuses for your document arrive out of order (03 before 01)",
+            "trạng thái xử lý của văn bản đi được phản hồi sai thứ tự (03 đến trước 01)",
         ),
         steps=(
             require(MUST_SEND),
@@ -40,15 +42,17 @@ SENDING_SCENARIOS: Final = (
             _REQUIRE_CONFIRMATION,
         ),
         hint=BilingualText(
-            "confirm a late status; it does not take the document back to 01",
-            "vẫn xác nhận trạng thái đến muộn; văn bản không quay về 01",
+            "confirm the late status, but do not reset the document's status to 01",
+            "vẫn xác nhận gói tin trạng thái đến muộn nhưng không đưa văn bản trở về trạng thái 01",
         ),
     ),
     VendorScenario(
         name="recalling",
         title=BilingualText(
-            "your system recalls a document; a late status still comes before the answer",
-            "hệ thống của bạn thu hồi văn bản; một trạng thái muộn vẫn đến trước trả lời",
+            "your system recalls a document, and a late status arrives before the response "
+            "to the recall",
+            "hệ thống của bạn thu hồi văn bản và nhận được một trạng thái đến muộn trước "
+            "khi có phản hồi về việc thu hồi",
         ),
         steps=(
             require(MUST_SEND),
@@ -61,14 +65,17 @@ SENDING_SCENARIOS: Final = (
             _REQUIRE_CONFIRMATION,
         ),
         hint=BilingualText(
-            "confirm statuses of a recalled document too; only 15 or 16 answers the recall",
-            "vẫn xác nhận trạng thái của văn bản đã thu hồi; chỉ 15 hoặc 16 trả lời việc thu hồi",
+            "continue to confirm statuses for a recalled document; only status 15 or 16 is "
+            "a response to the recall",
+            "vẫn xác nhận các gói tin trạng thái của văn bản đã thu hồi; chỉ trạng thái 15 "
+            "hoặc 16 mới là phản hồi cho yêu cầu thu hồi",
         ),
     ),
     VendorScenario(
         name="refused",
         title=BilingualText(
-            "the receiver refuses your document (02)", "nơi nhận từ chối văn bản của bạn (02)"
+            "the recipient refuses your document (status 02)",
+            "nơi nhận từ chối văn bản của bạn (trạng thái 02)",
         ),
         steps=(
             require(MUST_SEND_ANOTHER),
@@ -76,8 +83,8 @@ SENDING_SCENARIOS: Final = (
             _REQUIRE_CONFIRMATION,
         ),
         hint=BilingualText(
-            "show the reason in Description to who sent the document",
-            "hiện lý do trong Description cho người đã gửi văn bản",
+            "show the reason given in Description to the user who sent the document",
+            "hiển thị lý do ghi trong trường Description cho người gửi văn bản",
         ),
     ),
 )

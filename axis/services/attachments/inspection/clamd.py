@@ -42,7 +42,7 @@ class ClamdScanner:
         except OSError as error:
             raise self._record_failure(error.strerror or str(error)) from error
         if not reply:
-            raise self._record_failure("the connection was closed without an answer")
+            raise self._record_failure("the scanner closed the connection without responding")
         return reply
 
     def scan(self, pieces: Iterable[bytes]) -> AttachmentFinding | None:

@@ -20,7 +20,7 @@ MANIFEST_PATH: Final = "META-INF/manifest.xml"
 _ODF_NAMESPACE: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
 _MAX_FILES: Final = 10_000
 _MAX_BYTES: Final = 1 << 30
-_DAMAGED_REASON: Final = "it is not a ZIP file, or it is damaged or incomplete"
+_DAMAGED_REASON: Final = "the file is not a ZIP archive, or is damaged or incomplete"
 _MEDIA_TYPES: Final = {
     "edxml": "application/xml",
     "xml": "application/xml",
@@ -76,19 +76,30 @@ def read_container(content: bytes) -> dict[str, bytes]:
             names = [info.filename for info in infos]
             if not infos or names[0] != "mimetype" or infos[0].compress_type or infos[0].extra:
                 raise AxisError(
-                    "evidence.container-malformed", reason="mimetype is not the first file, stored"
+                    "evidence.container-malformed",
+                    reason="mimetype must be the first file in the archive and must be "
+                    "uncompressed",
                 )
             if len(set(names)) != len(names) or len(names) > _MAX_FILES:
-                raise AxisError("evidence.container-malformed", reason="a file twice, or too many")
+                raise AxisError(
+                    "evidence.container-malformed",
+                    reason="the archive contains duplicate file names or too many files",
+                )
             if sum(info.file_size for info in infos) > _MAX_BYTES:
-                raise AxisError("evidence.container-malformed", reason="too large")
+                raise AxisError(
+                    "evidence.container-malformed", reason="the uncompressed content is too large"
+                )
             if any(name.startswith("/") or ".." in name.split("/") for name in names):
-                raise AxisError("evidence.container-malformed", reason="a name leads out of it")
+                raise AxisError(
+                    "evidence.container-malformed", reason="a file path points outside the archive"
+                )
             files = {name: archive.read(name) for name in names}
     except (zipfile.BadZipFile, NotImplementedError, RuntimeError, EOFError, ValueError) as error:
         raise AxisError("evidence.container-malformed", reason=_DAMAGED_REASON) from error
     if files.pop("mimetype") != MIMETYPE.encode():
-        raise AxisError("evidence.container-malformed", reason=f"the mimetype is not {MIMETYPE}")
+        raise AxisError(
+            "evidence.container-malformed", reason=f"the mimetype file does not contain {MIMETYPE}"
+        )
     return files
 
 

@@ -5,39 +5,42 @@ from __future__ import annotations
 from typing import Final
 
 README: Final = """\
-GÓI CHỨNG CỨ VỀ VĂN BẢN {document}
-lập lúc {at}
+GÓI CHỨNG CỨ CỦA VĂN BẢN {document}
+Thời điểm lập: {at}
 
-Tệp này chứa mọi thứ cần để kiểm tra, không cần tin vào trục liên thông hay người vận hành:
-  packages/     gói tin nguyên vẹn từng byte, có chữ ký số của cơ quan gửi
-  attachments/  tệp đính kèm gửi riêng (index.json liệt kê; tệp lớn kèm ngoài, đối chiếu mã băm)
-  signatures/   kết quả kiểm tra chữ ký số của tệp PDF (index.json), kèm dữ liệu thu hồi đã dùng
-  evidence/     mỗi bước là một mục sổ cái (.json) và bằng chứng (.tlog-proof)
-  timestamps/   bản chốt của sổ cái và dấu thời gian RFC 3161
-  trust/        khóa kiểm tra của sổ cái, bên chứng kiến, chứng thư số, danh sách thu hồi
-  META-INF/     chữ ký niêm phong XAdES trên toàn bộ các tệp
-Cách kiểm tra:
-  1. Chữ ký niêm phong: dùng bất kỳ phần mềm đọc ASiC-E/XAdES nào.
-  2. Từng bằng chứng: python3 verify_receipt.py trust/axis.vkey evidence/TỆP.tlog-proof [GÓI]
-     (khóa trong trust/ phải đúng với khóa đã công bố chính thức).
-  3. Thời gian: openssl ts -verify -data timestamps/X.checkpoint -in timestamps/X.tsr -CAfile GỐC
-  4. Tất cả: axis evidence verify TỆP --key KHÓA
+Gói này chứa đầy đủ dữ liệu để kiểm chứng độc lập với Trục và đơn vị vận hành Trục:
+  packages/     bản sao nguyên vẹn của các gói tin, có chữ ký số của cơ quan gửi
+  attachments/  tệp đính kèm gửi riêng, liệt kê trong index.json
+                (tệp lớn được cung cấp riêng và đối chiếu bằng mã băm)
+  signatures/   kết quả kiểm tra chữ ký số của tệp PDF (index.json) và dữ liệu thu hồi đã dùng
+  evidence/     bản ghi sổ cái (.json) và bằng chứng ghi sổ (.tlog-proof) của từng bước
+  timestamps/   các điểm kiểm tra của sổ cái và dấu thời gian RFC 3161
+  trust/        khóa công khai của sổ cái và bên chứng kiến, chứng thư số, danh sách thu hồi
+  META-INF/     chữ ký niêm phong XAdES cho toàn bộ các tệp
+Cách kiểm chứng:
+  1. Kiểm tra chữ ký niêm phong bằng phần mềm bất kỳ hỗ trợ ASiC-E và XAdES.
+  2. Kiểm tra từng bằng chứng (khóa trong trust/ phải trùng với khóa đã công bố chính thức):
+     python3 verify_receipt.py trust/axis.vkey evidence/TỆP.tlog-proof [GÓI]
+  3. Kiểm tra dấu thời gian:
+     openssl ts -verify -data timestamps/X.checkpoint -in timestamps/X.tsr -CAfile GỐC
+  4. Để kiểm tra toàn bộ, chạy lệnh: axis evidence verify TỆP --key KHÓA
 
-EVIDENCE ABOUT THE DOCUMENT {document}
-made at {at}
+EVIDENCE FOR DOCUMENT {document}
+Created at {at}
 
-This file has all that is needed to check it, without believing the axis or its operators:
-  packages/     the packages to the byte, signed by the sending office
-  attachments/  attachments that came apart (index.json lists them; large ones are given beside)
-  signatures/   signature reports of the PDF files (index.json), with the revocation data used
-  evidence/     for each step its ledger entry (.json) and its proof (.tlog-proof)
-  timestamps/   checkpoints of the ledger and their RFC 3161 time stamps
-  trust/        verifier keys of the ledger and of witnesses, certificates, revocation lists
-  META-INF/     the seal: a XAdES signature over every file
-How to check it:
-  1. The seal: with any program that reads ASiC-E and XAdES.
-  2. Each proof: python3 verify_receipt.py trust/axis.vkey evidence/FILE.tlog-proof [PACKAGE]
-     (the key in trust/ must be the one that was officially published).
-  3. The time: openssl ts -verify -data timestamps/X.checkpoint -in timestamps/X.tsr -CAfile ROOTS
-  4. Everything: axis evidence verify FILE --key KEY
+This archive can be verified without trusting the axis or its operator. It contains:
+  packages/     exact copies of the packages, signed by the sending office
+  attachments/  detached attachments, listed in index.json (large files are supplied separately)
+  signatures/   signature reports for the PDF files (index.json) and the revocation data used
+  evidence/     the ledger entry (.json) and inclusion proof (.tlog-proof) for each step
+  timestamps/   ledger checkpoints and their RFC 3161 timestamps
+  trust/        public keys of the ledger and its witnesses, certificates and CRLs
+  META-INF/     the seal, a XAdES signature that covers every file
+To verify the archive:
+  1. Verify the seal with any program that supports ASiC-E and XAdES.
+  2. Verify each proof (the key in trust/ must match the officially published key):
+     python3 verify_receipt.py trust/axis.vkey evidence/FILE.tlog-proof [PACKAGE]
+  3. Verify the timestamps:
+     openssl ts -verify -data timestamps/X.checkpoint -in timestamps/X.tsr -CAfile ROOTS
+  4. To run all checks at once, use: axis evidence verify FILE --key KEY
 """

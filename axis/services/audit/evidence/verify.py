@@ -85,7 +85,7 @@ def verify_evidence(
     named = {receipt.values.get("body") for receipt in receipts.values()}
     for name, digest in packages.items():
         if f"sha256:{digest}" not in named:
-            raise AxisError("evidence.container-malformed", reason=f"no receipt is about {name}")
+            raise AxisError("evidence.container-malformed", reason=f"no receipt covers {name}")
     # 4. Each separate attachment, whose digest must be in a receipt and match its file name.
     signed_for = {
         part for receipt in receipts.values() for part in _list_attachment_digests(receipt)
@@ -94,15 +94,16 @@ def verify_evidence(
         if name.startswith("attachments/") and name.endswith(".bin"):
             digest = hashlib.sha256(file).hexdigest()
             if name != f"attachments/{digest}.bin" or f"sha256:{digest}" not in signed_for:
-                raise AxisError(
-                    "evidence.container-malformed", reason=f"no receipt is about {name}"
-                )
+                raise AxisError("evidence.container-malformed", reason=f"no receipt covers {name}")
     # 5. Each signature report and the data that it used, which are named by their digests.
     for name, file in files.items():
         folder, _, rest = name.partition("/")
         digest = hashlib.sha256(file).hexdigest()
         if folder == "signatures" and rest != "index.json" and not rest.startswith(f"{digest}."):
-            raise AxisError("evidence.container-malformed", reason=f"{name} has another digest")
+            raise AxisError(
+                "evidence.container-malformed",
+                reason=f"the digest of {name} does not match its file name",
+            )
     # 6. Each time stamp, with its checkpoint.
     roots = list(tsa_roots)
     stamped = {
@@ -129,16 +130,24 @@ def _verify_seal(files: Mapping[str, bytes]) -> x509.Certificate:
     try:
         root = etree.fromstring(signatures, parser)
     except etree.XMLSyntaxError as error:
-        raise AxisError("evidence.signature", reason="not XML") from error
+        raise AxisError(
+            "evidence.signature", reason="the signature file is not well-formed XML"
+        ) from error
     if b"<!DOCTYPE" in signatures:
-        raise AxisError("evidence.signature", reason="a document type")
+        raise AxisError(
+            "evidence.signature", reason="the signature file contains a DOCTYPE declaration"
+        )
     certificates = root.findall(f".//{{{XMLDSIG_NAMESPACE}}}X509Certificate")
     references = root.findall(f".//{{{XMLDSIG_NAMESPACE}}}Reference")
     names = [unquote(r.get("URI", "")) for r in references if r.get("Type") is None]
     if len(certificates) != 1 or sorted(names) != sorted(
         files.keys() - {SIGNATURES_PATH, MANIFEST_PATH}
     ):
-        raise AxisError("evidence.signature", reason="it does not cover exactly the files")
+        raise AxisError(
+            "evidence.signature",
+            reason="the signature must have one certificate and cover exactly the files in "
+            "the archive",
+        )
     pem = f"-----BEGIN CERTIFICATE-----\n{certificates[0].text}\n-----END CERTIFICATE-----\n"
     try:
         certificate = x509.load_pem_x509_certificate(pem.encode())
@@ -162,7 +171,9 @@ def _verify_receipt(
             return verify_receipt(file, key, witnesses)
         except AxisError as error:
             refusal = error
-    raise refusal or AxisError("evidence.container-malformed", reason="no key of a log was given")
+    raise refusal or AxisError(
+        "evidence.container-malformed", reason="no ledger public key was provided"
+    )
 
 
 def _list_attachment_digests(receipt: VerifiedReceipt) -> list[str]:
@@ -172,5 +183,7 @@ def _list_attachment_digests(receipt: VerifiedReceipt) -> list[str]:
 def _get_stamped_checkpoint(files: Mapping[str, bytes], name: str) -> bytes:
     checkpoint = files.get(name.removesuffix(".tsr") + ".checkpoint")
     if checkpoint is None:
-        raise AxisError("evidence.container-malformed", reason=f"no checkpoint beside {name}")
+        raise AxisError(
+            "evidence.container-malformed", reason=f"the checkpoint for timestamp {name} is missing"
+        )
     return checkpoint

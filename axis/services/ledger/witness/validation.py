@@ -41,19 +41,19 @@ def parse_checkpoint_request(body: bytes) -> AddCheckpointRequest:
         RequestMalformedError: it is not a valid add-checkpoint request.
     """
     if len(body) > MAX_REQUEST_BYTES:
-        raise RequestMalformedError(reason="too long")
+        raise RequestMalformedError(reason="the request is too long")
     try:
         head, gap, note = body.decode().partition("\n\n")
     except UnicodeDecodeError as error:
-        raise RequestMalformedError(reason="not UTF-8") from error
+        raise RequestMalformedError(reason="the request is not valid UTF-8") from error
     first, *lines = head.split("\n")
     old = first.removeprefix("old ")
     if not gap or first == old or not (old.isascii() and old.isdecimal()) or len(old) > 19:
-        raise RequestMalformedError(reason="the first line says the old size")
+        raise RequestMalformedError(reason="the first line must give the old tree size")
     if old[0] == "0" and old != "0":
-        raise RequestMalformedError(reason="the old size has a leading zero")
+        raise RequestMalformedError(reason="the old tree size has a leading zero")
     if len(lines) > _MAX_PROOF_HASHES:
-        raise RequestMalformedError(reason="the proof is too long")
+        raise RequestMalformedError(reason="the consistency proof is too long")
     return AddCheckpointRequest(old_size=int(old), proof=tuple(map(_decode_hash, lines)), note=note)
 
 
@@ -99,7 +99,7 @@ def validate_checkpoint_request(
     except AxisError as error:
         raise LogSignatureError(origin=log_key.name) from error
     if request.old_size > new.size:
-        raise RequestMalformedError(reason="the old size is larger than the new one")
+        raise RequestMalformedError(reason="the old tree size is larger than the new tree size")
     known = last.size if last else 0
     if request.old_size != known:
         raise OldSizeMismatchError(expected=known, got=request.old_size)
@@ -126,7 +126,7 @@ def _decode_hash(line: str) -> bytes:
     try:
         value = base64.b64decode(line, validate=True)
     except (binascii.Error, ValueError) as error:
-        raise RequestMalformedError(reason="a hash is not base64") from error
+        raise RequestMalformedError(reason="a hash is not valid Base64") from error
     if len(value) != HASH_BYTES:
-        raise RequestMalformedError(reason="a hash has 32 bytes")
+        raise RequestMalformedError(reason="each hash must be 32 bytes long")
     return value

@@ -18,13 +18,13 @@ from axis.store.messages import MessageRecord
 #: Default labels, for types that do not define their own.
 DEFAULT_FIELD_LABELS: Final = {
     "id": BilingualLabel(en="Id", vi="Mã định danh"),
-    "number": BilingualLabel(en="Number", vi="Số hiệu"),
-    "revision": BilingualLabel(en="Revision", vi="Lần"),
+    "number": BilingualLabel(en="Number", vi="Số, ký hiệu"),
+    "revision": BilingualLabel(en="Revision", vi="Phiên bản"),
     "subject": BilingualLabel(en="Subject", vi="Trích yếu"),
     "step": BilingualLabel(en="Step", vi="Bước"),
-    "due": BilingualLabel(en="Due", vi="Thời hạn"),
-    "reply_to": BilingualLabel(en="Replies to", vi="Trả lời"),
-    "story": BilingualLabel(en="Belongs to", vi="Thuộc về"),
+    "due": BilingualLabel(en="Due", vi="Hạn xử lý"),
+    "reply_to": BilingualLabel(en="In reply to", vi="Trả lời cho"),
+    "story": BilingualLabel(en="Belongs to", vi="Thuộc vụ việc"),
 }
 
 

@@ -19,30 +19,30 @@ MAX_LISTED_UNCONFIRMED: Final = 20
 
 #: Names of the transport states, for officials.
 DELIVERY_STATE_LABELS: Final[Mapping[DeliveryState, tuple[str, str]]] = {
-    DeliveryState.HELD: ("held", "đang giữ lại"),
-    DeliveryState.ROUTED: ("on the way", "đang chuyển"),
-    DeliveryState.OFFERED: ("offered to their systems", "đã báo hệ thống nhận"),
-    DeliveryState.FETCHED: ("taken, not yet confirmed", "đã tải, chưa xác nhận"),
+    DeliveryState.HELD: ("held", "đang tạm giữ"),
+    DeliveryState.ROUTED: ("in transit", "đang chuyển"),
+    DeliveryState.OFFERED: ("notified", "đã thông báo cho hệ thống nhận"),
+    DeliveryState.FETCHED: ("fetched but not yet confirmed", "đã tải về nhưng chưa xác nhận"),
     DeliveryState.CONFIRMED: ("confirmed", "đã xác nhận"),
-    DeliveryState.REFUSED: ("refused by their systems", "hệ thống nhận từ chối"),
-    DeliveryState.EXPIRED: ("expired", "hết hạn"),
+    DeliveryState.REFUSED: ("refused by the recipient's system", "bị hệ thống nhận từ chối"),
+    DeliveryState.EXPIRED: ("expired", "quá hạn chuyển phát"),
     DeliveryState.RECALLED: ("recalled", "đã thu hồi"),
-    DeliveryState.UNDELIVERABLE: ("undeliverable", "không giao được"),
+    DeliveryState.UNDELIVERABLE: ("undeliverable", "không chuyển phát được"),
     DeliveryState.REDIRECTED: ("redirected", "đã chuyển hướng"),
-    DeliveryState.PARKED: ("parked", "đang chờ xử lý"),
+    DeliveryState.PARKED: ("parked", "đang tạm dừng"),
 }
 
 #: Names of the overall progress of a document, for officials.
 PROGRESS_LABELS: Final[Mapping[DocumentProgress, tuple[str, str]]] = {
-    DocumentProgress.NOWHERE: ("no addressees", "không có nơi nhận"),
-    DocumentProgress.UNDER_WAY: ("on its way", "đang chuyển"),
-    DocumentProgress.PARTLY: ("partly delivered", "một số nơi đã nhận"),
-    DocumentProgress.DELIVERED: ("delivered", "tất cả đã nhận"),
+    DocumentProgress.NOWHERE: ("no recipients", "không có nơi nhận"),
+    DocumentProgress.UNDER_WAY: ("in transit", "đang chuyển"),
+    DocumentProgress.PARTLY: ("partially delivered", "một số nơi đã nhận"),
+    DocumentProgress.DELIVERED: ("delivered", "tất cả nơi nhận đã nhận"),
     DocumentProgress.ENDED: (
-        "ended, not everybody has it",
-        "kết thúc, không phải nơi nào cũng nhận",
+        "finished, delivered to some recipients only",
+        "đã kết thúc, có nơi không nhận được",
     ),
-    DocumentProgress.FAILED: ("nobody has it", "không nơi nào nhận"),
+    DocumentProgress.FAILED: ("not delivered to any recipient", "không nơi nào nhận được"),
     DocumentProgress.RECALLED: ("recalled", "đã thu hồi"),
 }
 

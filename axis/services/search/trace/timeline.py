@@ -28,29 +28,53 @@ from axis.trust.attachments import AttachmentReport
 #: Texts of the events; ``{to}`` is the addressee, ``{by}`` the acting system.
 EVENT_TEXTS: Final[Mapping[LedgerEvent, tuple[str, str]]] = {
     LedgerEvent.SUBMISSION_ACCEPTANCE: (
-        "accepted by the axis from {by}",
-        "trục đã tiếp nhận từ {by}",
+        "the axis accepted the package from {by}",
+        "Trục đã tiếp nhận gói tin từ {by}",
     ),
-    LedgerEvent.SUBMISSION_REJECTION: ("refused by the axis: {why}", "trục từ chối: {why}"),
+    LedgerEvent.SUBMISSION_REJECTION: (
+        "refused by the axis: {why}",
+        "Trục từ chối tiếp nhận: {why}",
+    ),
     LedgerEvent.RELAY_ACCEPTANCE: (
-        "accepted by the other axis for {to}",
-        "trục kia đã tiếp nhận cho {to}",
+        "accepted by the peer for delivery to {to}",
+        "trục liên kết đã tiếp nhận để chuyển đến {to}",
     ),
-    LedgerEvent.CONTENT_CONSIGNMENT: ("on its way to {to}", "đã đưa vào hàng chờ giao cho {to}"),
-    LedgerEvent.CONSIGNMENT_HELD: ("held for {to}: {why}", "đang giữ lại cho {to}: {why}"),
-    LedgerEvent.CONSIGNMENT_RELEASED: ("released to {to}", "đã chuyển tiếp tới {to}"),
-    LedgerEvent.CONTENT_FETCH: ("taken by the system of {to}", "hệ thống của {to} đã tải về"),
+    LedgerEvent.CONTENT_CONSIGNMENT: (
+        "queued for delivery to {to}",
+        "đã đưa vào hàng đợi để chuyển đến {to}",
+    ),
+    LedgerEvent.CONSIGNMENT_HELD: (
+        "delivery to {to} held: {why}",
+        "tạm giữ văn bản gửi {to}: {why}",
+    ),
+    LedgerEvent.CONSIGNMENT_RELEASED: (
+        "released for delivery to {to}",
+        "đã cho chuyển tiếp đến {to}",
+    ),
+    LedgerEvent.CONTENT_FETCH: (
+        "fetched by the system serving {to}",
+        "hệ thống của {to} đã tải về",
+    ),
     LedgerEvent.CONTENT_HANDOVER: (
-        "receipt confirmed by the system of {to}",
+        "receipt confirmed by the system serving {to}",
         "hệ thống của {to} xác nhận đã nhận",
     ),
-    LedgerEvent.CONSIGNMENT_ACCEPTANCE: ("{by} reports {status}", "{by} báo {status}"),
-    LedgerEvent.CONSIGNMENT_REJECTION: ("{by} reports {status}", "{by} báo {status}"),
-    LedgerEvent.BUSINESS_STATUS: ("{by} reports {status}", "{by} báo {status}"),
-    LedgerEvent.CONSIGNMENT_PARKED: ("set aside for {to}: {why}", "tạm dừng giao cho {to}: {why}"),
+    LedgerEvent.CONSIGNMENT_ACCEPTANCE: (
+        "{by} reports {status}",
+        "{by} phản hồi trạng thái {status}",
+    ),
+    LedgerEvent.CONSIGNMENT_REJECTION: (
+        "{by} reports {status}",
+        "{by} phản hồi trạng thái {status}",
+    ),
+    LedgerEvent.BUSINESS_STATUS: ("{by} reports {status}", "{by} phản hồi trạng thái {status}"),
+    LedgerEvent.CONSIGNMENT_PARKED: (
+        "delivery to {to} parked: {why}",
+        "tạm dừng chuyển phát đến {to}: {why}",
+    ),
     LedgerEvent.CONSIGNMENT_RECALLED: (
-        "stopped before {to} took it: {why}",
-        "đã dừng trước khi {to} nhận: {why}",
+        "delivery stopped before {to} fetched the package: {why}",
+        "đã dừng chuyển phát trước khi {to} tải về: {why}",
     ),
     LedgerEvent.CONSIGNMENT_REDIRECTED: (
         "redirected from {to} to {served}: {why}",
@@ -58,39 +82,42 @@ EVENT_TEXTS: Final[Mapping[LedgerEvent, tuple[str, str]]] = {
     ),
     LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: (
         "not delivered to {to}: {why}",
-        "không giao được cho {to}: {why}",
+        "không chuyển phát được đến {to}: {why}",
     ),
     LedgerEvent.CONTENT_HANDOVER_FAILURE: (
-        "not taken by the system of {to}: {why}",
-        "hệ thống của {to} không nhận: {why}",
+        "not accepted by the system serving {to}: {why}",
+        "hệ thống của {to} không tiếp nhận: {why}",
     ),
-    LedgerEvent.CHANGE_REQUEST: ("{to} is asked: {kind}", "đề nghị {to}: {kind}"),
-    LedgerEvent.DEADLINE_REMINDER: ("late at {to}: {why}", "quá hạn tại {to}: {why}"),
+    LedgerEvent.CHANGE_REQUEST: (
+        "change request sent to {to}: {kind}",
+        "đã gửi yêu cầu đến {to}: {kind}",
+    ),
+    LedgerEvent.DEADLINE_REMINDER: ("overdue at {to}: {why}", "quá hạn tại {to}: {why}"),
     LedgerEvent.ATTACHMENT_CHECK: (
-        "signatures of an attached PDF file checked: {why}",
+        "verified the signatures of a PDF attachment: {why}",
         "đã kiểm tra chữ ký số của tệp PDF đính kèm: {why}",
     ),
     LedgerEvent.BODY_PURGE: (
-        "the bytes were removed after the time of keeping",
-        "đã xóa nội dung sau thời hạn lưu giữ",
+        "the content was deleted at the end of its retention period",
+        "đã xóa nội dung gói tin do hết thời hạn lưu trữ",
     ),
-    LedgerEvent.LEGAL_HOLD: ("to be kept: {why}", "yêu cầu lưu giữ: {why}"),
-    LedgerEvent.LEGAL_HOLD_LIFTED: ("no longer to be kept: {why}", "bỏ yêu cầu lưu giữ: {why}"),
+    LedgerEvent.LEGAL_HOLD: ("legal hold placed: {why}", "đã áp dụng lệnh bảo lưu: {why}"),
+    LedgerEvent.LEGAL_HOLD_LIFTED: ("legal hold lifted: {why}", "đã gỡ bỏ lệnh bảo lưu: {why}"),
 }
 
 #: Texts of the reminders, by reason.
 REMINDER_TEXTS: Final[Mapping[str, tuple[str, str]]] = {
-    "due-soon": ("an answer is due soon at {to}", "sắp đến hạn trả lời tại {to}"),
-    "late-remind": ("late at {to}", "quá hạn tại {to}"),
-    "late-escalate": ("still late at {to}", "vẫn quá hạn tại {to}"),
+    "due-soon": ("a reply from {to} is due soon", "{to} sắp đến hạn trả lời"),
+    "late-remind": ("overdue at {to}", "quá hạn tại {to}"),
+    "late-escalate": ("still overdue at {to}", "vẫn quá hạn tại {to}"),
 }
 
 #: All texts that depend on the reason of an event, not only on the event.
 _TEXTS_BY_REASON: Final[Mapping[str, tuple[str, str]]] = {
     **REMINDER_TEXTS,
     "registered": (
-        "counts as received, because {to} has registered it",
-        "được coi là đã nhận, vì {to} đã vào sổ",
+        "treated as received because {to} has registered the document",
+        "được coi là đã nhận vì {to} đã vào sổ văn bản đến",
     ),
 }
 
@@ -102,9 +129,9 @@ BUSINESS_STATUS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
     "04": ("04, assigned", "04, đã phân công"),
     "05": ("05, in progress", "05, đang xử lý"),
     "06": ("06, completed", "06, hoàn thành"),
-    "13": ("13, asks for the document back", "13, yêu cầu lấy lại văn bản"),
-    "15": ("15, agrees to the change or recall", "15, đồng ý cập nhật hoặc lấy lại"),
-    "16": ("16, refuses the change or recall", "16, từ chối cập nhật hoặc lấy lại"),
+    "13": ("13, recall requested", "13, yêu cầu lấy lại văn bản"),
+    "15": ("15, update or recall accepted", "15, đồng ý cập nhật hoặc lấy lại"),
+    "16": ("16, update or recall refused", "16, từ chối cập nhật hoặc lấy lại"),
 }
 
 #: Names of the actions of document packages, by BussinessDocType.
@@ -119,7 +146,10 @@ BUSINESS_TYPE_LABELS: Final = (
 REQUEST_KIND_LABELS: Final[Mapping[str, tuple[str, str]]] = {
     "recall": ("recall", "thu hồi văn bản"),
     "update": ("update", "cập nhật văn bản"),
-    "removal": ("recall, for it is no receiver any more", "thu hồi do không còn là nơi nhận"),
+    "removal": (
+        "recall (office removed from the recipient list)",
+        "thu hồi do cơ quan không còn thuộc danh sách nơi nhận",
+    ),
     "replace": ("replacement", "thay thế văn bản"),
     "take-back": ("recall (13)", "lấy lại văn bản (13)"),
 }
@@ -266,7 +296,7 @@ def _build_package_title(package: Package, history: DocumentHistory, lang: Lang)
         return BUSINESS_TYPE_LABELS[package.business_type][lang_index]
     if package.kind is not None:  # refused packages are stored without their action
         return get_type_title(package.kind, history.types, lang)
-    return ("package that could not be read", "gói tin không đọc được")[lang_index]
+    return ("unreadable package", "gói tin không đọc được")[lang_index]
 
 
 def _list_package_fields(

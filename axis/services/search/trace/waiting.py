@@ -82,56 +82,65 @@ class _ExplanationTemplate:
 _FETCHED_TEMPLATE: Final = _ExplanationTemplate(
     ResponsibleParty.RECEIVER,
     (
-        "the system {name} has taken it and not confirmed that it keeps it",
-        "hệ thống {name} đã tải về nhưng chưa xác nhận đã lưu",
+        "the system {name} has fetched the document but has not confirmed receipt",
+        "hệ thống {name} đã tải văn bản về nhưng chưa xác nhận đã nhận",
     ),
     (
-        "the receiver looks at its system; the axis tells it again after some hours",
-        "nơi nhận kiểm tra hệ thống của mình; trục tự báo lại sau vài giờ",
+        (
+            "the recipient should check its system; the axis will send another notification in "
+            "a few hours"
+        ),
+        "nơi nhận cần kiểm tra hệ thống của mình; Trục sẽ tự động gửi lại thông báo sau vài giờ",
     ),
 )
 _QUEUE_FAILING_TEMPLATE: Final = _ExplanationTemplate(
     ResponsibleParty.AXIS,
     (
-        "the queue of the system {name} takes no notice ({times} times in a row)",
-        "hàng đợi của hệ thống {name} không nhận thông báo ({times} lần liên tiếp)",
+        "the queue of system {name} is not accepting notifications (consecutive failures: {times})",
+        "không gửi được thông báo đến hàng đợi của hệ thống {name} ({times} lần liên tiếp)",
     ),
     (
-        "the axis tries again by itself; look at RabbitMQ and the system's account",
-        "trục tự thử lại; kiểm tra RabbitMQ và tài khoản của hệ thống đó",
+        "check RabbitMQ and the account of the recipient's system; the axis retries automatically",
+        "kiểm tra RabbitMQ và tài khoản của hệ thống nhận; Trục sẽ tự động thử lại",
     ),
 )
 _NOTIFIED_TEMPLATE: Final = _ExplanationTemplate(
     ResponsibleParty.RECEIVER,
     (
-        "the system {name} was told, and has not taken it",
-        "đã báo cho hệ thống {name}, hệ thống chưa tải về",
+        "the system {name} has been notified but has not fetched the document",
+        "hệ thống {name} đã được thông báo nhưng chưa tải văn bản về",
     ),
     (
-        "the receiver looks at its system; telling it again sends one more notice",
-        "nơi nhận kiểm tra hệ thống của mình; “báo lại” gửi thêm một thông báo",
+        "the recipient should check its system; retrying the delivery sends another notification",
+        "nơi nhận cần kiểm tra hệ thống của mình; có thể thử lại để gửi thêm một thông báo",
     ),
 )
 _IN_MAILBOX_TEMPLATE: Final = _ExplanationTemplate(
     ResponsibleParty.RECEIVER,
     (
-        "it is in the mailbox until the system {name} fetches it",
-        "nằm trong hộp thư, chờ hệ thống {name} đến lấy",
+        "the document is waiting in the mailbox for the system {name} to fetch it",
+        "văn bản đang ở trong hộp thư, chờ hệ thống {name} tải về",
     ),
     (
-        "it is safe, do not send it again; ask the receiver whether its system runs",
-        "văn bản an toàn, không cần gửi lại; hỏi nơi nhận xem hệ thống có chạy và kết nối không",
+        (
+            "the document is stored safely, so do not resend it; ask the recipient whether its "
+            "system is running"
+        ),
+        (
+            "văn bản đã được lưu an toàn, không cần gửi lại; đề nghị nơi nhận kiểm tra hoạt "
+            "động và kết nối của hệ thống"
+        ),
     ),
 )
 _NOTIFYING_TEMPLATE: Final = _ExplanationTemplate(
     ResponsibleParty.AXIS,
     (
-        "routed; the axis is telling the system {name}",
-        "đã chuyển, trục đang báo cho hệ thống {name}",
+        "the document has been routed, and the axis is notifying the system {name}",
+        "văn bản đã được định tuyến, Trục đang gửi thông báo đến hệ thống {name}",
     ),
     (
-        "by itself; after some minutes, tell the operator of the axis",
-        "tự động; nếu quá vài phút, báo đơn vị vận hành trục",
+        "no action is needed; contact the axis operator if this takes more than a few minutes",
+        "không cần xử lý; nếu sau vài phút vẫn chưa xong, liên hệ đơn vị vận hành Trục",
     ),
 )
 
@@ -154,14 +163,14 @@ def _explain_peer_refusal(refused: PeerRefusalRecord, name: str, lang: Lang) -> 
     reason = f"{refused.title} ({refused.code})"
     if lang == "vi":
         return DeliveryExplanation(
-            text=f"trục {name} chưa nhận: {reason}",
+            text=f"trục liên kết {name} chưa tiếp nhận gói tin: {reason}",
             owner=ResponsibleParty.OPERATOR,
-            next=f"{refused.hint}; trục tự gửi lại cùng gói tin",
+            next=f"{refused.hint}; Trục sẽ tự động gửi lại gói tin này",
         )
     return DeliveryExplanation(
-        text=f"the axis {name} has not taken it: {reason}",
+        text=f"the peer {name} has not accepted the package: {reason}",
         owner=ResponsibleParty.OPERATOR,
-        next=f"{refused.hint}; the same package is sent again by itself",
+        next=f"{refused.hint}; the axis will resend the same package automatically",
     )
 
 
@@ -169,11 +178,19 @@ def _describe_last_request(called: LastSystemActivity | None, now: datetime, lan
     """Return a clause about a system's last API call, to append to an explanation."""
     vi = lang == "vi"
     if called is None:
-        return "; hệ thống này chưa gọi trục lần nào" if vi else "; it has never called the axis"
+        return (
+            "; hệ thống này chưa từng kết nối đến Trục"
+            if vi
+            else "; this system has never contacted the axis"
+        )
     at = called.at.astimezone(VIETNAM_TIMEZONE)
     clock = (
         f"{at:%H:%M}"
         if at.date() == now.astimezone(VIETNAM_TIMEZONE).date()
         else f"{at:%H:%M %d/%m/%Y}"
     )
-    return f"; gọi trục lần cuối lúc {clock}" if vi else f"; it called the axis last at {clock}"
+    return (
+        f"; hệ thống kết nối đến Trục lần cuối lúc {clock}"
+        if vi
+        else f"; this system last contacted the axis at {clock}"
+    )

@@ -88,7 +88,10 @@ def renew_credentials(
             )
         request = read()
         if request.token_digest is None:
-            raise AxisError("enrollment.request", reason="it names no token")
+            raise AxisError(
+                "enrollment.request",
+                reason="the request does not include the digest of a new access token",
+            )
         enrollment = lock_enrollment_by_token(connection, token.id)
         if enrollment is None or enrollment.certificate_der is None:
             raise AxisError("enrollment.unknown")

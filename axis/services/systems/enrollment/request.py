@@ -124,11 +124,12 @@ def verify_enrollment_request(
         token_digest = _parse_digest(token_sha256) if token_sha256 else None
     except (ValueError, binascii.Error) as error:
         raise AxisError(
-            "enrollment.request", reason="time, proof or digest cannot be read"
+            "enrollment.request", reason="the timestamp, proof or digest is malformed"
         ) from error
     if signed_at.tzinfo is None or abs(signed_at - now) > MAX_ENROLLMENT_CLOCK_SKEW:
         raise AxisError(
-            "enrollment.request", reason=f"it was made at {at}, and now it is {now.isoformat()}"
+            "enrollment.request",
+            reason=f"the request time {at} is too far from the current time {now.isoformat()}",
         )
     known = (
         parse_leaf_certificate(certificate.encode(), source="certificate") if certificate else None
@@ -140,10 +141,13 @@ def verify_enrollment_request(
     method = SIGNATURE_METHODS.get(algorithm)
     if method is None or not is_key_compatible(method, public):
         raise AxisError(
-            "enrollment.request", reason="the method of the proof is not one of the key's"
+            "enrollment.request",
+            reason="the proof's signature algorithm does not match the key type",
         )
     if not is_valid_signature(method, public, value, build_proof_payload(code, at, token_sha256)):
-        raise AxisError("enrollment.request", reason="the proof is not by the key")
+        raise AxisError(
+            "enrollment.request", reason="the proof was not signed with the submitted key"
+        )
     return VerifiedEnrollmentRequest(
         spki=public.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo),
         token_digest=token_digest,
@@ -164,8 +168,11 @@ def _read_csr_public_key(request: str | None) -> object:
         read = x509.load_pem_x509_csr((request or "").encode())
         if not read.is_signature_valid:
             raise AxisError(
-                "enrollment.request", reason="the certificate request is not signed by its key"
+                "enrollment.request",
+                reason="the certificate signing request has an invalid signature",
             )
         return read.public_key()
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
-        raise AxisError("enrollment.request", reason="there is no certificate request") from error
+        raise AxisError(
+            "enrollment.request", reason="the certificate signing request is missing or malformed"
+        ) from error

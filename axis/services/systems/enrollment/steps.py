@@ -190,7 +190,10 @@ def add_agent_token(connection: sa.Connection, token: StoredToken) -> None:
         AxisError: ``enrollment.request``: its digest collides with that of another token.
     """
     if find_token(connection, token.id) is not None:
-        raise AxisError("enrollment.request", reason="make another token")
+        raise AxisError(
+            "enrollment.request",
+            reason="the access token conflicts with an existing token; generate a new one",
+        )
     insert_token(connection, token)
 
 
@@ -234,7 +237,9 @@ def approve_enrollment(
             else certify(enrollment)
         )
         if _get_public_key_der(certificate) != enrollment.spki:
-            raise AxisError("enrollment.certificate", reason="it is for another key")
+            raise AxisError(
+                "enrollment.certificate", reason="the certificate was issued for a different key"
+            )
         check_key_usage(parse_path_certificate(certificate.x509))
         directory = load_directory(connection)
         office = directory.find(enrollment.office_code, now)

@@ -38,13 +38,22 @@ def validate_webhook_url(url: str) -> str:
         parts = urlsplit(url)
         port = parts.port
     except ValueError as error:
-        raise AxisError("webhook.url", url=url[:200], reason="it is no address") from error
+        raise AxisError("webhook.url", url=url[:200], reason="the URL is malformed") from error
     if parts.scheme != "https":
-        raise AxisError("webhook.url", url=url[:200], reason="it is not https")
+        raise AxisError("webhook.url", url=url[:200], reason="the URL must use https")
     if parts.username or parts.password or parts.fragment or not parts.hostname or port == 0:
-        raise AxisError("webhook.url", url=url[:200], reason="user, password, fragment or no host")
+        raise AxisError(
+            "webhook.url",
+            url=url[:200],
+            reason="the URL must have a valid host and port, and no user name, password or "
+            "fragment",
+        )
     if not url.isascii() or not url.isprintable() or " " in url or len(url) > MAX_URL_LENGTH:
-        raise AxisError("webhook.url", url=url[:200], reason="letters that an address has not")
+        raise AxisError(
+            "webhook.url",
+            url=url[:200],
+            reason="the URL is too long or contains invalid characters",
+        )
     return url
 
 
@@ -100,12 +109,12 @@ class _RestrictedNetworkBackend(httpcore.AsyncNetworkBackend):
             async with asyncio.timeout(timeout):
                 infos = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
         except (OSError, TimeoutError) as error:
-            raise httpcore.ConnectError(f"the name {host} leads nowhere") from error
+            raise httpcore.ConnectError(f"could not resolve host name {host}") from error
         addresses = list(dict.fromkeys(str(info[4][0]) for info in infos))
         for address in addresses:
             if not is_address_allowed(address, self._allow):
                 raise AxisError("webhook.address", host=host, got=address)
-        failure: Exception = httpcore.ConnectError(f"the name {host} leads nowhere")
+        failure: Exception = httpcore.ConnectError(f"could not resolve host name {host}")
         for address in addresses:
             try:
                 return await self._inner.connect_tcp(
@@ -184,7 +193,7 @@ class WebhookClient:
                     if read > MAX_RESPONSE_BYTES:
                         break
         except TimeoutError as error:
-            raise self._build_failure(request, "no answer in time") from error
+            raise self._build_failure(request, "timed out waiting for a response") from error
         except (httpcore.NetworkError, httpcore.TimeoutException, httpcore.ProtocolError) as error:
             reason = f"{type(error).__name__} {error}".strip()[:200]
             raise self._build_failure(request, reason) from error
