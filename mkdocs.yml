@@ -1,21 +1,21 @@
 # The documentation as a site: ./run docs builds it into var/site; a broken link fails the build.
-site_name: axis · Trục liên thông văn bản
+site_name: axis
 docs_dir: docs
 site_dir: var/site
 use_directory_urls: false
 hooks: [docs/.site.py]
 theme:
   name: material
-  language: vi
+  language: en
   font: false  # nothing is fetched from the network
   features: [navigation.tabs, navigation.indexes, navigation.top, content.code.copy, toc.follow]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
-      toggle: {icon: material/weather-night, name: Tối}
+      toggle: {icon: material/weather-night, name: Dark mode}
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
-      toggle: {icon: material/weather-sunny, name: Sáng}
+      toggle: {icon: material/weather-sunny, name: Light mode}
 plugins:
   - search: {lang: [vi, en]}
 markdown_extensions:
@@ -32,13 +32,18 @@ validation:
   nav: {omitted_files: warn, not_found: warn, absolute_links: warn}
   links: {not_found: warn, anchors: warn, absolute_links: warn, unrecognized_links: warn}
 nav:
-  - Bắt đầu · Start:
+  - Start:
       - project/readme.md
-      - Bắt đầu trong mười phút: vi/bat-dau.md
-      - Gửi văn bản bằng thư mục: vi/gui-van-ban.md
-      - Onboard an office: operate/onboard.md
-      - From export to verdict: audit.md
-  - Nối vào · Connect:
+      - tutorial.md
+  - Concepts:
+      - concepts.md
+      - delivery.md
+      - directory.md
+      - attachments.md
+      - ledger.md
+      - reliability.md
+      - threats.md
+  - Integrate:
       - integrate/choose.md
       - integrate/ready.md
       - integrate/vxp.md
@@ -52,30 +57,33 @@ nav:
       - project/javascript.md
       - project/php.md
       - project/dotnet.md
+      - project/examples.md
       - integrate/signing.md
       - integrate/peer.md
       - integrate/message-type.md
       - integrate/statistics.md
-  - Vận hành · Operate:
+  - Operate:
       - operate/install.md
       - operate/upgrade.md
-      - operate/rabbitmq.md
-      - operate/backup.md
-      - operate/disaster.md
+      - operate/onboard.md
+      - console.md
+      - operate/access.md
       - operate/keys.md
-      - operate/storage.md
-      - operate/cluster.md
-      - operate/capacity.md
       - operate/doctor.md
       - operate/alerts.md
       - operate/metrics.md
       - operate/reports.md
-      - console.md
-      - operate/access.md
-  - Tra cứu · Reference:
-      - commands.md
-      - commands.vi.md
+      - operate/backup.md
+      - operate/disaster.md
+      - operate/storage.md
+      - operate/rabbitmq.md
+      - operate/cluster.md
+      - operate/capacity.md
+  - Audit:
+      - audit.md
+  - Reference:
       - command-line.md
+      - commands.md
       - settings.md
       - errors.md
       - limits.md
@@ -84,16 +92,22 @@ nav:
       - states.md
       - columns.md
       - edxml.md
+      - project/schemas.md
       - project/certificates.md
       - conformance.md
+      - operate/benchmarks.md
       - compatibility.md
       - glossary.md
       - project/changelog.md
-  - Giải thích · Explanation:
-      - directory.md
-      - delivery.md
-      - attachments.md
-      - ledger.md
-      - reliability.md
-      - threats.md
       - project/contributing.md
+  - Tiếng Việt:
+      - vi/README.md
+      - vi/bat-dau.md
+      - vi/gui-van-ban.md
+      - vi/chuyen-phat.md
+      - vi/quan-tri.md
+      - vi/kiem-toan.md
+      - vi/lenh.md
+      - vi/ma-loi.md
+      - vi/nguyen-nhan.md
+      - vi/cot-bao-cao.md

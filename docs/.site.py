@@ -1,4 +1,4 @@
-"""What the site needs beyond docs/: pages outside it, the reference from the code, decisions."""
+"""MkDocs hooks that add the pages outside docs/, the generated reference and the decisions."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any
 from mkdocs.structure.files import File, Files
 
 CHECKOUT = Path(__file__).parent.parent
-#: Page of the checkout → where it is on the site.
+#: Pages outside docs/, and their paths on the site.
 OUTSIDE = {
     "README.md": "project/readme.md",
     "CHANGELOG.md": "project/changelog.md",
@@ -22,8 +22,10 @@ OUTSIDE = {
     "clients/javascript/README.md": "project/javascript.md",
     "clients/php/README.md": "project/php.md",
     "clients/python/README.md": "project/python.md",
+    "examples/README.md": "project/examples.md",
+    "xsd/README.md": "project/schemas.md",
 }
-#: File that a page written from it replaces on the site → that page.
+#: Source files, and the generated pages that links to them lead to on the site.
 SOURCES = {
     "axis/commands": "commands.md",
     "axis/delivery/causes.py": "states.md",
@@ -41,12 +43,12 @@ HOME = '<meta http-equiv="refresh" content="0; url=project/readme.html">\n'
 def on_config(config: Any) -> Any:
     """Put every decision into the navigation."""
     decisions = sorted((CHECKOUT / "docs" / "adr").glob("[0-9]*.md"))
-    config.nav.append({"Quyết định · Decisions": [f"adr/{path.name}" for path in decisions]})
+    config.nav.append({"Design decisions": [f"adr/{path.name}" for path in decisions]})
     return config
 
 
 def on_files(files: Files, config: Any) -> Files:
-    """Add the pages that stand outside docs/, the reference, and the first page."""
+    """Add the pages outside docs/, the reference and the home page."""
     sys.path.insert(0, str(CHECKOUT))
     from tests.project.pages import REFERENCE
 
@@ -60,11 +62,11 @@ def on_files(files: Files, config: Any) -> Files:
 
 
 def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
-    """Lead links between pages inside and outside docs/ to where these are on the site."""
+    """Rewrite relative links so that they point to the pages of the site."""
     place = page.file.src_uri
     source = next((name for name, to in OUTSIDE.items() if to == place), f"docs/{place}")
 
-    def lead(match: re.Match[str]) -> str:
+    def rewrite_link(match: re.Match[str]) -> str:
         target, hash_, anchor = match[2].partition("#")
         if not target or re.match(r"[a-z]+:", target):
             return match[0]
@@ -74,11 +76,11 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
         elif path == "docs/adr":
             to = "adr/0000-template.md"
         elif path.startswith("docs/"):
-            to = path.removeprefix("docs/")  # where it leads nowhere, the build says so
+            to = path.removeprefix("docs/")  # MkDocs reports it if it is broken
         elif (CHECKOUT / path).exists():
             return f"{match[1]} (`{path}`)"  # in the checkout, not on the site
         else:
             return match[0]
         return f"[{match[1]}]({relpath(to, dirname(place) or '.')}{hash_}{anchor})"
 
-    return re.sub(r"\[([^\]\n]*)\]\(([^)\s]+)\)", lead, markdown)
+    return re.sub(r"\[([^\]\[]*)\]\(([^)\s]+)\)", rewrite_link, markdown)

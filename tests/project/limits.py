@@ -1,57 +1,58 @@
-"""The page of the limits of packages and attachments."""
+"""The reference page of the limits of packages and attachments."""
 
 from __future__ import annotations
 
-import dataclasses
+from dataclasses import fields
 
 from axis.envelope.limits import PackageLimits
 from axis.envelope.unzip import ZipLimits
 from axis.settings import DetachedAttachmentSettings
+from tests.project.operations import format_table
 
-PARTS = (
-    ("part_bytes", "bytes of one attachment", "part.too-large"),
-    ("waiting_bytes", "bytes of one system without an envelope yet", "part.too-many-waiting"),
-    ("uploads", "uploads of one system under way at once", "part.too-many-waiting"),
-    ("keep_hours", "hours that an attachment without an envelope is kept", "attachment.missing"),
+HEADINGS = ("Limit", "Maximum", "Applies to", "Error code")
+DETACHED_ATTACHMENT_LIMITS = (
+    ("part_bytes", "bytes in one attachment", "part.too-large"),
+    ("waiting_bytes", "bytes in a system's unused uploads", "part.too-many-waiting"),
+    ("uploads", "concurrent uploads of one system", "part.too-many-waiting"),
+    ("keep_hours", "hours for which an unused upload is kept", "attachment.missing"),
 )
 
 
 def limits_page() -> str:
-    """Return the page: every limit of a package, with its value and error code."""
-    page = "# Limits · Giới hạn\n"
-    page += (
-        "What one package may cost. A package at a limit passes, one over it is refused with the\n"
-        "code. `package_bytes` is set by `[limits] package_bytes`; the others are fixed, because\n"
-        "they keep hostile XML cheap. Larger attachments travel apart from their envelope.\n\n"
-        "| limit | at most | of what | là | refused with |\n|---|---:|---|---|---|\n"
+    """Return the page with every limit, its value and its error code."""
+    page = (
+        "# Limits\n"
+        "A package that exceeds a limit is refused with the error code shown. You can change "
+        "`package_bytes` in the `[limits]` section of the settings. The other limits are fixed, "
+        "because they bound the cost of parsing malicious XML.\n"
     )
-    for field in dataclasses.fields(PackageLimits):
-        about = field.metadata
-        page += (
-            f"| `{field.name}` | {field.default:,} | {about['en']} | {about['vi']}"
-            f" | `{about['code']}` |\n"
-        )
-    page += (
-        "\nAn attachment's name may hold `/`, as document numbers do, and is never used as a path."
-        " It may\nnot hold control characters, line or paragraph separators, or characters that"
-        " change the direction of\nwriting (`attachment.name-unsafe`). The limits of"
-        " [attachment inspection](attachments.md#limits) are separate.\n"
+    page += format_table(
+        HEADINGS,
+        [
+            (f"`{f.name}`", f"{f.default:,}", f.metadata["en"], f"`{f.metadata['code']}`")
+            for f in fields(PackageLimits)
+        ],
     )
     page += (
-        "\n## Attachments that travel apart · Tệp đính kèm gửi riêng\n"
-        "Set in `[parts]` of the settings.\n\n| limit | at most | of what | refused with |\n"
-        "|---|---:|---|---|\n"
+        "\nThe name of an attachment may contain `/`, as document numbers do, and is never used as "
+        "a path. It must not contain control characters, line or paragraph separators, or "
+        "characters that change the writing direction (`attachment.name-unsafe`). "
+        "[Attachment inspection](attachments.md#limits) has its own limits.\n"
+        "\n## Detached attachments\n"
+        "Large attachments are uploaded separately. Set their limits in the `[parts]` section.\n"
     )
-    parts = DetachedAttachmentSettings()
-    for name, what, code in PARTS:
-        page += f"| `{name}` | {getattr(parts, name):,} | {what} | `{code}` |\n"
+    defaults = DetachedAttachmentSettings()
+    page += format_table(
+        HEADINGS,
+        [
+            (f"`{name}`", f"{getattr(defaults, name):,}", subject, f"`{code}`")
+            for name, subject, code in DETACHED_ATTACHMENT_LIMITS
+        ],
+    )
     page += (
-        "\n## ZIP-wrapped attachments · Tệp đính kèm bọc ZIP\n"
-        "Only agents and clients open them (`axis/envelope/unzip.py`); what is over a limit is"
-        " refused with\n`attachment.zip-refused`.\n\n| limit | at most | of what | là |\n"
-        "|---|---:|---|---|\n"
+        "\n## ZIP-wrapped attachments\n"
+        "Agents and clients unpack these attachments. An archive that exceeds a limit is refused "
+        "with `attachment.zip-refused`.\n"
     )
-    for field in dataclasses.fields(ZipLimits):
-        about = field.metadata
-        page += f"| `{field.name}` | {field.default:,} | {about['en']} | {about['vi']} |\n"
-    return page
+    rows = [(f"`{f.name}`", f"{f.default:,}", f.metadata["en"]) for f in fields(ZipLimits)]
+    return page + format_table(HEADINGS[:3], rows)

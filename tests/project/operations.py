@@ -1,70 +1,88 @@
-"""The reference pages for operators: checks, metrics, states of deliveries, columns of reports."""
+"""The reference pages for operators: checks, metrics, delivery states and report columns."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
-from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.causes import DELIVERY_CAUSES, RESPONSIBLE_PARTY_NAMES
 from axis.delivery.states import TRANSITIONS, DeliveryEvent
 from axis.metrics import PROCESS_METRICS, SCRAPE_TIME_METRICS, MetricDefinition
 from axis.operations.doctor.checks import ALL_CHECKS
 from axis.services.reports.columns import COLUMN_GROUPS, DAILY_COLUMNS
 
 
+def format_table(headings: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
+    """Return a Markdown table, preceded by an empty line."""
+    lines = (headings, ["---"] * len(headings), *rows)
+    return "\n" + "".join(f"| {' | '.join(map(str, line))} |\n" for line in lines)
+
+
 def checks_page() -> str:
-    """Return the page of the checks that ``axis doctor`` makes."""
-    page = "# Checks of axis doctor · Các mục kiểm tra\n"
-    page += "`axis doctor --list` prints them; [verdicts](operate/doctor.md).\n"
-    page += "\n| check | looks at | why | xem xét |\n|---|---|---|---|\n"
-    page += "".join(f"| `{c.name}` | {c.en} | {c.why_en} | {c.vi} |\n" for c in ALL_CHECKS)
-    return page
+    """Return the page of the checks that ``axis doctor`` runs."""
+    page = "# Health checks\n`axis doctor` runs these checks. "
+    page += "[Troubleshooting](operate/doctor.md) explains the results.\n"
+    rows = [(f"`{check.name}`", check.en, check.why_en) for check in ALL_CHECKS]
+    return page + format_table(("Check", "Subject", "Why it matters"), rows)
 
 
 def metrics_page() -> str:
     """Return the page of all metrics."""
-    page = "# Metrics · Số liệu\n"
-    page += "What `axis metrics` shows to Prometheus ([metrics](operate/metrics.md)).\n"
-    page += "A histogram has `…_bucket`, `…_sum` and `…_count`.\n"
-    page += "\n## What processes count\n" + _metrics(PROCESS_METRICS)
-    page += "\n## What records, RabbitMQ and disks show\n" + _metrics(SCRAPE_TIME_METRICS)
-    return page
+    page = "# Metrics\n`axis metrics` exposes these metrics to [Prometheus](operate/metrics.md). "
+    page += "Each histogram has the series `…_bucket`, `…_sum` and `…_count`.\n"
+    page += "\n## Process metrics\n" + _format_metrics(PROCESS_METRICS)
+    return page + "\n## Database, queue and disk metrics\n" + _format_metrics(SCRAPE_TIME_METRICS)
 
 
-def _metrics(metrics: Sequence[MetricDefinition]) -> str:
-    table = "| metric | kind | labels | unit | meaning |\n|---|---|---|---|---|\n"
-    for metric in metrics:
-        labels = ", ".join(f"`{name}`" for name in metric.labels)
-        table += (
-            f"| `{metric.query_name}` | {metric.kind} | {labels} | {metric.unit} | {metric.en} |\n"
-        )
-    return table
+def _format_metrics(metrics: Sequence[MetricDefinition]) -> str:
+    rows = [
+        (f"`{m.query_name}`", m.kind, ", ".join(f"`{name}`" for name in m.labels), m.unit, m.en)
+        for m in metrics
+    ]
+    return format_table(("Metric", "Type", "Labels", "Unit", "Description"), rows)
 
 
 def columns_page() -> str:
     """Return the page of the columns of all reports."""
-    page = "# Columns of reports · Các cột của báo cáo\n"
-    page += "Names in `code` are the keys in JSON. [Reports](operate/reports.md) has the rules of\n"
-    page += "counting.\n"
-    for part in (*COLUMN_GROUPS, DAILY_COLUMNS):
-        page += f"\n## {part.en} · {part.vi}\n| column | cột | is | là |\n|---|---|---|---|\n"
-        page += "".join(
-            f"| `{c.key}` {c.en} | {c.vi} | {c.about_en} | {c.about_vi} |\n" for c in part.columns
-        )
+    page = "# Report columns\nThe keys are the field names in JSON output. "
+    page += "[Reports](operate/reports.md) explains how documents are counted.\n"
+    for group in (*COLUMN_GROUPS, DAILY_COLUMNS):
+        rows = [(f"`{c.key}`", c.en, c.about_en) for c in group.columns]
+        page += f"\n## {group.en}\n" + format_table(("Key", "Heading", "Description"), rows)
+    return page
+
+
+def columns_page_vi() -> str:
+    """Return the page of the columns of all reports, in Vietnamese."""
+    page = "# Các cột trong báo cáo\nKhóa là tên trường khi xuất báo cáo dưới dạng JSON.\n"
+    for group in (*COLUMN_GROUPS, DAILY_COLUMNS):
+        rows = [(f"`{c.key}`", c.vi, c.about_vi) for c in group.columns]
+        page += f"\n## {group.vi}\n" + format_table(("Khóa", "Tên cột", "Ý nghĩa"), rows)
     return page
 
 
 def states_page() -> str:
-    """Return the page of the steps that a delivery may take, and of the causes why it waits."""
-    page = "# Steps of a delivery · Các bước của một lượt phát\n"
-    page += "The state after each event; the states are explained in [deliveries](delivery.md).\n"
-    page += "A dash is refused with `delivery.transition`, or with `delivery.over` where the\n"
-    page += "delivery has ended.\n"
-    page += f"\n| | {' | '.join(DeliveryEvent)} |\n|---|{'---|' * len(DeliveryEvent)}\n"
-    for state, row in TRANSITIONS.items():
-        page += f"| `{state}` | {' | '.join(row.get(event, '–') for event in DeliveryEvent)} |\n"
-    page += "\n## Why a delivery waits or ended · Vì sao văn bản chờ hoặc kết thúc\n"
-    page += "| cause | owner | means | next | là | tiếp theo |\n|---|---|---|---|---|---|\n"
-    for code, cause in DELIVERY_CAUSES.items():
-        texts = (cause.owner, cause.en, cause.next_en, cause.vi, cause.next_vi)
-        page += f"| `{code}` | {' | '.join(texts)} |\n"
-    return page
+    """Return the page of the transitions of a delivery, and of the causes of delays."""
+    page = (
+        "# Delivery transitions and causes\n"
+        "The table shows the state after each event. [Deliveries](delivery.md) explains the "
+        "states. An event marked with a dash is refused with `delivery.transition`, or with "
+        "`delivery.over` if the delivery has ended.\n"
+    )
+    transitions = [
+        (f"`{state}`", *(row.get(event, "–") for event in DeliveryEvent))
+        for state, row in TRANSITIONS.items()
+    ]
+    page += format_table(("State", *DeliveryEvent), transitions)
+    causes = [(f"`{code}`", c.owner, c.en, c.next_en) for code, c in DELIVERY_CAUSES.items()]
+    page += "\n## Why a delivery is delayed or has ended\n"
+    return page + format_table(("Cause", "Responsible", "Description", "Next step"), causes)
+
+
+def causes_page_vi() -> str:
+    """Return the page of the causes of delays, in Vietnamese."""
+    rows = [
+        (f"`{code}`", RESPONSIBLE_PARTY_NAMES[cause.owner][1], cause.vi, cause.next_vi)
+        for code, cause in DELIVERY_CAUSES.items()
+    ]
+    headings = ("Mã", "Bên xử lý", "Nguyên nhân", "Cách xử lý")
+    return "# Nguyên nhân văn bản tồn đọng\n" + format_table(headings, rows)

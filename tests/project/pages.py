@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Final
 
 import click
@@ -21,39 +22,52 @@ from axis.ledger.entry import LedgerLeaf
 from cli import SUMMARIES
 from tests.project import catalogue
 from tests.project.limits import limits_page
-from tests.project.operations import checks_page, columns_page, metrics_page, states_page
+from tests.project.operations import (
+    causes_page_vi,
+    checks_page,
+    columns_page,
+    columns_page_vi,
+    metrics_page,
+    states_page,
+)
+from tests.project.state_diagram import draw_state_diagram
 from tests.support.paths import CHECKOUT
 from tests.support.project import commands, settings
 
-NOTE = "*Written from the code; renew with `.venv/bin/python -m tests.project.pages`.*\n"
+NOTE = "Generated from the code; update with `.venv/bin/python -m tests.project.pages`.\n"
 
-FAULTS: Final = {
-    "input": "these bytes can never pass: correct, send again · gói tin sai, phải sửa rồi gửi lại",
-    "outage": "cannot tell now: try again later · tạm thời chưa xử lý được, thử lại sau",
-    "axis": "the axis itself is wrong: tell the operator · lỗi của trục, báo đơn vị vận hành",
+ERROR_PAGE_HEADERS: Final = {
+    "en": """\
+# Error codes
+The meaning of a code never changes. Each code has one of three categories:
+
+- `input`: the request cannot succeed as it is. Correct it and send it again.
+- `outage`: the request cannot be processed at the moment. Try again later.
+- `axis`: the axis itself has a fault. Notify the operator.
+""",
+    "vi": """\
+# Danh mục mã lỗi
+Ý nghĩa của mỗi mã lỗi không thay đổi giữa các phiên bản. Mã lỗi được chia thành ba nhóm:
+
+- `input`: dữ liệu không hợp lệ, cần sửa rồi gửi lại.
+- `outage`: Trục tạm thời chưa xử lý được, cần thử lại sau.
+- `axis`: Trục gặp sự cố, cần báo cho đơn vị vận hành.
+""",
 }
 
 
 def commands_page() -> str:
     """Return the page with the help of every command."""
     page = "# Commands\n"
-    page += (
-        "Data go to stdout, everything else to stderr. `--json` prints one object or JSON Lines.\n"
-        "What the exit codes mean: [command line](command-line.md). Tiếng Việt:\n"
-        "[commands.vi.md](commands.vi.md).\n"
-    )
+    page += "[Command line](command-line.md) explains the output formats and exit codes.\n"
     with activate_language("en"):
         return page + _every_help()
 
 
 def commands_page_vi() -> str:
     """Return the same page in Vietnamese, from the catalogue."""
-    page = "# Các lệnh\n"
-    page += (
-        "Dữ liệu ra đầu ra chuẩn, mọi thứ khác ra luồng báo lỗi. `--json` in một đối tượng hoặc\n"
-        "JSON Lines. Ý nghĩa của mã thoát: [dòng lệnh](command-line.md). Hướng dẫn này hiện bằng\n"
-        "`axis --lang vi LỆNH --help`, hoặc khi đặt `AXIS_LANG=vi`.\n"
-    )
+    page = "# Danh mục lệnh\n"
+    page += "Để xem hướng dẫn của một lệnh trên máy, chạy `axis --lang vi LỆNH --help`.\n"
     with activate_language("vi"):
         return page + _every_help()
 
@@ -71,42 +85,40 @@ def _every_help() -> str:
     return page
 
 
-def errors_page() -> str:
+def errors_page(lang: errors.Lang) -> str:
     """Return the page with every error code."""
-    page = "# Refusals · Các mã từ chối\n"
-    page += "A code never changes its meaning. Who must act:\n\n| fault | means |\n|---|---|\n"
-    page += "".join(f"| `{fault}` | {meaning} |\n" for fault, meaning in FAULTS.items())
-    package = ""
+    page = ERROR_PAGE_HEADERS[lang]
+    category, next_step = ("Category", "Next step") if lang == "en" else ("Nhóm", "Cách xử lý")
+    area = ""
     for code, entry in errors.load_error_catalogue().items():
-        if code.partition(".")[0] != package:
-            package = code.partition(".")[0]
-            page += f"\n## {package}\n"
+        if code.partition(".")[0] != area:
+            area = code.partition(".")[0]
+            page += f"\n## {area}\n"
         page += (
-            f"\n### `{code}`\n"
-            f"Fault: `{entry.fault.value}`.\n"
-            f"- {_line(entry.en)}  \n  → {_line(entry.hint_en)}\n"
-            f"- {_line(entry.vi)}  \n  → {_line(entry.hint_vi)}\n"
+            f"\n### `{code}`\n> {_escape(entry.text(lang))}\n\n"
+            f"{category}: `{entry.fault.value}`. {next_step}: {_escape(entry.hint(lang))}.\n"
         )
     return page
 
 
 def settings_page() -> str:
     """Return the page with every key of the settings file."""
-    page = "# Settings\n"
-    page += (
-        "One TOML file: the one that `--config` or `AXIS_CONFIG` names, else `axis.toml` in the\n"
-        "current folder, else in `home`. The axis never changes what people wrote there. Beside\n"
-        "it, `axis serve --private-broker` writes `running.toml` for other commands, which counts\n"
-        "where the file says nothing. A variable overrides the file; an unknown key or variable\n"
-        "is refused.\n"
-        "Relative paths stand under `home`. Secrets are given by path only, except in a URL.\n"
+    page = (
+        "# Settings\n"
+        "The axis reads one TOML file. It uses the file named by `--config` or `AXIS_CONFIG`, then "
+        "`axis.toml` in the current folder, and then `axis.toml` in `home`. An environment "
+        "variable overrides the file. Unknown keys and variables are refused.\n\n"
+        "The axis never changes your settings file. `axis serve --private-broker` writes "
+        "`running.toml` next to it, and other commands use that file for keys that you have not "
+        "set. Relative paths are resolved against `home`. Secrets are given as file paths, except "
+        "for passwords in URLs.\n"
     )
     before = None
     for section, key, value, meaning in settings():
         if section != before:
             before = section
-            page += f"\n## {f'[{section}]' if section else 'At the top'}\n"
-            page += "| key | default | variable | meaning |\n|---|---|---|---|\n"
+            page += f"\n## {f'[{section}]' if section else 'General'}\n"
+            page += "| Key | Default | Variable | Description |\n|---|---|---|---|\n"
         variable = "_".join(["AXIS", *([section] if section else []), key]).upper()
         shown = meaning.replace("``", "`").replace("|", "\\|")
         page += f"| `{key}` | `{value}` | `{variable}` | {shown} |\n"
@@ -124,12 +136,15 @@ REFERENCE: Final[Mapping[str, Callable[[], str]]] = {
     "checks.md": checks_page,
     "columns.md": columns_page,
     "commands.md": commands_page,
-    "commands.vi.md": commands_page_vi,
-    "errors.md": errors_page,
+    "errors.md": partial(errors_page, "en"),
     "limits.md": limits_page,
     "metrics.md": metrics_page,
     "settings.md": settings_page,
     "states.md": states_page,
+    "vi/cot-bao-cao.md": columns_page_vi,
+    "vi/lenh.md": commands_page_vi,
+    "vi/ma-loi.md": partial(errors_page, "vi"),
+    "vi/nguyen-nhan.md": causes_page_vi,
 }
 
 
@@ -142,12 +157,13 @@ def entry_schema_page() -> str:
 #: Committed files.
 PAGES: Final[Mapping[str, Callable[[], str]]] = {
     "docs/entry.v1.schema.json": entry_schema_page,
+    "docs/images/delivery-states.svg": draw_state_diagram,
     "docs/integrate/amqp.asyncapi.yaml": amqp_page,
 }
 
 
-def _line(text: str) -> str:
-    return " ".join(text.split())
+def _escape(text: str) -> str:
+    return " ".join(text.split()).replace("<", "&lt;")
 
 
 if __name__ == "__main__":

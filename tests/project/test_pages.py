@@ -32,23 +32,26 @@ def test_the_reference_has_everything_that_it_lists():
     names = {
         "checks.md": [f"| `{check.name}` |" for check in ALL_CHECKS],
         "columns.md": [
-            f"| `{c.key}` {c.en} |"
+            f"| `{c.key}` | {c.en} |"
             for part in (*COLUMN_GROUPS, DAILY_COLUMNS)
             for c in part.columns
         ],
         "commands.md": [f"### axis {words}\n" for words, _ in commands()],
-        "commands.vi.md": [f"### axis {words}\n" for words, _ in commands()],
+        "vi/lenh.md": [f"### axis {words}\n" for words, _ in commands()],
         "errors.md": [f"### `{code}`\n" for code in load_error_catalogue()],
         "limits.md": [f"| `{limit.name}` |" for limit in dataclasses.fields(PackageLimits)],
         "metrics.md": [f"| `{metric.query_name}` |" for metric in METRICS.values()],
         "settings.md": [f"| `{key}` |" for _, key, _, _ in settings()],
         "states.md": [f"| `{name}` |" for name in (*DeliveryState, *DELIVERY_CAUSES)],
     }
+    names["vi/ma-loi.md"] = names["errors.md"]
+    names["vi/nguyen-nhan.md"] = [f"| `{name}` |" for name in DELIVERY_CAUSES]
+    names["vi/cot-bao-cao.md"] = [f"| {column.vi} |" for column in DAILY_COLUMNS.columns]
     missing = {name: [entry for entry in names[name] if entry not in pages[name]] for name in pages}
     assert missing == {name: [] for name in REFERENCE}
 
 
-@pytest.mark.parametrize("name", ["README.md", "CONTRIBUTING.md"])
+@pytest.mark.parametrize("name", ["README.md", "CONTRIBUTING.md", "docs/tutorial.md"])
 def test_the_commands_of_a_page_exist(name: str):
     script = (CHECKOUT / "run").read_text(encoding="utf-8")
     for line in _calls((CHECKOUT / name).read_text(encoding="utf-8")):
@@ -91,7 +94,7 @@ def test_every_decision_has_a_number_and_says_what_it_costs():
     numbers = [int(path.name[:4]) for path in decisions]
     assert len(numbers) == len(set(numbers))
     for path in decisions:
-        assert "\n## What it costs\n" in path.read_text(encoding="utf-8"), path.name
+        assert "\n## Costs\n" in path.read_text(encoding="utf-8"), path.name
 
 
 @pytest.mark.parametrize("page", [p.relative_to(CHECKOUT).as_posix() for p in committed("*.md")])

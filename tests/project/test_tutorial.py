@@ -1,4 +1,4 @@
-"""The quick start of the README works as written, on a running axis."""
+"""The commands of the tutorial work as written."""
 
 from __future__ import annotations
 
@@ -52,10 +52,9 @@ def checkout(tmp_path: Path, amqp_url: str) -> Iterator[Path]:
         axis.stderr.read()
 
 
-def test_the_ten_minutes_end_with_the_document_confirmed(checkout: Path):
-    readme = (CHECKOUT / "README.md").read_text(encoding="utf-8")
-    section = readme.partition("\n## Ten minutes\n")[2].partition("\n## ")[0]
-    blocks = re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
+def test_the_tutorial_ends_with_the_document_confirmed(checkout: Path):
+    tutorial = (CHECKOUT / "docs" / "tutorial.md").read_text(encoding="utf-8")
+    blocks = re.findall(r"^```sh\n(.*?)^```", tutorial, re.MULTILINE | re.DOTALL)
     steps = [block for block in blocks if "./run axis" in block]
     assert len(steps) == 4
     printed = ""

@@ -28,17 +28,33 @@ class Fetched(HTMLParser):
             self.found.append(source)
 
 
-def test_the_site_is_built_without_a_warning_and_fetches_nothing_from_elsewhere(
-    tmp_path: Path,
-) -> None:
-    built = subprocess.run(
-        [sys.executable, "-m", "mkdocs", "build", "--strict", "--quiet", "-d", str(tmp_path)],
+def build_site(folder: Path, config: Path) -> subprocess.CompletedProcess[str]:
+    """Build the site as ``./run docs`` does. With ``--quiet``, MkDocs would ignore warnings."""
+    return subprocess.run(
+        [sys.executable, "-m", "mkdocs", "build", "--strict", "-f", config, "-d", folder],
         cwd=CHECKOUT,
         env={"PATH": os.environ["PATH"], "NO_MKDOCS_2_WARNING": "1", "LC_ALL": "C.UTF-8"},
         capture_output=True,
         text=True,
         check=False,
     )
+
+
+def test_a_broken_link_or_anchor_fails_the_build(tmp_path: Path) -> None:
+    (tmp_path / "docs").mkdir()
+    (tmp_path / "docs" / "index.md").write_text("[a](missing.md) [b](index.md#nowhere)\n")
+    config = tmp_path / "mkdocs.yml"
+    config.write_text(f"INHERIT: {CHECKOUT / 'mkdocs.yml'}\nhooks: []\nnav: [index.md]\n")
+    built = build_site(tmp_path / "site", config)
+    assert built.returncode != 0
+    warnings = [line for line in built.stderr.splitlines() if "WARNING" in line]
+    assert ["missing.md" in warnings[0], "#nowhere" in warnings[1]] == [True, True]
+
+
+def test_the_site_is_built_without_a_warning_and_fetches_nothing_from_elsewhere(
+    tmp_path: Path,
+) -> None:
+    built = build_site(tmp_path, CHECKOUT / "mkdocs.yml")
     assert built.returncode == 0, built.stdout + built.stderr
     pages = sorted(tmp_path.rglob("*.html"))
     assert {"vi/bat-dau.html", "project/readme.html", "operate/install.html"} <= {
@@ -50,10 +66,9 @@ def test_the_site_is_built_without_a_warning_and_fetches_nothing_from_elsewhere(
         assert reader.found == [], page.name
 
 
-def test_the_vietnamese_quick_start_has_the_commands_of_the_readme_which_a_test_runs() -> None:
-    def blocks(text: str) -> list[str]:
+def test_the_vietnamese_tutorial_has_the_tested_commands_of_the_english_one() -> None:
+    def read_commands(page: str) -> list[str]:
+        text = (CHECKOUT / "docs" / page).read_text("utf-8")
         return re.findall(r"^```sh\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
 
-    readme = (CHECKOUT / "README.md").read_text("utf-8")
-    ten_minutes = readme.partition("\n## Ten minutes\n")[2].partition("\n## ")[0]
-    assert blocks((CHECKOUT / "docs/vi/bat-dau.md").read_text("utf-8")) == blocks(ten_minutes)
+    assert read_commands("vi/bat-dau.md") == read_commands("tutorial.md") != []
