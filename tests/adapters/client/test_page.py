@@ -21,7 +21,7 @@ def _rows(page: str, header: str) -> list[list[str]]:
 
 
 def test_every_call_of_the_table_is_in_a_program_that_the_tests_run() -> None:
-    (_, *languages, _), *rows = _rows("clients.md", "| to |")
+    (_, *languages, _), *rows = _rows("clients.md", "| Task |")
     assert len(rows) == 12
     for column, language in enumerate(languages, 1):
         folder = language.lower().replace(".net", "dotnet")
@@ -36,7 +36,7 @@ def test_the_http_calls_beside_others_exist() -> None:
     known = {
         (operation.method, _any(f"/v1{operation.path}")) for operation in build_operation_table()
     }
-    for page, header in (("clients.md", "| to |"), ("vxp.md", "| operation |")):
+    for page, header in (("clients.md", "| Task |"), ("vxp.md", "| Operation |")):
         _, *rows = _rows(page, header)
         calls = re.findall(r"`([A-Z]+) (/v1[^`?]*)", "\n".join(row[-1] for row in rows))
         assert len(calls) >= 10

@@ -91,6 +91,6 @@ def test_the_page_shows_what_is_sent() -> None:
     (sunset,) = re.findall(r"`Sunset: ([^`]+)`", page)
     assert (deprecation, sunset) == (SAID["deprecation"], SAID["sunset"])
     assert parsedate_to_datetime(sunset).date() == GOES.sunset
-    # The page's statement "Nothing is deprecated today" is true.
-    assert "Nothing is deprecated today" in page
+    # The page's statement "No operations are currently deprecated" is true.
+    assert "No operations are currently deprecated" in page
     assert not [operation.name for operation in build_operation_table() if operation.deprecated]
