@@ -23,7 +23,7 @@ PAGE = CHECKOUT / "docs" / "directory.md"
 
 
 def lines_of_the_drill() -> list[list[str]]:
-    drill = PAGE.read_text(encoding="utf-8").partition("The drill:")[2]
+    drill = PAGE.read_text(encoding="utf-8").partition("## Rehearse a reorganisation")[2]
     block = re.search(r"```sh\n(.*?)```", drill, re.DOTALL)
     return [shlex.split(line)[1:] for line in block.group(1).splitlines()]
 
