@@ -43,7 +43,7 @@ def checkout(tmp_path: Path, amqp_url: str) -> Iterator[Path]:
         said = []
         for line in axis.stderr:
             said.append(line)
-            if line.startswith("the axis serves"):
+            if line.startswith("the axis is running"):
                 break
         else:
             pytest.fail("".join(said))
@@ -64,8 +64,8 @@ def test_the_tutorial_ends_with_the_document_confirmed(checkout: Path):
         printed += _shell(checkout, step.replace("DELIVERY", delivery).replace("./run stop\n", ""))
     signed, received = (checkout / "var" / f"{name}.edxml" for name in ("signed", "received"))
     assert received.read_bytes() == signed.read_bytes()
-    told = re.findall(r"accepted by|on its way|taken by|receipt confirmed", printed)
-    assert told == ["accepted by", "on its way", "taken by", "receipt confirmed"]
+    told = re.findall(r"axis accepted|queued for|fetched by|receipt confirmed", printed)
+    assert told == ["axis accepted", "queued for", "fetched by", "receipt confirmed"]
 
 
 def _shell(folder: Path, text: str) -> str:
