@@ -21,7 +21,8 @@ def course_table() -> str:
         [outcome.value if outcome else "no request", *(_cell(row[c]) for c in ("15", "16"))]
         for outcome, row in ANSWER_RULES.items()
     ]
-    return _table(["at \\ comes", *codes], rows) + "\n\n" + _table(["request", "15", "16"], answers)
+    statuses = _table(["Current status", *codes], rows)
+    return statuses + "\n\n" + _table(["Change request", "15", "16"], answers)
 
 
 def _cell(cell: StatusEffect | str) -> str:
@@ -39,7 +40,7 @@ _PART = re.compile(r"(<!-- course-table -->\n).*?(<!-- end -->)", re.DOTALL)
 def renewed(text: str) -> str:
     """Return the page with current tables."""
     assert _PART.search(text)
-    return _PART.sub(lambda found: found[1] + course_table() + "\n" + found[2], text)
+    return _PART.sub(lambda found: found[1] + f"\n{course_table()}\n\n" + found[2], text)
 
 
 if __name__ == "__main__":

@@ -183,7 +183,7 @@ def test_a_reader_goes_from_the_key_to_the_verdict_as_the_page_says(
         done = desk.run(block)
         assert done.returncode == 0, f"{block}\n{done.stdout}\n{done.stderr}"
         said += done.stdout
-    for verdict in ("VALID", "good: sealed", "valid: ", "ContentHandover", "consistent"):
+    for verdict in ("VALID", "was sealed by", "valid: ", "ContentHandover", "consistent"):
         assert verdict in said, verdict
     assert "NOT VALID" not in said
 
