@@ -27,7 +27,10 @@ _EMPTY_FIELD: Final = re.compile(rb'^\s*(\w+) *= *\[? *"\s*"', re.MULTILINE)
 _COMBINED_NUMBER_FIELD: Final = re.compile(
     rb'^\s*(?:number|notation) *= *"[^"\n]*\d[^"\n]*/', re.MULTILINE
 )
-_FORM_MARKER: Final = b"recipients"
+#: The line that makes a note a form. It may be the first one, after a byte order mark.
+_RECIPIENTS_FIELD: Final = re.compile(
+    rb"^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)?[ \t]*recipients[ \t]*=", re.MULTILINE
+)
 
 
 def is_note(path: Path) -> bool:
@@ -38,7 +41,7 @@ def is_note(path: Path) -> bool:
     if not path.name.lower().endswith(NOTE_SUFFIX):
         return False
     data = _read_note(path)
-    if _FORM_MARKER not in data:
+    if not _RECIPIENTS_FIELD.search(data):
         return True
     filled = {b"number", b"notation"} if _COMBINED_NUMBER_FIELD.search(data) else set()
     return not filled.issuperset(_EMPTY_FIELD.findall(data))
@@ -56,7 +59,7 @@ def sync_outbox_notes(outbox: Path, notes: Mapping[str, bytes | None]) -> None:
     wanted = {_choose_note_name(outbox, name, text): text for name, text in notes.items()}
     for name, text in wanted.items():
         path = outbox / name
-        if text is not None and not (path.exists() and _FORM_MARKER in _read_note(path)):
+        if text is not None and not (path.exists() and _RECIPIENTS_FIELD.search(_read_note(path))):
             _write_note(path, text)
     _remove_obsolete_notes(outbox, wanted)
 
