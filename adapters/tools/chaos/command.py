@@ -2,12 +2,36 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
+from typing import Final
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.output import print_json_object, print_message
 from axis.commands.support.session import CommandSession
+
+#: The file that marks a folder as created by these commands, and therefore safe to delete.
+_MARKER_FILE: Final = ".axis-chaos"
+
+
+def prepare_test_folder(folder: Path) -> None:
+    """Create an empty folder for a test run, deleting the data of an earlier run.
+
+    Raises:
+        click.UsageError: the folder contains files and was not created by an earlier run.
+    """
+    if (folder / _MARKER_FILE).is_file():
+        shutil.rmtree(folder, ignore_errors=True)
+    elif folder.is_dir() and any(folder.iterdir()):
+        message = translate(
+            "{folder} is not empty and was not created by axis chaos; specify a new or empty "
+            "folder with --home"
+        )
+        raise click.UsageError(message.format(folder=folder))
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / _MARKER_FILE).touch()
 
 
 @click.command
@@ -29,8 +53,9 @@ from axis.commands.support.session import CommandSession
 @click.option(
     "--home",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Folder for the test servers and their data. Its existing contents are deleted. The "
-    "default is the chaos subfolder of the home folder of the axis.",
+    help="Folder for the test servers and their data. It must be new, empty or left by an "
+    "earlier run, and is deleted afterwards. The default is the "
+    "chaos subfolder of the home folder of the axis.",
 )
 @click.pass_context
 def soak(
@@ -51,14 +76,12 @@ def soak(
       axis chaos soak --minutes 60 --seed 7
     """
     import secrets
-    import shutil
 
     from adapters.tools.chaos.soak import run_soak_test
 
     session: CommandSession = context.obj
     folder = (home or session.settings.path("chaos")).absolute()
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
+    prepare_test_folder(folder)
     try:
         report = run_soak_test(
             folder,
@@ -161,8 +184,9 @@ def model(context: click.Context, minutes: float, seed: int | None, length: int)
 @click.option(
     "--home",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Folder for the test servers and their data. Its existing contents are deleted. The "
-    "default is the cluster subfolder of the home folder of the axis.",
+    help="Folder for the test servers and their data. It must be new, empty or left by an "
+    "earlier run, and is deleted afterwards. The default is the "
+    "cluster subfolder of the home folder of the axis.",
 )
 @click.option("--keep", is_flag=True, help="Keep the test folder and its logs after the run.")
 @click.pass_context
@@ -195,7 +219,6 @@ def cluster(
       axis chaos cluster --only 'machine lost' --json
     """
     import secrets
-    import shutil
 
     from adapters.tools.chaos.cluster_faults import CLUSTER_FAULTS
     from adapters.tools.chaos.drill import run_cluster_drill
@@ -206,11 +229,10 @@ def cluster(
         return
     for name in only:
         if name not in CLUSTER_FAULTS:
-            raise click.BadParameter(f"'{name}'", param_hint="--only")
+            raise click.BadParameter(repr(name), param_hint="--only")
     session: CommandSession = context.obj
     folder = (home or session.settings.path("cluster")).absolute()
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
+    prepare_test_folder(folder)
     try:
         report = run_cluster_drill(
             folder,
