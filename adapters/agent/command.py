@@ -9,6 +9,7 @@ from typing import Any
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
     json_option,
@@ -106,7 +107,9 @@ def enroll(
         pkcs11 = None
         if module is not None:
             if not (token and label and pin_file):
-                raise click.UsageError("--module requires --token, --label and --pin-file")
+                raise click.UsageError(
+                    translate("--module requires --token, --label and --pin-file")
+                )
             pkcs11 = Pkcs11TokenSettings(
                 module=module, token=token, label=label, pin_file=str(pin_file.absolute())
             )

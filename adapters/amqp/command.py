@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.output import json_option, print_json_object, print_message, print_rows
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
@@ -106,7 +107,9 @@ def provision(
     from axis.services.installation.key_files import write_key_file
 
     if external and (rotate or password_file):
-        raise click.UsageError("--external cannot be combined with --rotate or --password-file")
+        raise click.UsageError(
+            translate("--external cannot be combined with --rotate or --password-file")
+        )
     settings = session.settings
     name = get_amqp_account_name(system_id, settings.hub.prefix)
     if not remove:

@@ -64,12 +64,14 @@ def add(
 
     if (kind == "viewer") != (office is not None):
         raise click.UsageError(
-            "--office is required with --role viewer and is not allowed with other roles"
+            translate("--office is required with --role viewer and is not allowed with other roles")
         )
     if not name.isprintable() or not 0 < len(name) <= 64 or name != name.strip():
         raise click.UsageError(
-            "the account name must have 1 to 64 printable characters, without leading or "
-            "trailing spaces"
+            translate(
+                "the account name must have 1 to 64 printable characters, without leading or "
+                "trailing spaces"
+            )
         )
     given = add_account(
         session.engine,

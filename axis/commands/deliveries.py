@@ -287,7 +287,7 @@ def _run_operator_action(
     session: CommandSession = context.obj
     chosen = build_delivery_filter(session, filter_values, delivery_ids)
     if not chosen.to_facts():
-        raise click.UsageError("specify delivery IDs or at least one filter option")
+        raise click.UsageError(translate("specify delivery IDs or at least one filter option"))
     if delivery_ids:
         require_deliveries(session.engine, delivery_ids)
     matches = find_deliveries(session.engine, chosen, limit=limit)

@@ -124,7 +124,7 @@ def signing(
     chosen = SignaturePolicy(policy)
     justification = reason or why or ""
     if chosen is not SignaturePolicy.STRICT and not (until and justification):
-        raise click.UsageError("a legacy policy requires --until and --why")
+        raise click.UsageError(translate("a legacy policy requires --until and --why"))
     end = parse_until_option(until) if until else now
     set_signature_policy(
         session.engine, system_id, chosen, until=end, reason=justification, now=now

@@ -124,7 +124,7 @@ def search(
             rows,
             as_json=as_json,
             columns=("decided_at", "sign", "sender", "progress", "subject", "package_id"),
-            headings=("received", "sign", "sender", "progress", "text of the subject", "package"),
+            headings=("received", "sign", "sender", "progress", "document subject", "package"),
             spare=("package_id",),
         )
     if matches.looked_back_to is not None:

@@ -20,6 +20,7 @@ from babel.messages.catalog import Catalog
 from babel.messages.mofile import write_mo
 from babel.messages.pofile import read_po, write_po
 
+from axis.commands.notary import notary
 from axis.commands.support.confirmation import CONFIRMATION_WARNINGS
 from axis.commands.support.language import GETTEXT_DOMAIN, LOCALE_FOLDER, iter_help_texts
 from axis.commands.support.output import humanize_identifier
@@ -70,6 +71,7 @@ BY_VARIABLE: Final = (
                 values.OfficeLevel,
                 values.OfficeKind,
                 values.SystemState,
+                values.SuccessionKind,
             ),
             *(
                 values.ReceiveMethod,
@@ -138,6 +140,8 @@ def _texts() -> Iterator[tuple[Key, str]]:
     for words, command in commands():
         for text in iter_help_texts(command):
             yield text, f"axis {words}"
+    for text in iter_help_texts(notary):  # the only group that is also a command
+        yield text, "axis notary"
     speaking = (
         "axis/commands/*.py",
         "adapters/tools/bench/*.py",

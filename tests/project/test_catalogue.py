@@ -5,7 +5,10 @@ from __future__ import annotations
 import ast
 import re
 
+from axis.commands.notary import init, notary
+from axis.commands.support.language import activate_language, translate_command
 from tests.project import catalogue
+from tests.project.raise_sites import iter_literals
 from tests.support.paths import CHECKOUT
 from tests.support.project import committed
 
@@ -68,3 +71,25 @@ def _has_words(text: ast.JoinedStr) -> bool:
 
 def _first(key: str | tuple[str, ...] | list[str]) -> str:
     return key if isinstance(key, str) else key[0]
+
+
+def test_usage_errors_are_translated():
+    found = [
+        f"{path.relative_to(CHECKOUT)}:{node.lineno}"
+        for path in committed("axis/*.py", "adapters/*.py", "cli.py")
+        if "click" in (source := path.read_text(encoding="utf-8"))
+        for node in ast.walk(ast.parse(source))
+        if isinstance(node, ast.Call)
+        and ast.unparse(node.func).endswith(("UsageError", "BadParameter", "self.fail"))
+        for argument in node.args[:1]
+        for text in iter_literals(argument)
+        if re.search(r"(?<![-\w])[a-z]{2}", text)
+    ]
+    assert found == []
+
+
+def test_the_help_of_the_notary_and_its_subcommand_is_translated():
+    with activate_language("vi"):
+        translated = translate_command(notary)
+    assert translated.help.splitlines()[0] != notary.help.splitlines()[0]
+    assert translated.commands["init"].help.splitlines()[0] != init.help.splitlines()[0]

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.session import CommandSession
 
 #: The example programs that ``--types`` runs; they are missing in an installed package.
@@ -73,15 +74,18 @@ def demo(
 
     if (two_axes or types) and door:
         raise click.UsageError(
-            "--door cannot be used with --two-axes or --types, which always use the HTTP API"
+            translate(
+                "--door cannot be used with --two-axes or --types, which always use the HTTP API"
+            )
         )
     if types and not EXAMPLES_FOLDER.is_dir():
         raise click.UsageError(
-            f"--types requires the example programs in {EXAMPLES_FOLDER}, but that folder "
-            "does not exist"
+            translate(
+                "--types requires the example programs in {folder}, but that folder does not exist"
+            ).format(folder=EXAMPLES_FOLDER)
         )
     if two_axes and types:
-        raise click.UsageError("--two-axes and --types cannot be used together")
+        raise click.UsageError(translate("--two-axes and --types cannot be used together"))
     session: CommandSession = context.obj
     home = session.settings.path("demo")
     if packages is None and SHARED_SAMPLES_FOLDER.is_dir():
@@ -103,7 +107,7 @@ def demo(
         click.echo(
             f"\ncác bước kiểm tra không đạt: {'; '.join(wrong)}"
             if vietnamese
-            else f"\nwrong: {'; '.join(wrong)}"
+            else f"\nfailed checks: {'; '.join(wrong)}"
         )
         context.exit(1)
     click.echo(

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.output import json_option, print_json_object, print_line, print_message
 from axis.commands.support.session import CommandSession
 
@@ -125,9 +126,9 @@ def ready(
     from adapters.tools.ready.sizes import DEFAULT_SIZES, LARGE_SIZES
 
     if (check is None) != (key is None):
-        raise click.UsageError("--check and --key must be used together")
+        raise click.UsageError(translate("--check and --key must be used together"))
     if (endpoint is None) != (api != "webhook"):
-        raise click.UsageError("--api webhook and --endpoint must be used together")
+        raise click.UsageError(translate("--api webhook and --endpoint must be used together"))
     session: CommandSession = context.obj
     if check is not None and key is not None:
         _verify_report(check, key)
@@ -170,8 +171,10 @@ def _select_scenarios(only: tuple[str, ...], api: str) -> Sequence[VendorScenari
     unknown = set(only) - set(names)
     if unknown:
         raise click.UsageError(
-            f"unknown scenario for --only: {min(unknown)}; the scenarios available for this API "
-            f"are {', '.join(names)}"
+            translate(
+                "unknown scenario for --only: {name}; the scenarios available for this API "
+                "are {names}"
+            ).format(name=min(unknown), names=", ".join(names))
         )
     return [scenario for scenario in possible if not only or scenario.name in only]
 

@@ -61,7 +61,7 @@ def add(
 
     given = {AdminRole(role) for role in roles} | (set(AdminRole) if all_roles else set())
     if not given:
-        raise click.UsageError("specify at least one --role, or use --all")
+        raise click.UsageError(translate("specify at least one --role, or use --all"))
     now = datetime.now(UTC)
     after = set_roles(session.engine, account, given, keep=True, by=get_os_account(), now=now)
     _print_roles(account, after, as_json=as_json)
@@ -277,10 +277,11 @@ def _decide_request(
         why=why,
         now=datetime.now(UTC),
     )
-    word = translate("approved") if approved else translate("refused")
     if as_json:
-        print_json_object({"id": request.id, "command": request.command, "answer": word})
+        answer = "approved" if approved else "refused"
+        print_json_object({"id": request.id, "command": request.command, "answer": answer})
         return
+    word = translate("approved") if approved else translate("refused")
     print_message(
         "{word}: axis {command}, requested by {who}",
         word=word,

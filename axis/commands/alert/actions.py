@@ -9,6 +9,7 @@ from uuid import UUID, uuid4
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
     json_option,
@@ -97,7 +98,7 @@ def silence(
     now = datetime.now(UTC)
     if (length is None) == (ends is None):
         raise click.UsageError(
-            "specify either a duration (--for 2h) or a silence to end (--end ID)"
+            translate("specify either a duration (--for 2h) or a silence to end (--end ID)")
         )
     if ends is not None:
         if not end_silence(session.engine, ends, now=now):

@@ -107,7 +107,7 @@ def export(
 
     restrict_file_permissions(0o027)
     if at_text is not None and branch is None:
-        raise click.UsageError("--at requires --branch")
+        raise click.UsageError(translate("--at requires --branch"))
     choice = ExportFilter(
         offices=frozenset(offices),
         begin=begin.date() if begin else None,

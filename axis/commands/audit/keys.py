@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import load_verifier_key, log_year_option, resolve_log_year
 from axis.commands.support.output import json_option, print_json_object, print_message, print_result
 from axis.commands.support.session import CommandSession
@@ -28,7 +29,7 @@ def init(session: CommandSession) -> None:
     settings = session.settings
     if not settings.audit.key or not settings.audit.salt_key:
         raise click.UsageError(
-            "set key and salt_key in the [audit] section of the settings file first"
+            translate("set key and salt_key in the [audit] section of the settings file first")
         )
     create_salt_key(settings.path(settings.audit.salt_key))
     create_notary_key(settings.path(settings.audit.key))

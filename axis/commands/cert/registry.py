@@ -434,8 +434,15 @@ def _describe_certificate(
 def _format_field_value(value: object) -> str:
     if isinstance(value, list):
         return "; ".join(
-            f"{b['office']} from {format_vietnam_time(b['from'])}"
-            + (f" until {format_vietnam_time(b['until'])}" if b["until"] else "")
+            (
+                translate("{office} from {start} until {end}")
+                if b["until"]
+                else translate("{office} from {start}")
+            ).format(
+                office=b["office"],
+                start=format_vietnam_time(b["from"]),
+                end=b["until"] and format_vietnam_time(b["until"]),
+            )
             for b in value
         )
     if value is None:

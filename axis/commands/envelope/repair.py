@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
     print_message,
@@ -76,7 +77,7 @@ def mend(
 
     if out is not None and key is None:
         raise click.UsageError(
-            "a repaired package must be signed again; specify --key and --certificate"
+            translate("a repaired package must be signed again; specify --key and --certificate")
         )
     settings = session.settings
     directory = find_local_directory(settings)

@@ -107,7 +107,7 @@ def sign(
     from axis.trust.values import SignatureShape
 
     if (apart or attachments) and shape != "manifest":
-        raise click.UsageError("detached attachments require --shape manifest")
+        raise click.UsageError(translate("detached attachments require --shape manifest"))
     signer = create_signer_from_options(
         key, cert, resolve_password(password, password_file), pss=pss
     )
@@ -151,7 +151,7 @@ def _detach_attachments(
     ]
     if inside and parts is None:
         raise click.UsageError(
-            "--apart requires --parts to specify a folder for the detached attachments"
+            translate("--apart requires --parts to specify a folder for the detached attachments")
         )
     for number, attachment in enumerate(inside, 1):
         assert attachment.attachment is not None and parts is not None  # noqa: PT018, S101  chosen above

@@ -213,7 +213,10 @@ def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_jso
 
     if key is None:
         raise click.UsageError(
-            "--source requires --key, because an export does not include a trusted verification key"
+            translate(
+                "--source requires --key, because an export does not include a trusted "
+                "verification key"
+            )
         )
     source, _, _, checkpoint = open_ledger_log(context.obj, None, tiles, key)
     wrong = 0

@@ -160,7 +160,11 @@ def resolve(
         print_json_object(result)
     else:
         result["via"] = "\n".join(
-            f"{step.kind} on {format_vietnam_time(step.effective_at)}: {step.legal_basis}"
+            translate("{kind} on {time}: {basis}").format(
+                kind=translate(str(step.kind)),
+                time=format_vietnam_time(step.effective_at),
+                basis=step.legal_basis,
+            )
             for step in resolution.via
         )
         if isinstance(resolution, ResolvedAddress):

@@ -164,7 +164,9 @@ def rule(
         subunits = parse_name_code_pairs(";".join(subunit))
         document_types = parse_name_code_pairs(";".join(document_type))
     except ValueError as error:
-        raise click.BadParameter(f"invalid value {error}; expected NAME=CODE") from error
+        raise click.BadParameter(
+            translate("invalid value {value}; expected NAME=CODE").format(value=error)
+        ) from error
     start = parse_time_option(on_text)
     with report_import_problems(session, as_json=as_json):
         plan, version = set_successor_rules(

@@ -354,7 +354,9 @@ def _record_reorganisation(
             **rest,
         )
     except ValueError as error:
-        raise click.BadParameter(f"invalid value {error}; expected NAME=CODE") from error
+        raise click.BadParameter(
+            translate("invalid value {value}; expected NAME=CODE").format(value=error)
+        ) from error
     with report_import_problems(session, as_json=as_json):
         planned, version = reorganise_offices(
             session.engine, reorganisation, by=recorded_by, now=datetime.now(UTC), dry_run=dry_run

@@ -114,9 +114,14 @@ def changes(
         )
     else:
         print_rows(rows, as_json=False, columns=("version", "code", "name", "level", "state"))
-        print_message(
-            f"directory version {page.version}" + (f"; next page: {page.next}" if page.next else "")
-        )
+        if page.next:
+            print_message(
+                "directory version {version}; next page: {next}",
+                version=page.version,
+                next=page.next,
+            )
+        else:
+            print_message("directory version {version}", version=page.version)
 
 
 @click.command

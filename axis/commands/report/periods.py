@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.output import print_json_object, print_line, print_message, print_table
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import OFFICE_LEVEL_TYPE
@@ -156,7 +157,7 @@ def weekly(session: CommandSession, /, at: str | None, **chosen: Any) -> None:
     \b
     Examples:
       axis report weekly
-      axis report weekly --at 2026-W46 --province 000.00.00.H41 --format pdf -O nghe-an.pdf
+      axis report weekly --at 2026-W46 --province 000.00.00.H41 --format pdf -o nghe-an.pdf
     """
     from axis.services.reports.periods import PeriodKind
 
@@ -182,7 +183,7 @@ def monthly(session: CommandSession, /, at: str | None, **chosen: Any) -> None:
     \b
     Examples:
       axis report monthly --by level
-      axis report monthly --at 2026-10 --format xlsx -O 2026-10.xlsx
+      axis report monthly --at 2026-10 --format xlsx -o 2026-10.xlsx
     """
     from axis.services.reports.periods import PeriodKind
 
@@ -275,7 +276,7 @@ def _resolve_report_scope(
 
     named = [name for name in ("office", "province", "level") if options[name]]
     if len(named) > 1:
-        raise click.UsageError("--office, --province and --level are mutually exclusive")
+        raise click.UsageError(translate("--office, --province and --level are mutually exclusive"))
     at = min(period.end, datetime.now(UTC)) - timedelta(microseconds=1)
     return load_report_scope(session.engine, at=at, **{name: options[name] for name in named})
 
@@ -292,14 +293,20 @@ def _output_report(sheet: ReportSheet, short: list[str], options: dict[str, Any]
             form = output.suffix.lstrip(".").lower()
             if form not in _OUTPUT_FORMATS[1:]:
                 raise click.UsageError(
-                    "cannot infer the format from the file name; specify --format csv, html, "
-                    "json, pdf or xlsx"
+                    translate(
+                        "cannot infer the format from the file name; specify --format csv, html, "
+                        "json, pdf or xlsx"
+                    )
                 )
         write_report_file(output, render_report(sheet, ReportFormat(form)))
         print_line(str(output))
         return
     if form in ("pdf", "xlsx"):
-        raise click.UsageError(f"--format {form} requires an output file; add -O FILE")
+        raise click.UsageError(
+            translate("--format {form} requires an output file; add --output FILE").format(
+                form=form
+            )
+        )
     if form == "json":
         for row in sheet_to_dicts(sheet):
             print_json_object(row)

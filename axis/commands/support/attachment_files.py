@@ -8,6 +8,8 @@ from pathlib import Path
 
 import click
 
+from axis.commands.support.language import translate
+
 
 def match_attachment_files(
     given: Iterable[str], names: Mapping[str, str | None]
@@ -37,12 +39,14 @@ def match_attachment_files(
                     or "none"
                 )
                 raise click.UsageError(
-                    f"cannot match {text} to an attachment; use ID=FILE with one of the "
-                    f"attachments in the manifest: {known}"
+                    translate(
+                        "cannot match {text} to an attachment; use ID=FILE with one of the "
+                        "attachments in the manifest: {known}"
+                    ).format(text=text, known=known)
                 )
             content_id = matches[0]
         if not path.is_file():
-            raise click.UsageError(f"{path}: no such file")
+            raise click.UsageError(translate("{path}: no such file").format(path=path))
         paths[content_id] = path
     return paths
 

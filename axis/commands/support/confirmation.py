@@ -24,8 +24,8 @@ CONFIRMATION_WARNINGS: Final[Mapping[str, str]] = {
     "system will "
     "no longer "
     "be able to authenticate with it.",
-    "system webhook remove": "The webhook of {system_id} will be removed, and no more notifications "
-    "will be "
+    "system webhook remove": "The webhook of {system_id} will be removed, and no more "
+    "notifications will be "
     "sent to "
     "it.",
     "enrollment reject": "Enrollment request {enrollment_id} will be rejected, and its bundle and "

@@ -112,6 +112,10 @@ def translate_command(command: _C) -> _C:
     translated.help = command.help and translate_help(command.help)
     translated.short_help = command.short_help and translate(command.short_help)
     translated.params = [_translate_parameter(parameter) for parameter in command.params]
+    if isinstance(translated, click.Group):
+        translated.commands = {
+            name: translate_command(child) for name, child in translated.commands.items()
+        }
     return translated
 
 

@@ -61,7 +61,7 @@ def open_ledger_log(
     from axis.services.ledger.tilesource import open_tile_source
 
     if tiles is not None and key is None:
-        raise click.UsageError("--key is required to read a ledger from another source")
+        raise click.UsageError(translate("--key is required to read a ledger from another source"))
     year = log or 0
     if tiles is None:
         year = resolve_log_year(session.engine, log)

@@ -115,7 +115,9 @@ def create_signer_from_options(
     if isinstance(key, Path):
         return create_signer(load_key(key, password=password), certificate, pss=pss)
     if pss:
-        raise click.UsageError("--pss requires a key file and cannot be used with a USB token")
+        raise click.UsageError(
+            translate("--pss requires a key file and cannot be used with a USB token")
+        )
     uri = parse_token_uri(key)
     opened = open_token_key(uri.module, token=uri.token, label=uri.label, pin_file=uri.pin_file)
     return create_token_signer(opened, certificate)

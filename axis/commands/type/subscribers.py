@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.output import json_option, print_json_object, print_message, print_result
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
@@ -114,7 +115,9 @@ def frame(payload: Path, type_id: str, paths: tuple[Path, ...], out: Path | None
 
     name, slash, version = type_id.partition("/")
     if not slash:
-        raise click.BadParameter(f"{type_id}: expected TYPE/VERSION, such as dossier/1")
+        raise click.BadParameter(
+            translate("{type_id}: expected TYPE/VERSION, such as dossier/1").format(type_id=type_id)
+        )
     content, *attached = read_files([payload, *paths], MAX_PACKAGE_FILE_BYTES)
     files = [_build_attachment_file(path, data) for path, data in zip(paths, attached, strict=True)]
     package = wrap_payload(content, name, version, files)
@@ -149,7 +152,7 @@ def _record_subscription(
     codes = {"office": office, "system": system_id}
     given = [(kind, code) for kind, code in codes.items() if code is not None]
     if len(given) != 1:
-        raise click.UsageError("specify either --office or --system")
+        raise click.UsageError(translate("specify either --office or --system"))
     [(kind, who)] = given
     version, changed = set_subscription_as_operator(
         session.engine, type_id, kind, who, takes=takes, now=datetime.now(UTC)

@@ -16,6 +16,7 @@ from adapters.tools.bench.commands.options import (
     report_results,
     run_on_servers,
 )
+from axis.commands.support.language import translate
 from axis.commands.support.output import print_message
 
 if TYPE_CHECKING:
@@ -97,7 +98,7 @@ def http(
     from adapters.tools.bench.submissions import SubmissionBenchOptions, run_submission_bench
 
     if (beside is None) != (requests is None):
-        raise click.UsageError("--beside and --requests must be used together")
+        raise click.UsageError(translate("--beside and --requests must be used together"))
     bench = SubmissionBenchOptions(
         docs=docs,
         size_bytes=size,
@@ -126,7 +127,9 @@ def _parse_target(url: str, pid: int | None) -> BenchTarget:
     parts = urlsplit(url)
     if parts.scheme != "http" or parts.hostname not in ("127.0.0.1", "::1", "localhost"):
         raise click.UsageError(
-            "--beside must be an HTTP URL on this machine, such as http://127.0.0.1:8080/"
+            translate(
+                "--beside must be an HTTP URL on this machine, such as http://127.0.0.1:8080/"
+            )
         )
     port = parts.port or 80
     try:

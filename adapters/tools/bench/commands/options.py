@@ -107,7 +107,9 @@ def parse_connection_counts(connections: str) -> list[int]:
     try:
         return [int(word) for word in connections.split(",")]
     except ValueError as error:
-        raise click.UsageError("--connections must be a comma-separated list of numbers") from error
+        raise click.UsageError(
+            translate("--connections must be a comma-separated list of numbers")
+        ) from error
 
 
 @contextmanager

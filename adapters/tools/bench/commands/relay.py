@@ -14,6 +14,7 @@ from adapters.tools.bench.commands.options import (
     report_results,
     run_on_servers,
 )
+from axis.commands.support.language import translate
 from axis.commands.support.output import print_message
 
 if TYPE_CHECKING:
@@ -86,7 +87,7 @@ def relay(
     from adapters.tools.bench.relay import RelayBenchOptions, run_scaling_bench
 
     if scaling and (floor is not None or pairs > 1):
-        raise click.UsageError("--scaling cannot be used with --floor or --pairs")
+        raise click.UsageError(translate("--scaling cannot be used with --floor or --pairs"))
     bench = RelayBenchOptions(
         docs=docs,
         size_bytes=size,
