@@ -171,7 +171,9 @@ def _check_clock_skew(agent: OfficeAgent) -> AgentCheckResult:
     skew = abs(datetime.now(UTC) - server_time)
     outcome: CheckOutcome = "ok" if skew < MAX_CLOCK_SKEW else "wrong"
     return AgentCheckResult(
-        check="clock", outcome=outcome, text=f"{skew.total_seconds():.0f} s apart"
+        check="clock",
+        outcome=outcome,
+        text=f"the clock differs from that of the axis by {skew.total_seconds():.0f} s",
     )
 
 

@@ -325,7 +325,7 @@ def _describe_fact(
                 f"{fact.code} ({get_label(CodeScheme(fact.scheme), lang)})",
             )
         case ParentFact():
-            pair, text = ("cơ quan cấp trên", "below"), str(name(fact.parent_id))
+            pair, text = ("cơ quan cấp trên", "parent office"), str(name(fact.parent_id))
         case ActingFact():
             pair, text = ("hệ thống", "system"), system(fact.system_id)
         case ContactFact():

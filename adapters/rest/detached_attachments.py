@@ -146,7 +146,7 @@ OPERATIONS: Final = (
         path_examples=_SHA256_EXAMPLE,
         query=(EXTRA_DIGESTS_PARAMETER,),
         body=ApiContent(meaning="The content of the attachment", media=(BINARY_MEDIA_TYPE,)),
-        answers={201: ApiContent(meaning="Kept", shape=Part)},
+        answers={201: ApiContent(meaning="The attachment was stored", shape=Part)},
     ),
     ApiOperation(
         method="GET",

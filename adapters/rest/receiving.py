@@ -398,7 +398,11 @@ OPERATIONS: Final = (
         handler=refuse_delivery,
         scope=AccessScope.RECEIVE,
         path_examples=_DELIVERY_EXAMPLE,
-        body=ApiContent(meaning="Why", shape=Refusing, example={"why": "không mở được tệp"}),
+        body=ApiContent(
+            meaning="The reason for the refusal",
+            shape=Refusing,
+            example={"why": "không mở được tệp"},
+        ),
         answers={200: ApiContent(meaning="Refused", shape=Stepped)},
     ),
     ApiOperation(
@@ -410,7 +414,7 @@ OPERATIONS: Final = (
         handler=confirm_deliveries,
         scope=AccessScope.RECEIVE,
         body=ApiContent(
-            meaning="Which",
+            meaning="The IDs of the deliveries",
             shape=Confirming,
             example={"delivery_ids": [_DELIVERY_EXAMPLE["delivery_id"]]},
         ),

@@ -173,7 +173,10 @@ BODY_RESPONSES: Final = {
     206: ApiContent(
         meaning="The requested byte range",
         media=(EDXML_MEDIA_TYPE,),
-        headers={"Content-Range": "which", "Repr-Digest": "SHA-256 digest of the complete content"},
+        headers={
+            "Content-Range": "Byte range of the returned content",
+            "Repr-Digest": "SHA-256 digest of the complete content",
+        },
     ),
     304: ApiContent(meaning="The caller already has this content", media=()),
     416: ApiContent(meaning="The requested range is outside the content", media=()),

@@ -284,7 +284,13 @@ OPERATIONS: Final = (
                 meaning="The key `sha256` followed by the hexadecimal digest encoded in Base64",
             ),
         ),
-        answers={201: ApiContent(meaning="Begun", media=(), headers={"Location": "where"})},
+        answers={
+            201: ApiContent(
+                meaning="The upload was created",
+                media=(),
+                headers={"Location": "URL of the upload"},
+            )
+        },
     ),
     ApiOperation(
         method="GET",
@@ -332,7 +338,9 @@ OPERATIONS: Final = (
         ),
         answers={
             204: ApiContent(
-                meaning="Kept", media=(), headers={"Upload-Offset": "Number of bytes stored so far"}
+                meaning="The data was stored",
+                media=(),
+                headers={"Upload-Offset": "Number of bytes stored so far"},
             )
         },
     ),
@@ -346,7 +354,7 @@ OPERATIONS: Final = (
         scope=AccessScope.SEND,
         path_examples=_UPLOAD_EXAMPLE,
         headers=(_TUS_VERSION_HEADER,),
-        answers={204: ApiContent(meaning="Gone", media=())},
+        answers={204: ApiContent(meaning="The upload was cancelled", media=())},
     ),
     ApiOperation(
         method="POST",

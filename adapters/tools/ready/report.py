@@ -29,7 +29,7 @@ _PASSED_LABEL: Final = BilingualText("passed", "đạt")
 _FAILED_LABEL: Final = BilingualText("FAILED", "CHƯA ĐẠT")
 _SKIPPED_LABEL: Final = BilingualText("not run", "chưa chạy")
 _REQUEST_LABEL: Final = BilingualText("request", "yêu cầu")
-_RESPONSE_LABEL: Final = BilingualText("answer", "phản hồi")
+_RESPONSE_LABEL: Final = BilingualText("response", "phản hồi")
 _FIX_LABEL: Final = BilingualText("fix", "cách khắc phục")
 _SUMMARY_TEXT: Final = BilingualText(
     "{passed} of {all} scenarios passed", "đạt {passed} trên tổng số {all} kịch bản"

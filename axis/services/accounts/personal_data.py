@@ -63,7 +63,8 @@ DATA_CATEGORIES: Final[Mapping[str, tuple[BilingualText, BilingualText]]] = {
     "contacts": (
         ("office contact details and the reminders sent to that address",
          "địa chỉ liên hệ của cơ quan và các thông báo nhắc việc đã gửi"),
-        ("to notify the office of overdue documents", "để thông báo cho cơ quan về văn bản quá hạn"),
+        ("to notify the office of overdue documents",
+         "để thông báo cho cơ quan về văn bản quá hạn"),
     ),
     "account": (
         ("roles, console account and sign-in sessions",

@@ -115,7 +115,7 @@ def wait_for_database(
                     check_schema_revision(engine)
             except DatabaseUnavailableError as error:
                 if not is_waiting:
-                    _print_error_line(process, "waits", error.refusal)
+                    _print_error_line(process, "waiting", error.refusal)
                 is_waiting = True
                 sleep(pause_s)
                 pause_s = min(pause_s * 2, _MAX_RETRY_DELAY_S)

@@ -64,7 +64,7 @@ def summarize_deliveries(
         for state in DELIVERY_STATE_LABELS
         if counts[state]
     ]
-    yield f"{total} {('addressees', 'nơi nhận')[lang_index]}: {', '.join(parts)}"
+    yield f"{total} {('recipients', 'nơi nhận')[lang_index]}: {', '.join(parts)}"
     unconfirmed = [
         delivery for delivery in chapter.deliveries if delivery.state is not DeliveryState.CONFIRMED
     ]
