@@ -85,12 +85,12 @@ class Refusal:
         If the error code is unknown to this release, return the code itself.
         """
         entry = self._find_entry()
-        return entry.text(lang).format_map(_DisplayFacts(self.facts, lang)) if entry else self.code
+        return entry.text(lang).format_map(_DisplayFacts(self, lang)) if entry else self.code
 
     def hint(self, lang: Lang = "en") -> str:
         """Return the suggested next step in the given language."""
         entry = self._find_entry()
-        return entry.hint(lang).format_map(_DisplayFacts(self.facts, lang)) if entry else self.code
+        return entry.hint(lang).format_map(_DisplayFacts(self, lang)) if entry else self.code
 
     def title(self, lang: Lang = "en") -> str:
         """Return the error message without its variable details.
@@ -246,16 +246,28 @@ def _rebuild_error(
 class _DisplayFacts(dict[str, Fact]):
     """The values for an error message template, formatted for display.
 
-    Times are shown in Vietnam's time zone, and missing values are shown as a dash.
+    Times are shown in Vietnam's time zone, empty values are named, and English details are
+    translated. The facts of the refusal do not change.
     """
 
-    def __init__(self, facts: Mapping[str, Fact], lang: Lang) -> None:
-        super().__init__(facts)
+    def __init__(self, refusal: Refusal, lang: Lang) -> None:
+        super().__init__(refusal.facts)
+        self.code = refusal.code
         self.lang = lang
 
     def __getitem__(self, key: str) -> Fact:
         value = super().__getitem__(key)
-        return format_vietnam_time(value, self.lang) if key in _TIMESTAMP_FACTS else value
+        if key not in self:
+            return value
+        if value is None or value == "":
+            return "" if key in _OPTIONAL_FACTS else _EMPTY_LABELS[self.lang]
+        if value == "–":  # how an error records that there is no such value
+            return _ABSENT_LABELS[self.lang]
+        if key in _TIMESTAMP_FACTS:
+            return format_vietnam_time(value, self.lang)
+        if self.lang == "vi" and isinstance(value, str):
+            return translate_detail(self.code, key, value)
+        return value
 
     def __missing__(self, key: str) -> str:
         """Return the translated value for a placeholder, or a dash if there is none.
@@ -265,6 +277,50 @@ class _DisplayFacts(dict[str, Fact]):
         return str(self.get(f"{key}_{self.lang}", "–"))
 
 
+@cache
+def load_detail_translations() -> Mapping[str, Mapping[str, str]]:
+    """Return the sections of ``error_details.toml``, each with its longest patterns first."""
+    text = Path(__file__).with_name("error_details.toml").read_text(encoding="utf-8")
+    return {
+        name: dict(sorted(section.items(), key=lambda row: -len(row[0])))
+        for name, section in tomllib.loads(text).items()
+    }
+
+
+def translate_detail(code: str, fact: str, text: str) -> str:
+    """Return the Vietnamese for the English value of a fact, or the value if there is none."""
+    sections = load_detail_translations()
+    for name in (f"{code}:{fact}", fact):
+        for pattern, vietnamese in sections.get(name, {}).items():
+            if (values := _match_pattern(pattern, text)) is not None:
+                return vietnamese.format(*values)
+    return text
+
+
+def _match_pattern(pattern: str, text: str) -> list[str] | None:
+    """Return the parts of a text that correspond to each ``{}``, or None if it does not match.
+
+    The text may be untrusted, so the search never backtracks.
+    """
+    if "{}" not in pattern:
+        return [] if pattern == text else None
+    first, *separators, last = pattern.split("{}")
+    if not text.startswith(first) or not text.endswith(last, len(first)):
+        return None
+    rest = text[len(first) : len(text) - len(last)]
+    values = []
+    for separator in separators:
+        value, found, rest = rest.partition(separator)
+        if not found:
+            return None
+        values.append(value)
+    return [*values, rest]
+
+
+_EMPTY_LABELS: Final = {"en": "(empty)", "vi": "(trống)"}
+_ABSENT_LABELS: Final = {"en": "(none)", "vi": "(không có)"}
+#: Facts that are shown as nothing when empty: a server's log after a message, and a quoted URI.
+_OPTIONAL_FACTS: Final = frozenset({"log", "uri"})
 #: Facts that hold timestamps. The axis writes them itself; they never come from a document.
 _TIMESTAMP_FACTS: Final = frozenset(
     {"at", "now", "seen", "since", "until", "closed_at", "signed_at", "start"}

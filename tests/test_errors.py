@@ -5,6 +5,8 @@ from __future__ import annotations
 import copy
 import pickle
 
+import pytest
+
 from axis.errors import (
     AxisError,
     ErrorLocation,
@@ -14,6 +16,8 @@ from axis.errors import (
     refusal_to_error,
 )
 from axis.store.errors import DatabaseUnavailableError
+from axis.trust.keys import write_key
+from axis.trust.pki import KeyKind, generate_key
 
 
 def test_a_refusal_survives_the_way_between_processes():
@@ -64,3 +68,38 @@ def test_the_catalogue_is_sorted_and_complete():
     codes = list(load_error_catalogue())
     assert codes == sorted(codes)
     assert {"sandbox.in-use", "store.unavailable", "envelope.truncated"} <= set(codes)
+
+
+@pytest.mark.parametrize("value", ["", None])
+def test_an_empty_fact_is_named(value):
+    refusal = AxisError("sandbox.in-use", server="RabbitMQ", folder=value).refusal
+    assert "(empty)" in refusal.text("en")
+    assert "(trống)" in refusal.text("vi")
+
+
+def test_an_empty_optional_fact_is_left_out():
+    error = AxisError("sandbox.not-started", server="RabbitMQ", folder="x", reason="y", log="")
+    assert "(empty)" not in error.refusal.text("en")
+
+
+def test_a_detail_is_translated_only_for_display():
+    reason = "expected a whole number from 1 to {9}"
+    refusal = AxisError("http.parameter", name="limit", reason=reason).refusal
+    assert reason in refusal.text("en")
+    assert "expected" not in refusal.text("vi")
+    assert "{9}" in refusal.text("vi")
+    assert refusal.facts["reason"] == reason
+
+
+def test_the_text_of_a_user_is_not_translated():
+    error = AxisError("schema.invalid-value", expected="yyyy-MM-dd", got="line 5")
+    assert "line 5" in error.refusal.text("vi")
+
+
+def test_a_key_that_cannot_be_saved_is_not_described_as_unreadable(tmp_path):
+    with pytest.raises(AxisError) as caught:
+        write_key(tmp_path / "missing" / "office.key", generate_key(KeyKind.P256))
+    assert (caught.value.code, caught.value.facts["problem"]) == (
+        "key.unreadable",
+        "key.unwritable",
+    )

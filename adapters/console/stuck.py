@@ -387,9 +387,13 @@ def _parse_action_request(request: ConsoleRequest, *, is_draft: bool = False) ->
     if not which:
         raise AxisError("http.parameter", name="act", reason=", ".join(OperatorAction))
     if not is_draft and len(reason) < 3:
-        raise AxisError("http.parameter", name="why", reason="≥ 3")
+        raise AxisError("http.parameter", name="why", reason="expected at least 3 characters")
     if not is_draft and (which == OperatorAction.REDIRECT.value) != bool(to):
-        raise AxisError("http.parameter", name="to", reason="redirect")
+        raise AxisError(
+            "http.parameter",
+            name="to",
+            reason="a value is required for a redirect and is not allowed otherwise",
+        )
     if to:
         require_known_address(request.installation.engine, to)
     return ActionRequest(

@@ -122,7 +122,12 @@ class GatewayRateLimiter:
                 _SlidingWindowStorage() if in_memory else storage_from_string(settings.limits_store)
             )
         except Exception as error:  # the library raises what its stores raise
-            raise AxisError("settings.invalid", source="[gateway]", reason=str(error)) from error
+            raise AxisError(
+                "settings.invalid",
+                source="[gateway]",
+                reason="limits_store is not the URL of a supported store, or its client library "
+                "is not installed",
+            ) from error
         self._bytes = RateLimitItemPerDay(max(1, settings.quota_bytes // QUOTA_UNIT_BYTES))
         self._quota_bytes = settings.quota_bytes
         self._window = SlidingWindowCounterRateLimiter(store)

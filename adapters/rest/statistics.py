@@ -63,7 +63,7 @@ async def get_statistics(call: RestRequest) -> ApiResponse:
 
     form = call.get_query_text("format")
     if form not in (None, "csv"):
-        raise AxisError("http.parameter", name="format", reason="csv")
+        raise AxisError("http.parameter", name="format", reason="expected csv")
     rows = await call.installation.in_thread(read)
     headers = {"content-type": "text/csv; charset=utf-8", "cache-control": "no-store"}
     if form:  # a download for Excel; programs use Accept and expect no byte order mark

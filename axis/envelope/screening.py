@@ -195,13 +195,20 @@ class AttachmentScreener:
             raise
         self._entries_left -= len(archive.entries)
         unpacked = sum(entry.unpacked_bytes for entry in archive.entries)
-        if unpacked > max(MAX_UNPACKED_BYTES, MAX_RATIO * size):
-            raise EnvelopeError("attachment.zip-refused", rule="zip: ratio")
+        if unpacked > (limit := max(MAX_UNPACKED_BYTES, MAX_RATIO * size)):
+            raise EnvelopeError(
+                "attachment.zip-refused", rule="zip: ratio", expected=f"≤ {limit}", got=unpacked
+            )
         return archive
 
     def _unpack(self, archive: BoundedZipArchive, entry: ZipEntry) -> Iterator[bytes]:
         if entry.unpacked_bytes > self._bytes_left:
-            raise EnvelopeError("attachment.zip-refused", rule="zip: total_bytes")
+            raise EnvelopeError(
+                "attachment.zip-refused",
+                rule="zip: total_bytes",
+                expected=f"≤ {self._bytes_left}",
+                got=entry.unpacked_bytes,
+            )
         self._bytes_left -= entry.unpacked_bytes
         return archive.unpack(entry)
 

@@ -89,8 +89,16 @@ def verify_timestamp_response(
         readable = cast("TimeStampResponse", _AttributeOverlay(response, signed_data=signed_data))
         builder.build().verify_message(readable, content)
         at: datetime = response.tst_info.gen_time
-    except (VerificationError, ValueError, TypeError, x509.InvalidVersion) as error:
-        raise AxisError("ledger.timestamp", reason=str(error)) from error
+    except VerificationError as error:
+        raise AxisError(
+            "ledger.timestamp",
+            reason="the timestamp was not granted, covers other data or is not from a trusted "
+            "authority",
+        ) from error
+    except (ValueError, TypeError, x509.InvalidVersion) as error:
+        raise AxisError(
+            "ledger.timestamp", reason="the data is not a valid RFC 3161 timestamp response"
+        ) from error
     return at if at.tzinfo else at.replace(tzinfo=UTC)
 
 

@@ -292,7 +292,9 @@ def revert_directory_change(
                 facts={"revokes": version},
             )
         except LookupError as error:  # a system that was changed again
-            raise AxisError("directory.built-upon", office="–", version=version) from error
+            raise AxisError(
+                "directory.built-upon", problem="directory.changed-again", version=version
+            ) from error
 
 
 def _require_no_dependent_changes(

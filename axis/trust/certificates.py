@@ -87,7 +87,9 @@ def parse_der_certificate(der: bytes) -> Certificate:
         _ = parsed.not_valid_before_utc, parsed.not_valid_after_utc, parsed.serial_number
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
         raise AxisError(
-            "certificate.unreadable", source="X509Certificate", reason=_get_first_error_line(error)
+            "certificate.unreadable",
+            source="X509Certificate",
+            reason="the data is not a valid X.509 certificate",
         ) from error
     if not is_strong_key(key):
         raise AxisError("certificate.weak-key", got=describe_key(key))
@@ -149,8 +151,8 @@ def parse_certificates(
         blocks = [block for block in read_pem_blocks(data) if block.label in _CERTIFICATE_LABELS]
         if certificates := [found for block in blocks for found in _read_block(block.der)]:
             return certificates
-    except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
-        problem = _get_first_error_line(error)
+    except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion):
+        problem = "the file is damaged or is not a certificate file"
     try:
         bundle = pkcs12.load_pkcs12(data, password)
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
@@ -262,8 +264,3 @@ def _is_authority(certificate: x509.Certificate) -> bool:
         return extensions.get_extension_for_class(x509.BasicConstraints).value.ca
     except (x509.ExtensionNotFound, ValueError):
         return False
-
-
-def _get_first_error_line(error: Exception) -> str:
-    lines = str(error).splitlines()
-    return lines[0][:120] if lines else type(error).__name__

@@ -103,8 +103,13 @@ def write_key(path: Path, key: PrivateKey) -> None:
             raise
     except FileExistsError as error:
         reason = "the file already exists and will not be overwritten"
-        raise AxisError("key.unreadable", path=str(path), reason=reason) from error
+        raise AxisError(
+            "key.unreadable", problem="key.unwritable", path=str(path), reason=reason
+        ) from error
     except OSError as error:
         raise AxisError(
-            "key.unreadable", path=str(path), reason=error.strerror or "could not write the file"
+            "key.unreadable",
+            problem="key.unwritable",
+            path=str(path),
+            reason=error.strerror or "could not write the file",
         ) from error

@@ -8,7 +8,14 @@ import string
 from collections.abc import Iterator
 
 import adapters  # noqa: F401  adds its part of the catalogue
-from axis.errors import ErrorEntry, load_error_catalogue
+from axis.errors import (
+    ErrorEntry,
+    Refusal,
+    load_detail_translations,
+    load_error_catalogue,
+    translate_detail,
+)
+from tests.project.raise_sites import find_raise_sites, iter_literals
 from tests.support.project import committed
 
 ALL = load_error_catalogue()
@@ -17,7 +24,10 @@ TEXTS = ("en", "vi", "hint_en", "hint_vi")
 CODE = re.compile(r"[a-z]+(-[a-z]+)*\.[a-z0-9]+(-[a-z0-9]+)*")
 
 #: Errors that no test can cause, each with the reason.
-NEVER_RAISED = {"axis.error": "the code of every unexpected exception"}
+NEVER_RAISED = {
+    "axis.error": "the code of every unexpected exception",
+    "bench.package-refused": "the benchmark configures its own gateway to accept the package",
+}
 
 
 # Each test checks all codes: hundreds of separate tests would take a minute.
@@ -97,3 +107,68 @@ def test_every_error_is_raised_by_a_test():
 
 #: Names that keep their capital letter at the start of a sentence.
 _NAMES = ("Base64", "XML", "SHA", "RabbitMQ", "PostgreSQL", "OrganId", "DocumentId")
+
+
+def test_every_placeholder_is_supplied_where_the_error_is_raised():
+    missing = {}
+    for site in find_raise_sites():
+        if site.code and site.complete:
+            entry = ALL[site.code]
+            supplied = {re.sub(r"_(en|vi)$", "", name) for name in site.facts}
+            supplied |= {"rule"} if entry.rule else set()
+            if names := (_facts(entry.en) | _facts(entry.hint_en)) - supplied:
+                missing[site.where] = names
+    assert missing == {}
+
+
+#: The code prefixes of errors that refuse a package. Reports count these errors by title.
+_PACKAGE_PREFIXES = {
+    *("attachment", "business", "certificate", "change", "document", "envelope", "examine"),
+    *("intake", "order", "part", "package", "policy", "recipient", "schema", "sender"),
+    *("signature", "status", "type"),
+}
+
+
+def test_the_title_of_a_refused_package_has_no_gap():
+    refusals = [
+        Refusal(code=code, fault=entry.fault)
+        for code, entry in ALL.items()
+        if code.partition(".")[0] in _PACKAGE_PREFIXES
+    ]
+    assert [each.code for each in refusals if "…" in each.title("en") + each.title("vi")] == []
+
+
+#: Values with spaces that are the same in both languages: settings, commands and formats.
+_NOT_PROSE = {
+    "read.id | order",
+    "yyyy-MM-dd | yyyy-MM-ddTHH:mm:ss+07:00",
+    "[audit] people",
+    "vi, en",
+    "axis relay",
+    "deadline.by = due",
+}
+
+
+def test_every_english_detail_has_a_vietnamese_translation():
+    sections = load_detail_translations()
+    assert [
+        (site.where, name, text)
+        for site in find_raise_sites()
+        if not site.where.startswith("adapters/tools/")
+        for name, value in site.facts.items()
+        if not name.endswith(("_en", "_vi")) and name != "rule"
+        for text in iter_literals(value)
+        if " " in text and re.search(r"\b[a-z]{2,}\b", text) and text not in _NOT_PROSE
+        if text not in {**sections.get(name, {}), **sections.get(f"{site.code}:{name}", {})}
+    ] == []
+
+
+def test_a_translated_detail_keeps_its_variable_parts():
+    for name, section in load_detail_translations().items():
+        code, _, fact = name.rpartition(":")
+        assert not code or code in ALL
+        for english, vietnamese in section.items():
+            values = [f"<{number}>" for number in range(english.count("{}"))]
+            assert vietnamese.count("{}") == len(values)
+            translated = translate_detail(code, fact, english.format(*values))
+            assert translated == vietnamese.format(*values)

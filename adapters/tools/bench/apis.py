@@ -71,6 +71,7 @@ def run_api_bench(
     Raises:
         AxisError: ``bench.servers-in-use``: the servers hold messages that are not from a
             measurement.
+        AxisError: ``bench.package-refused``: the gateway refused the large package.
         TimeoutError: the gateway did not answer.
     """
     max_connections = max(bench.connections)
@@ -262,7 +263,7 @@ class _ApiLoadGenerator:
         sent = await client.send_request("POST", "/v1/packages", package)
         up_s, up_peak = time.perf_counter() - began, _read_peak_bytes(gateway)
         if sent.status not in (201, 202):
-            raise AxisError("bench.servers-in-use", queue="/v1/packages", count=sent.status)
+            raise AxisError("bench.package-refused", status=sent.status)
         if sent.status == 202:
             where = sent.json()["links"]["self"]
             sent = await client.send_request("GET", f"{where}&wait=60")

@@ -265,7 +265,7 @@ def _check_examples(message_type: MessageType) -> Iterator[AxisError]:
             read_payload(message_type, message_type.files[name])
         except AxisError as error:
             yield AxisError(
-                "type.example", file=name, expected="passes", got=_format_refusal(error.refusal)
+                "type.example", file=name, expected="accepted", got=_format_refusal(error.refusal)
             )
     for name in message_type.files:
         if name.startswith(REFUSED_EXAMPLES_FOLDER) and name.endswith(".xml"):
@@ -273,7 +273,7 @@ def _check_examples(message_type: MessageType) -> Iterator[AxisError]:
                 read_payload(message_type, message_type.files[name])
             except AxisError:
                 continue
-            yield AxisError("type.example", file=name, expected="is refused", got="–")
+            yield AxisError("type.example", file=name, expected="refused", got="–")
 
 
 def _check_stored_messages(

@@ -69,7 +69,7 @@ def check_log_growth(source: TileSource, key: VerifierKey, memory: Path) -> LogG
     last = memory.read_bytes().decode(errors="replace") if memory.exists() else None
     note = source.read_checkpoint()
     if note is None:
-        raise AxisError("ledger.no-checkpoint", log=0)
+        raise AxisError("ledger.no-checkpoint", log=key.name)
     new = verify_checkpoint(note, key).checkpoint
     old = verify_checkpoint(last, key).checkpoint if last is not None else None
     nodes = TileNodes(source.read, new.size)

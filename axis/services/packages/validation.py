@@ -74,7 +74,10 @@ def validate_package(
     try:
         if inspected is None:
             raise EnvelopeError(
-                "envelope.too-large", limit=reference.limits.package_bytes, got=notice.size_bytes
+                "envelope.too-large",
+                limit=reference.limits.package_bytes,
+                expected=f"≤ {reference.limits.package_bytes}",
+                got=notice.size_bytes,
             )
         if isinstance(inspected, Refusal):
             return ValidatedPackage(

@@ -67,7 +67,7 @@ class MerkleTreeBuilder:
                 self._tree.append(leaf)
             if self._tree.size != stop:
                 raise AxisError(
-                    "notary.rewritten", size=stop, where="entries are missing from the database"
+                    "notary.rewritten", size=stop, where="the database, where entries are missing"
                 )
             self._folder.write(self._tree.cut())
 

@@ -223,5 +223,5 @@ class LogPublisher(MerkleTreeBuilder):
             index += 1
         if index != stop:
             raise AxisError(
-                "notary.rewritten", size=index, where="entries are missing from the database"
+                "notary.rewritten", size=index, where="the database, where entries are missing"
             )

@@ -319,7 +319,7 @@ class _InMemoryWebhookSender(WebhookSender):
     async def push(self, *args: Any, **_words: Any) -> int:
         """Return the HTTP status code of the simulated endpoint."""
         if not self.answers:
-            raise AxisError("webhook.failed", url=args[0].url, reason="HTTP 503")
+            raise AxisError("webhook.failed", url=args[0].url, reason="HTTP 503", timeout_s=10)
         return 200
 
 

@@ -158,7 +158,10 @@ def _verify_seal(files: Mapping[str, bytes]) -> x509.Certificate:
             expect_config=SignatureConfiguration(expect_references=len(references)),
         )
     except (SignXMLException, ValueError, TypeError, etree.LxmlError, KeyError) as error:
-        raise AxisError("evidence.signature", reason=str(error) or type(error).__name__) from error
+        raise AxisError(
+            "evidence.signature",
+            reason="the signature or its certificate is malformed, or a signed file was modified",
+        ) from error
     return certificate
 
 
