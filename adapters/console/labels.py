@@ -79,7 +79,7 @@ _LABELS: Final[Sequence[tuple[object, LabelPair]]] = (
     (OperatorAction.RELEASE, ("Cho chuyển tiếp", "Release")),
     (OperatorAction.PARK, ("Tạm dừng", "Park")),
     (OperatorAction.REDIRECT, ("Chuyển hướng", "Redirect")),
-    (OperatorAction.GIVE_UP, ("Chấm dứt chuyển phát", "Give up")),
+    (OperatorAction.GIVE_UP, ("Hủy chuyển phát", "Give up")),
     (ConsoleAccountKind.OPERATOR, ("cán bộ vận hành", "operator")),
     (ConsoleAccountKind.AUDITOR, ("kiểm toán viên", "auditor")),
     (ConsoleAccountKind.VIEWER, ("người tra cứu của cơ quan", "office viewer")),
@@ -134,7 +134,7 @@ _ACTION_DESCRIPTIONS: Final[Mapping[OperatorAction, LabelPair]] = {
         ),
     ),
     OperatorAction.GIVE_UP: (
-        "Chấm dứt lượt chuyển phát và gửi bằng chứng cho nơi gửi. Không thể hoàn tác thao tác này.",
+        "Hủy lượt chuyển phát và gửi bằng chứng cho nơi gửi. Không thể hoàn tác thao tác này.",
         (
             "Ends the delivery permanently and provides the sender with evidence. This action "
             "cannot be undone."

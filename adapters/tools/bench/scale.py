@@ -224,6 +224,10 @@ def estimate_resources(load: TrafficVolume) -> dict[str, Any]:
     }
 
 
+#: Labels for those keys of :func:`estimate_utilisation` that do not explain themselves.
+_COMPONENT_LABELS: Final = {"notary: it alone gives places": "notary: sequencing of ledger entries"}
+
+
 def estimate_utilisation(load: TrafficVolume) -> dict[str, float]:
     """Return the utilisation of each component that cannot be scaled out."""
     wanted = estimate_resources(load)
@@ -295,7 +299,7 @@ def render_capacity_tables() -> str:
     for name, share in sorted(
         estimate_utilisation(nation).items(), key=lambda item: -used[item[0]]
     ):
-        lines.append(f"| {name} | {share:.2%} | {used[name]:.0%} |")
+        lines.append(f"| {_COMPONENT_LABELS.get(name, name)} | {share:.2%} | {used[name]:.0%} |")
     lines += ["", "| quantity | model estimate | measured value | ratio |", "|---|---|---|---|"]
     for name, estimate, measured in compare_with_measurements():
         lines.append(

@@ -122,7 +122,7 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
         _make_column(
             "came",
             "Lượt đến",
-            "Came",
+            "Incoming",
             "số lượt văn bản đến cơ quan trong kỳ",
             "deliveries routed to the office during the reporting period",
         ),
@@ -136,7 +136,7 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
         _make_column(
             "in_time",
             "Nhận đúng hạn",
-            "Taken in time",
+            "Received on time",
             "văn bản thường được nhận trước 12 giờ trưa ngày làm việc tiếp theo; văn bản "
             "khẩn được nhận trong thời gian quy định",
             "deliveries confirmed by noon on the next working day or, if urgent, within "
@@ -145,14 +145,14 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
         _make_column(
             "late",
             "Nhận muộn",
-            "Taken late",
+            "Received late",
             "văn bản được nhận sau thời hạn nhưng trước khi chốt số liệu",
             "deliveries confirmed after the deadline but before the report was closed",
         ),
         _make_column(
             "not_taken",
             "Quá hạn chưa nhận",
-            "Not taken",
+            "Not received",
             "văn bản đã quá hạn và chưa được nhận tại thời điểm chốt số liệu",
             "overdue deliveries that were still unconfirmed when the report was closed",
         ),
@@ -180,7 +180,7 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
         _make_column(
             "lapsed",
             "Hết thời hạn lưu",
-            "Lapsed",
+            "Expired",
             "văn bản quá hạn chuyển phát hoặc bị hủy chuyển phát",
             "deliveries that expired or were cancelled",
         ),
@@ -200,7 +200,7 @@ DUE_DATE_COLUMNS: Final = ColumnGroup(
         _make_column(
             "asked",
             "Có hạn trong kỳ",
-            "Asked",
+            "With due date",
             "số lượt văn bản đến có hạn xử lý (DueDate) trong kỳ",
             "deliveries whose due date (DueDate) falls within the reporting period",
         ),
@@ -319,7 +319,7 @@ DAILY_COLUMNS: Final = ColumnGroup(
         _make_column(
             "arose",
             "Phát sinh",
-            "Arose",
+            "New",
             "số lượt văn bản đến từ 17:00 ngày hôm trước đến 17:00 ngày báo cáo",
             "incoming deliveries from 17:00 on the previous day to 17:00 on the reporting day",
         ),
@@ -340,7 +340,7 @@ DAILY_COLUMNS: Final = ColumnGroup(
         _make_column(
             "left",
             "Còn lại",
-            "Left",
+            "Remaining",
             "số lượt phát sinh trong ngày vẫn đang chuyển",
             "the day's incoming deliveries that are still in transit",
         ),
@@ -384,14 +384,14 @@ DAILY_COLUMNS: Final = ColumnGroup(
         _make_column(
             "why",
             "Lý do",
-            "Why",
+            "Causes",
             "số lượt còn tồn, bị từ chối hoặc quá hạn, phân theo nguyên nhân",
             "pending, refused and overdue deliveries, counted by cause",
         ),
         _make_column(
             "owners",
             "Ai xử lý",
-            "Owners",
+            "Responsible",
             "bên chịu trách nhiệm xử lý tiếp",
             "the parties responsible for the next step",
         ),

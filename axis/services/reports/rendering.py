@@ -14,6 +14,20 @@ from axis.formats.writing import add_bar_chart, create_workbook, write_csv, writ
 from axis.services.reports.pdf import render_report_pdf
 from axis.services.reports.sheets import ReportCell, ReportRow, ReportSheet, format_cell
 
+#: Programs find CSV columns by their heading, so these keep the headings of the first release.
+_CSV_HEADINGS: Final = {
+    "Incoming": "Came",
+    "Received on time": "Taken in time",
+    "Received late": "Taken late",
+    "Not received": "Not taken",
+    "Expired": "Lapsed",
+    "With due date": "Asked",
+    "New": "Arose",
+    "Remaining": "Left",
+    "Causes": "Why",
+    "Responsible": "Owners",
+}
+
 
 class ReportFormat(StrEnum):
     """The file format of a report."""
@@ -53,6 +67,7 @@ def _render_csv(sheet: ReportSheet) -> bytes:
     """
     text = io.StringIO(newline="")
     titles = [column.title(sheet.lang) for column in (*sheet.labels, *sheet.columns)]
+    titles = [_CSV_HEADINGS.get(title, title) for title in titles]
     write_csv(text, [titles, *(_get_row_cells(sheet, row) for row in (*sheet.rows, sheet.total))])
     return text.getvalue().encode("utf-8-sig", "replace")
 

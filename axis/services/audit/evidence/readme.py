@@ -21,6 +21,7 @@ Cách kiểm chứng:
   1. Kiểm tra chữ ký niêm phong bằng phần mềm bất kỳ hỗ trợ ASiC-E và XAdES.
   2. Kiểm tra từng bằng chứng (khóa trong trust/ phải trùng với khóa đã công bố chính thức):
      python3 verify_receipt.py trust/axis.vkey evidence/TỆP.tlog-proof [GÓI]
+     Chương trình này là tệp docs/verify_receipt.py trong mã nguồn của Trục.
   3. Kiểm tra dấu thời gian:
      openssl ts -verify -data timestamps/X.checkpoint -in timestamps/X.tsr -CAfile GỐC
   4. Để kiểm tra toàn bộ, chạy lệnh: axis evidence verify TỆP --key KHÓA
@@ -40,6 +41,7 @@ To verify the archive:
   1. Verify the seal with any program that supports ASiC-E and XAdES.
   2. Verify each proof (the key in trust/ must match the officially published key):
      python3 verify_receipt.py trust/axis.vkey evidence/FILE.tlog-proof [PACKAGE]
+     The script is docs/verify_receipt.py in the source code of the axis.
   3. Verify the timestamps:
      openssl ts -verify -data timestamps/X.checkpoint -in timestamps/X.tsr -CAfile ROOTS
   4. To run all checks at once, use: axis evidence verify FILE --key KEY
