@@ -259,7 +259,7 @@ ALL_CHECKS: Final = (
         name="witnesses",
         look=trust.check_witnesses,
         en="witnesses cosign the ledger, and there is no proof of conflicting ledger versions",
-        vi="các bên chứng kiến đồng ký sổ cái và không có bằng chứng về các phiên bản sổ cái "
+        vi="các bên chứng kiến ký xác nhận sổ cái và không có bằng chứng về các phiên bản sổ cái "
         "mâu thuẫn nhau",
         why_en="only independent witnesses can confirm that the ledger's history has not been "
         "rewritten",
