@@ -71,4 +71,4 @@ def test_an_alarm_that_was_ended_can_be_raised_again(shell: Shell, engine: sa.En
 def test_an_empty_list_of_alarms_says_that_nothing_is_wrong(shell: Shell) -> None:
     shell.rows("end", "store.unavailable", "db-2")
     result = shell("alert", "list")
-    assert (result.exit_code, result.stderr) == (0, "nothing is wrong\n")
+    assert (result.exit_code, result.stderr) == (0, "no active alerts\n")

@@ -21,8 +21,9 @@ def _call(*words: str, **environment: str) -> Result:
 def test_help_is_vietnamese_by_the_option_the_variable_or_the_locale():
     by_option = _call("--lang", "vi", "send", "--help")
     assert by_option.exit_code == 0
-    for heading in ("Cách dùng: ", "Ví dụ:\n", "Tùy chọn:\n", "[mặc định: 30.0]"):
+    for heading in ("Cách dùng: ", "Ví dụ:\n", "Tùy chọn:\n"):
         assert heading in by_option.output
+    assert "[mặc định: 30.0]" in " ".join(by_option.output.split())  # may wrap at any space
     assert _call("send", "--help", "--lang", "vi").output == by_option.output
     assert _call("send", "--help", AXIS_LANG="vi").output == by_option.output
     assert _call("send", "--help", LANG="vi_VN.UTF-8").output == by_option.output
@@ -37,7 +38,7 @@ def test_help_is_english_if_the_call_asks_for_it():
 
 
 def test_the_lists_of_commands_and_subcommands_are_vietnamese():
-    assert "Đơn vị và hệ thống:\n" in _call("--lang", "vi", "--help").output
+    assert "Cơ quan và hệ thống:\n" in _call("--lang", "vi", "--help").output
     below = _call("--lang", "vi", "office", "--help").output
     assert "Các lệnh:\n" in below
     assert "Sáp nhập các cơ quan" in below
@@ -47,7 +48,7 @@ def test_examples_are_the_same_calls_in_both_languages():
     english = {words: examples(command) for words, command in commands()}
     with activate_language("vi"):
         for words, command in commands():
-            spoken = (command.help or "").replace("Ví dụ:", "Examples:")
+            spoken = re.sub(r"(?m)^( *)Ví dụ:$", r"\1Examples:", command.help or "")
             command.help = spoken
             calls = [re.split("  # ", line)[0] for line in examples(command)]
             assert calls == [re.split("  # ", line)[0] for line in english[words]]
@@ -59,7 +60,7 @@ def test_examples_are_the_same_calls_in_both_languages():
         (["send"], "Lỗi: Thiếu đối số 'FILES...'."),
         (["send", "--stem", "x"], "Lỗi: Không có tùy chọn '--stem'."),
         (["inbox", "a", "--limit", "0"], "Lỗi: Giá trị không hợp lệ cho '--limit'"),
-        (["offcie"], "Lỗi: Không có lệnh 'offcie'. Lệnh gần giống: axis office."),
+        (["offcie"], "Lỗi: Không có lệnh 'offcie'. Các lệnh tương tự: axis office."),
         (["trace", "a", "b"], "Lỗi: Thừa đối số (b)"),
     ],
 )
@@ -71,9 +72,9 @@ def test_usage_errors_are_vietnamese(words: list[str], answer: str):
 
 
 def test_an_unknown_command_suggests_similar_commands_and_subcommands():
-    assert "Near it: axis system token new" in _call("token").output
-    assert "Near it: axis system token" in _call("system", "tokne").output
-    assert "Near it" not in _call("qqqqqq").output
+    assert "Similar commands: axis system token new" in _call("token").output
+    assert "Similar commands: axis system token" in _call("system", "tokne").output
+    assert "Similar commands" not in _call("qqqqqq").output
 
 
 def test_an_unsupported_language_is_a_usage_error():

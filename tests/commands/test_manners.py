@@ -72,8 +72,8 @@ def test_a_filter_without_matches_is_named_in_a_message():
     runner = CliRunner()
     narrow = runner.invoke(filtered, ["--system", "vpcp", "--limit", "3"])
     assert narrow.stdout == ""
-    assert narrow.stderr.startswith("nothing fits --system;")
-    assert runner.invoke(filtered, []).stderr == "there is nothing to list\n"
+    assert narrow.stderr.startswith("no results match the filters (--system);")
+    assert runner.invoke(filtered, []).stderr == "no results\n"
     assert runner.invoke(filtered, ["--json", "--system", "vpcp"]).output == ""
 
 
@@ -100,7 +100,7 @@ def test_an_irrevocable_command_is_refused_without_a_terminal():
     command = with_confirmation(remove, "admin remove")
     refused = CliRunner().invoke(command, ["lan"], input="y\n")
     assert refused.exit_code == 2
-    assert "lan loses all roles" in refused.output
+    assert "lan will lose all its roles" in refused.output
     assert done == []
     assert CliRunner().invoke(command, ["lan", "--yes"]).exit_code == 0
     assert done == ["lan"]
@@ -124,7 +124,7 @@ def test_an_irrevocable_command_asks_for_confirmation_on_a_terminal(
     answer: str, code: int, says: str
 ):
     printed, exit_code = _on_a_terminal([sys.executable, "-c", ASKS, "lan"], answer=answer)
-    assert "lan loses all roles and can change nothing from now on." in printed
+    assert "lan will lose all its roles and will no longer be able to make changes." in printed
     assert "[y/N]" in printed
     assert says in printed
     assert exit_code == code

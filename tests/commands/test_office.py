@@ -172,7 +172,7 @@ def test_a_plan_is_rehearsed_and_then_applied(filled, tmp_path):
     (rehearsal,) = filled.read("office", "rehearse", str(plan))
     assert {row["code"] for row in rehearsal["lost_codes"]} == {"H62", "000.00.00.H62", "26"}
     assert rehearsal["on"] == "2025-06-30T17:00:00.000Z"
-    assert "codes lost: 3" in filled("office", "rehearse", str(plan)).stderr
+    assert "office codes that become invalid: 3" in filled("office", "rehearse", str(plan)).stderr
     assert filled.read("office", "resolve", "H62")[0]["code"] == "H62"
     (done,) = filled.read("office", "apply", str(plan))
     assert (done["acts"], done["version"]) == (1, 2)

@@ -99,12 +99,12 @@ def test_reasons_of_the_ledger_are_words_in_tables_and_codes_for_programs(
     rows = [{"reason": reason} for reason in reasons]
     print_rows(rows, as_json=False, columns=("reason",))
     table = capsys.readouterr().out
-    assert "its system is not connected yet" in table
+    assert "the recipient's system is not connected yet" in table
     assert not any(code in table for code in reasons[:2])
     assert reasons[2] in table
     with activate_language("vi"):
         print_rows(rows, as_json=False, columns=("reason",))
-        assert "hệ thống của đơn vị chưa kết nối" in capsys.readouterr().out
+        assert "hệ thống của nơi nhận chưa kết nối" in capsys.readouterr().out
     print_rows(rows, as_json=True, columns=("reason",))
     assert tuple(json.loads(line)["reason"] for line in capsys.readouterr().out.splitlines()) == (
         reasons
@@ -139,8 +139,8 @@ def test_fields_of_one_object_are_shown_in_the_users_words(
     with activate_language("vi"):
         print_fields({"good": True, "entries": 115}, as_json=False)
     assert [line.split() for line in capsys.readouterr().out.splitlines()] == [
-        ["tốt", "có"],
-        ["số", "mục", "115"],
+        ["đạt", "có"],
+        ["số", "bản", "ghi", "115"],
     ]
 
 
@@ -166,11 +166,11 @@ def test_text_in_a_table_stays_text(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_text_in_a_message_stays_on_its_line(capsys: pytest.CaptureFixture[str]) -> None:
-    print_result("{name} signs in by {provider}", name=HOSTILE, provider="x")
+    print_result("account {name} signs in through {provider}", name=HOSTILE, provider="x")
     print_message(f"7816: {HOSTILE}")
     print_refusal(AxisError("signin.account-taken", name=HOSTILE).refusal, "en")
     out, err = capsys.readouterr()
-    assert out == f"{SHOWN} signs in by x\n"
+    assert out == f"account {SHOWN} signs in through x\n"
     assert err.startswith(f"7816: {SHOWN}\n")
     assert all(line.startswith(("7816", "signin.", "  ")) for line in err.splitlines())
     assert err.replace("\n", "").isprintable()

@@ -65,7 +65,7 @@ def test_packages_are_sent_received_and_traced_on_the_command_line(
     assert target.read_bytes() == good.read_bytes()
     assert axis_command(axis, "confirm", delivery, "--as", "khac").returncode == 0
     told = axis_command(axis, "trace", "7816/VPCP-TTĐT")
-    assert "trục đã tiếp nhận" in told.stdout
+    assert "Trục đã tiếp nhận" in told.stdout
     assert "xác nhận đã nhận" in told.stdout
     unknown = axis_command(axis, "trace", "0/KHÔNG-CÓ")
     assert unknown.returncode == 1

@@ -175,7 +175,7 @@ def test_a_person_sees_the_causes_first_and_a_program_every_delivery(
     assert "waits-routed" in counted.stdout
     assert "0/VPCP-TTĐT" not in counted.stdout
     assert "axis stuck --cause" in counted.stderr
-    assert "late: 1; due at" in call(axis, "trace", "0/VPCP-TTĐT").stdout
+    assert "1 overdue; confirmation was due at" in call(axis, "trace", "0/VPCP-TTĐT").stdout
 
 
 def test_an_unknown_cause_gives_a_warning_and_no_deliveries(axis: Installation) -> None:

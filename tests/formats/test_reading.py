@@ -340,7 +340,7 @@ def test_letters_that_make_no_sense_are_refused() -> None:
         (b"<html><table><tr><td>code</td></tr></table></html>", "HTML / XML"),
         (
             b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + "EncryptedPackage".encode("utf-16-le"),
-            "Excel + password",
+            "password-protected Excel workbook",
         ),
         (b"PK\x03\x04 broken", "ZIP"),
         (b"code,name\x00\x01\x02\x03 and no text", "binary"),

@@ -219,7 +219,7 @@ def test_a_short_salt_key_is_refused() -> None:
 
 
 def test_a_naive_instant_is_our_bug(sealer: EntrySealer) -> None:
-    with pytest.raises(ValueError, match="aware"):
+    with pytest.raises(ValueError, match="time zone"):
         sealer.seal(consignment(at=AT.replace(tzinfo=None)))
 
 

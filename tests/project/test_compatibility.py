@@ -17,7 +17,7 @@ from tests.support.paths import CHECKOUT
 
 ALIASES = load_alias_table()
 
-pytestmark = pytest.mark.filterwarnings("ignore:.* is now :DeprecationWarning")
+pytestmark = pytest.mark.filterwarnings("ignore:.* has been (renamed|replaced) :DeprecationWarning")
 
 
 @pytest.fixture(scope="module")
@@ -63,7 +63,7 @@ def test_a_break_is_detected(line, error):
 def test_a_former_path_gives_the_module_and_names_the_new_path():
     for former, current in ALIASES["modules"].items():
         sys.modules.pop(former, None)
-        with pytest.warns(DeprecationWarning, match=f"^{former} is now {current}$"):
+        with pytest.warns(DeprecationWarning, match=f"^{former} has been renamed to {current}$"):
             module = importlib.import_module(former)
         assert module is importlib.import_module(current)
         assert module.__spec__.name == current
@@ -76,7 +76,7 @@ def test_a_former_name_gives_the_object_and_names_the_new_name():
             if inspect.ismodule(vars(module).get(former)):
                 delattr(module, former)  # bound by the import of a former submodule in another test
             home, _, current = target.rpartition(":")
-            with pytest.warns(DeprecationWarning, match=" is now "):
+            with pytest.warns(DeprecationWarning, match=" has been renamed to "):
                 found = getattr(module, former)
             assert found is getattr(importlib.import_module(home or path), current)
 

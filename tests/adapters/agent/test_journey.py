@@ -69,7 +69,7 @@ def test_what_cannot_pass_is_rejected_with_reasons_in_vietnamese(sender: Office)
         for path in (sender.home / "rejected").iterdir()
     }
     assert set(told) == {"sai", "thiếu", "lạ", "không nơi nhận"}
-    assert all("Văn bản KHÔNG được gửi" in text for text in told.values())
+    assert all("KHÔNG gửi được văn bản" in text for text in told.values())
     assert "agent.no-attachment" in told["thiếu"]
     assert "Cách xử lý" in told["lạ"]
     assert not sender.names("sent")

@@ -76,7 +76,7 @@ def test_a_folder_from_sent_recalls_its_document(sender: Office, receiver: Offic
     assert "000.00.00.G22,2026/03/02,7816/VPCP-TTĐT" in recalled
     receiver.take(until=lambda: bool(receiver.names("inbox")))
     note = (receiver.only("inbox") / "thong-tin.txt").read_text(encoding="utf-8-sig")
-    assert "000.00.00.G22,2026/03/02,7816/VPCP-TTĐT; lý do: gửi nhầm" in note.splitlines()[0]
+    assert "000.00.00.G22,2026/03/02,7816/VPCP-TTĐT (lý do: gửi nhầm)" in note.splitlines()[0]
 
 
 def test_a_folder_with_annexes_leaves_nothing_behind(sender: Office) -> None:

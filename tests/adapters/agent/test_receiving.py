@@ -244,7 +244,8 @@ def test_a_package_with_a_wrong_date_comes_back_mended_and_can_be_sent(sender: O
         "da-sua.edxml",
         "ly-do.txt",
     ]
-    offer = AxisError("agent.repaired", name="da-sua.edxml", changes="").refusal
+    changes = "30/09/2015 → 2015/09/30"
+    offer = AxisError("agent.repaired", name="da-sua.edxml", changes=changes).refusal
     told = (refused / "ly-do.txt").read_text(encoding="utf-8-sig")
     assert offer.text("vi") in told
     assert offer.hint("vi") in told

@@ -127,7 +127,7 @@ def test_what_is_for_the_office_that_ours_succeeds_is_shown_with_a_note(
     heir.take(until=lambda: is_done(heir))
     came = heir.only("inbox")
     assert not heir.names("suspect")
-    assert all(part in note_in(came) for part in (G17, H14, "tiếp nhận thay"))
+    assert all(part in note_in(came) for part in (G17, H14, "nhận văn bản thay cho"))
     heir.send(until=all_sent(heir))
     assert [(job.name, job.told) for job in jobs(heir)] == [("01", None)]
 

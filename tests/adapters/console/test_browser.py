@@ -128,24 +128,25 @@ def test_where_a_document_is_and_why_a_commune_has_not_got_it(visitor: Visitor) 
     """A user new to the console finds it with the keyboard alone."""
     page = visitor.go("/")
     visitor.sign_in("lan")
-    page.get_by_label("Văn bản đang ở đâu").focus()
+    page.get_by_label("Tìm văn bản theo số").focus()
     page.keyboard.type("7816/VPCP-TTĐT")
     page.keyboard.press("Enter")
-    expect(page.get_by_text("Nhiều cơ quan dùng cùng số ký hiệu")).to_be_visible()
+    expect(page.get_by_text("Có nhiều cơ quan dùng cùng số, ký hiệu")).to_be_visible()
     rows = page.locator("tbody tr").filter(has_text="Văn phòng Chính phủ")
     rows.get_by_role("link").focus()
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_have_text("7816/VPCP-TTĐT")
-    expect(page.get_by_text("Chưa quá hạn; hạn nhận là")).to_be_visible()
+    expect(page.get_by_text("Chưa quá hạn. Hạn nhận văn bản là")).to_be_visible()
     expect(page.locator(".behind li").filter(has_text="chưa kết nối")).to_have_count(1)
-    expect(page.locator("section").filter(has_text="Ai đã xem")).to_contain_text("kết quả tìm")
+    access_log = page.locator("section").filter(has=page.locator("#looks"))
+    expect(access_log).to_contain_text("kết quả tìm kiếm")
     commune = page.locator("tbody tr").filter(has_text=UNCONNECTED)
-    expect(commune).to_contain_text("đang giữ lại")
-    expect(commune).to_contain_text("hệ thống của đơn vị chưa kết nối")
-    expect(commune).to_contain_text("tự động chuyển khi hệ thống của đơn vị kết nối")
+    expect(commune).to_contain_text("đang tạm giữ")
+    expect(commune).to_contain_text("hệ thống của nơi nhận chưa kết nối")
+    expect(commune).to_contain_text("tự động được chuyển khi hệ thống của nơi nhận kết nối")
     expect(page.locator("tbody tr").filter(has_text=H14)).to_contain_text("đã xác nhận")
     told = page.locator("tbody tr").filter(has_text=H41).first
-    expect(told).to_contain_text("chưa tải về")
+    expect(told).to_contain_text("chưa tải văn bản về")
     with page.expect_download() as download:
         page.get_by_role("link", name="bằng chứng #0").click()
     assert "c2sp.org/tlog-proof" in download.value.path().read_text(encoding="utf-8")
@@ -157,10 +158,10 @@ def test_a_number_that_one_document_has_leads_straight_to_it(visitor: Visitor) -
     expect(page.get_by_role("heading", level=1)).to_have_text("7817/VPCP-TTĐT")
     assert f"/document/{visitor.world.packages['urgent']}" in page.url
     page.get_by_role("link", name="English").click()
-    expect(page.get_by_role("heading", name="What happened, with proofs")).to_be_visible()
+    expect(page.get_by_role("heading", name="History and proofs")).to_be_visible()
     assert page.locator("html").get_attribute("lang") == "en"
     page.get_by_role("link", name="Tiếng Việt").click()
-    expect(page.get_by_role("heading", name="Diễn biến và bằng chứng")).to_be_visible()
+    expect(page.get_by_role("heading", name="Lịch sử xử lý và bằng chứng")).to_be_visible()
 
 
 def test_two_clicks_help_all_deliveries_with_one_cause(visitor: Visitor) -> None:
@@ -168,12 +169,12 @@ def test_two_clicks_help_all_deliveries_with_one_cause(visitor: Visitor) -> None
     visitor.sign_in("hoa")
     page.set_viewport_size(SMALL)
     with page.expect_download() as download:
-        page.get_by_role("button", name="Danh sách cần liên hệ").first.click()
+        page.get_by_role("button", name="Tải danh sách liên hệ").first.click()
     assert UNCONNECTED in download.value.path().read_text(encoding="utf-8")
     page = visitor.go("/stuck?state=routed&cause=waits-routed&by=cause")
-    page.get_by_role("link", name="báo lại hệ thống nhận").click()
-    page.get_by_role("button", name="Thực hiện").click()
-    expect(page.get_by_role("status")).to_contain_text("lượt giao")
+    page.get_by_role("link", name="thử lại").click()
+    page.get_by_role("button", name="Xác nhận").click()
+    expect(page.get_by_role("status")).to_contain_text("lượt chuyển phát")
 
 
 def test_the_wall_screen_renews_itself_and_says_when_it_cannot(visitor: Visitor) -> None:
@@ -187,7 +188,7 @@ def test_the_wall_screen_renews_itself_and_says_when_it_cannot(visitor: Visitor)
     assert page.locator("canvas").first.evaluate("one => !!Chart.getChart(one)")
     page.route("**/wall", lambda route: route.abort())
     page.clock.run_for(30_000)
-    expect(page.get_by_role("alert")).to_contain_text("Không kết nối được")
+    expect(page.get_by_role("alert")).to_contain_text("Mất kết nối tới Trục")
     visitor.errors.clear()
 
 
@@ -201,7 +202,7 @@ def test_hostile_subjects_are_text(visitor: Visitor) -> None:
     assert not re.search("[\u200e\u200f\u202a-\u202e\u2066-\u2069]", subject)
     page = visitor.go("/search?q=%3Cscript%3Ewindow.hacked%3D1%3C/script%3E&office=%22%3E%3Cimg")
     assert page.evaluate("window.hacked") is None
-    assert page.get_by_label("Số ký hiệu").input_value() == SCRIPT
+    assert page.get_by_label("Số, ký hiệu").input_value() == SCRIPT
     # Even an injected element could run nothing, because of the content security policy.
     page.evaluate("document.body.insertAdjacentHTML('beforeend', '<img src=x onerror=hacked=1>')")
     page.wait_for_timeout(50)
@@ -222,8 +223,8 @@ def test_an_operator_acts_in_bulk_with_a_preview_and_a_reason(visitor: Visitor) 
     expect(page.get_by_role("heading", level=1)).to_contain_text("Tạm dừng")
     assert page.locator("tbody tr").count() == before
     _look(page, "stuck-preview")
-    page.get_by_role("button", name="Thực hiện").click()
-    expect(page.get_by_text("4 lượt giao đã thực hiện")).to_be_visible()
+    page.get_by_role("button", name="Xác nhận").click()
+    expect(page.get_by_text("Đã xử lý 4 lượt chuyển phát")).to_be_visible()
     _look(page, "stuck-done")
     assert visitor.world.deliveries("script")[H14].state is DeliveryState.PARKED
     act = visitor.world.command("admin", "acts", "--command", "park")[0]
@@ -236,15 +237,15 @@ def test_an_operator_acts_in_bulk_with_a_preview_and_a_reason(visitor: Visitor) 
     page.locator("select[name=act]").select_option("release")
     page.get_by_label("Lý do").fill("xong")
     page.get_by_role("button", name="Xem trước").click()
-    page.get_by_role("button", name="Thực hiện").click()
-    expect(page.get_by_text("4 lượt giao đã thực hiện")).to_be_visible()
+    page.get_by_role("button", name="Xác nhận").click()
+    expect(page.get_by_text("Đã xử lý 4 lượt chuyển phát")).to_be_visible()
     assert visitor.world.deliveries("script")[H14].state is DeliveryState.ROUTED
 
 
 def test_the_slider_goes_through_the_days_of_an_office(visitor: Visitor) -> None:
     page = visitor.go("/offices/28.22.H17")
     visitor.sign_in("hoa")
-    expect(page.get_by_text("đã kết thúc", exact=True)).to_be_visible()
+    expect(page.get_by_text("đã chấm dứt hoạt động", exact=True)).to_be_visible()
     slider = page.get_by_role("slider")
     slider.focus()
     with page.expect_navigation():
@@ -261,13 +262,13 @@ def test_a_first_password_is_changed_before_anything_else(visitor: Visitor) -> N
     page.get_by_label("Mật khẩu").fill(given.password)
     page.get_by_label("Mã xác thực").fill(given.code())
     page.keyboard.press("Enter")
-    expect(page.get_by_text("Hãy đặt mật khẩu riêng")).to_be_visible()
+    expect(page.get_by_text("Vui lòng đổi mật khẩu")).to_be_visible()
     visitor.go("/stuck")
     assert page.url.endswith("/console/account")
     chosen = "mưa dầm thấm lâu, tháng mười một"
     for after, again, said in (
         ("ngắn quá", "ngắn quá", None),
-        (chosen, "khác hẳn mà vẫn dài", "hai lần nhập"),
+        (chosen, "khác hẳn mà vẫn dài", "không khớp"),
         (given.password, given.password, "khác mật khẩu cũ"),
         (chosen, chosen, None),
     ):

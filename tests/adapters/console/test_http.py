@@ -233,7 +233,7 @@ def test_an_auditor_sees_and_does_not_act(caller: Caller) -> None:
     for path in ("/stuck/preview", "/stuck/act"):
         answer = caller.post(path, form)
         assert (answer.status_code, _code(answer)) == (403, "signin.forbidden")
-        assert "Chưa có gì bị thay đổi" in answer.text
+        assert "Dữ liệu không bị thay đổi" in answer.text
     assert caller.world.deliveries("known")[UNCONNECTED] == held
 
 
@@ -258,7 +258,8 @@ def test_a_viewer_sees_the_documents_of_its_office_and_nothing_else(caller: Call
     assert "Nghệ An" not in own
     listed = caller.http.get("/search").text
     assert "minh · UBND tỉnh Cao Bằng" in listed
-    assert "tất cả đã nhận" in listed  # as on the document's page, which shows its own delivery
+    # As on the document's page, which shows only the office's own delivery.
+    assert "tất cả nơi nhận đã nhận" in listed
     assert "một số nơi đã nhận" not in listed
     sent = caller.http.get(f"/document/{world.packages['same number']}").text
     assert "UBND tỉnh Nghệ An" in sent
@@ -328,19 +329,19 @@ def test_an_act_that_cannot_be_is_told_and_the_others_are_done(operator: Caller)
         "/stuck/act", {"act": "release", "why": "hỏi qua điện thoại", "id": str(held.id)}
     )
     assert answer.status_code == 200
-    assert "1 lượt không thực hiện được" in answer.text
+    assert "1 lượt không xử lý được" in answer.text
     assert "hiện không có hệ thống nào đang kết nối" in answer.text
     away = {"act": "redirect", "to": "nghe an", "why": "theo NQ", "id": str(held.id)}
     assert _code(operator.post("/stuck/act", away)) == "recipient.unknown"
     both = [str(held.id), str(operator.world.deliveries("known")[UNCONNECTED].id)]
     answer = operator.post("/stuck/act", {"act": "release", "why": "hỏi lại", "id": both})
-    assert "2 lượt không thực hiện được" in answer.text
+    assert "2 lượt không xử lý được" in answer.text
     assert answer.text.count("hiện không có hệ thống nào đang kết nối") == 1
     moved = operator.post(
         "/stuck/act",
         {"act": "redirect", "to": "000.00.00.G17", "why": "theo NQ", "id": str(held.id)},
     )
-    assert "1 lượt giao đã thực hiện" in moved.text
+    assert "Đã xử lý 1 lượt chuyển phát" in moved.text
     assert operator.world.deliveries("image")[UNCONNECTED].state is DeliveryState.REDIRECTED
     assert operator.world.deliveries("image")["000.00.00.G17"].state is DeliveryState.ROUTED
 
@@ -418,13 +419,13 @@ def test_a_message_of_another_type_is_shown_in_the_words_of_its_type(operator: C
         "Mã nhiệm vụ",
         KEY,
         "17:00 20/11/2026",
-        "Thuộc về",
+        "Thuộc vụ việc",
     ):
         assert text in vietnamese, text
     # The report of 17:00 by type shows only closed days.
     day = parse_period(PeriodKind.DAILY, "2026-11-25")
     page = f"/reports?from={day.key}&to={day.key}"
-    assert "chưa chốt" in operator.http.get(page).text
+    assert "chưa được chốt" in operator.http.get(page).text
     close_daily_report(engine, day, now=day.end)
     shown = operator.http.get(page).text
     assert "Nhiệm vụ giao" in shown
@@ -478,7 +479,7 @@ def test_an_alarm_leads_to_the_page_that_helps_and_names_people_know(operator: C
     with transaction(world.axis.engine) as connection:
         save_alarm(connection, refusal, "khac", at=datetime.now(UTC))
     page = operator.http.get("/").text
-    assert "eOffice Cao Bằng không trả lời" in page
+    assert "eOffice Cao Bằng (phục vụ 57 cơ quan) không phản hồi" in page
     assert "<code>axis reach --state silent</code>" in page
     assert 'href="/console/reach?system=khac"' in page
     assert "UBND tỉnh Cao Bằng" in operator.http.get("/reach?system=khac").text
@@ -534,7 +535,7 @@ def test_one_action_is_for_all_deliveries_that_match(operator: Caller) -> None:
     assert operator.world.deliveries("urgent")[H14].state is DeliveryState.ROUTED
     unmarked = operator.post("/stuck/act", {"act": "park", "why": "all"})
     assert _code(unmarked) == "http.parameter"
-    assert "chưa chọn lượt giao nào" in unmarked.text
+    assert "chưa chọn lượt chuyển phát nào" in unmarked.text
 
 
 def test_a_redirection_begins_with_the_successors_of_the_addressed_office(

@@ -99,7 +99,7 @@ async def test_what_is_too_large_is_named_and_shown_to_the_operator(narrow: Gate
     axis, client = narrow.axis, JavaClient(f"{narrow.url}/vxp", SYSTEM, SECRET)
     await send_apart(narrow, client, keep=(KEPT,))
     (listed,) = (await client.ask("getReceivedEdocList", messagetype="edoc"))["data"]
-    assert "phần mềm tại đơn vị" in listed["status_desc"]
+    assert "phần mềm kết nối" in listed["status_desc"]
     for _ in range(2):
         refused = await client.ask("getEdoc", docId=listed["docId"], filePath="xml")
         assert (refused["status"], refused["ErrorCode"]) == ("FAIL", "21")

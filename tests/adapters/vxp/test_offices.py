@@ -103,7 +103,7 @@ async def test_deleting_is_refused_and_the_operator_is_told(
     for code in (H41, "000.00.00.X01"):
         said = await client.ask("deleteAgency", AgencyCode=code)
         assert (said["ErrorCode"], "[vxp.directory-closed]" in said["ErrorDesc"]) == ("21", True)
-    told = [record for record in caplog.records if record.message.startswith("a system asks")]
+    told = [record for record in caplog.records if hasattr(record, "asked")]
     assert [record.office for record in told] == [H41, "000.00.00.X01"]
 
 

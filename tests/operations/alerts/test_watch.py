@@ -197,7 +197,7 @@ async def test_a_full_disk_sends_one_alert_after_the_mail_server_was_down(
     assert (mail["To"], mail["X-Axis-Kind"]) == (OPERATOR, "raised")
     assert "cảnh báo mới" in str(mail["Subject"])
     text = mail.get_content()
-    assert "Cần làm" in text
+    assert "Cách xử lý" in text
     assert "axis alert ack doctor.disk-full" in text
     for _ in range(3):
         await installation.round(minutes=1)
@@ -218,7 +218,7 @@ async def test_a_full_disk_sends_one_alert_after_the_mail_server_was_down(
     await installation.round(installation.settings, minutes=1)
     assert installation.kinds(OPERATOR) == ["raised", "over"]
     assert installation.waiting() == 0
-    assert installation.call("alert", "list").stderr == "nothing is wrong\n"
+    assert installation.call("alert", "list").stderr == "no active alerts\n"
 
 
 async def test_a_message_that_was_not_marked_as_sent_is_resent_with_the_same_id(

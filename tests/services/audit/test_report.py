@@ -157,8 +157,8 @@ def test_the_reader_sees_words_and_only_the_plot_is_coloured() -> None:
         due_missed=0,
     )
     for lang, said in (
-        ("vi", ("đang giữ lại", "hệ thống của đơn vị chưa kết nối")),
-        ("en", ("held", "its system is not connected yet")),
+        ("vi", ("đang tạm giữ", "hệ thống của nơi nhận chưa kết nối")),
+        ("en", ("held", "the recipient's system is not connected yet")),
     ):
         options = {"begin": day, "end": day, "ledger": {}, "made_at": AT, "lang": lang}
         (page,) = PdfReader(BytesIO(render_pdf_report(figures, **options))).pages

@@ -25,15 +25,15 @@ def test_what_goes_on_as_it_should_is_not_stuck_and_what_is_asked_for_is_shown(
 ) -> None:
     start = datetime.now(UTC)
     nothing = call(axis, "stuck")
-    assert "everything is confirmed" in nothing.stderr
+    assert "all deliveries have been confirmed" in nothing.stderr
     (fresh,) = put(axis, 1, at=start, system="khac", address=H14)
     quiet = call(axis, "stuck", "--json")
     assert quiet.stdout == ""
-    assert "on their way: 1" in quiet.stderr
+    assert "; 1 are in transit" in quiet.stderr
     asked = [json.loads(call(axis, "stuck", "--document", "0/VPCP-TTĐT", "--json").stdout)]
     assert [delivery["delivery_id"] for delivery in asked] == [str(fresh.id)]
     assert asked[0]["owner"] == "receiver"
-    assert "never called" in asked[0]["why"]
+    assert "never contacted" in asked[0]["why"]
 
     (late,) = put(axis, 1, at=start - timedelta(days=2), system="khac", address=H14, first=1)
     (aside,) = put(axis, 1, at=start, state=DeliveryState.PARKED, held_reason="not-taken", first=2)
@@ -56,12 +56,12 @@ def test_what_goes_on_as_it_should_is_not_stuck_and_what_is_asked_for_is_shown(
         for delivery in map(json.loads, call(axis, "stuck", "--json").stdout.splitlines())
     }
     assert rows.keys() == {str(late.id), str(aside.id), str(deaf.id)}
-    assert "it called the axis last at" in rows[str(late.id)]["why"]
+    assert "last contacted the axis at" in rows[str(late.id)]["why"]
     assert rows[str(deaf.id)]["owner"] == "axis"
 
     told = call(axis, "trace", "0/VPCP-TTĐT").stdout
-    assert "not confirmed by 1 of 1:" in told
-    assert "it called the axis last at" in told
+    assert "1 of 1 recipients have not confirmed receipt:" in told
+    assert "last contacted the axis at" in told
     (object_,) = map(json.loads, call(axis, "trace", "3/VPCP-TTĐT", "--json").stdout.splitlines())
     assert object_["deliveries"][0]["why"]["owner"] == "axis"
     shown = json.loads(call(axis, "system", "show", "khac", "--json").stdout)
@@ -69,7 +69,7 @@ def test_what_goes_on_as_it_should_is_not_stuck_and_what_is_asked_for_is_shown(
     assert any(office.startswith(H14) for office in shown["offices"])
     assert H41 in call(axis, "system", "show", "nghean").stdout
     retried = call(axis, "retry", "--system", "khac", "--why", "asked by phone")
-    assert "fetch by themselves" in retried.stderr
+    assert "poll for deliveries" in retried.stderr
 
 
 def test_an_office_is_shown_with_its_system(axis_on_postgresql: Installation) -> None:

@@ -337,7 +337,7 @@ async def test_a_replacement_asks_and_the_story_shows_the_whole_family(
         for chapter in build_timelines(story, lang="en", name_of=str)
         for line in chapter.lines
     ]
-    assert f"{H41} is asked: replacement" in lines
+    assert f"change request sent to {H41}: replacement" in lines
 
 
 async def test_an_answer_that_nobody_asked_for_is_refused(

@@ -104,7 +104,7 @@ def test_a_week_is_told_of_an_office_a_level_a_province_and_all(
     assert openpyxl.load_workbook(file).sheetnames == ["Figures", "Columns"]
     month = rows(call(config, "monthly", "--at", week.key[:4] + "-01", "--json"))
     assert month == []
-    assert "There was no document" in call(config, "monthly", "--at", "2026-01").stderr
+    assert "There were no documents" in call(config, "monthly", "--at", "2026-01").stderr
     assert "backlog" in rows(call(config, "daily", "--json"))[0]
 
 

@@ -67,7 +67,7 @@ def test_a_page_loads_nothing_and_shows_hostile_names_as_they_are() -> None:
     texts = [cell.text_content() for cell in tree.xpath("(//table)[1]/tbody/tr/td[1]")]
     assert texts == ["UBND xã Hòa Sơn", TAG]
     assert tree.xpath("(//table)[1]/tfoot//td[text()='3.000']")
-    assert "Từ 09/11/2026 đến 15/11/2026" in tree.text_content()
+    assert "Từ ngày 09/11/2026 đến ngày 15/11/2026" in tree.text_content()
     english = render_report(sheet("x", lang="en"), ReportFormat.HTML).decode()
     assert "Weekly report 2026-W46" in english
     assert "1,000" in english
@@ -116,7 +116,7 @@ def test_programs_get_keys_that_do_not_depend_on_the_language() -> None:
 
 
 def test_a_report_says_what_it_lacks() -> None:
-    assert sheet().notes == ["Không có văn bản nào trong kỳ."]
+    assert sheet().notes == ["Không phát sinh văn bản trong kỳ báo cáo."]
     provisional = sheet("a", closed=False, lang="en")
     assert any("PROVISIONAL" in line for line in provisional.under)
     corrected = sheet("a", revision=3, why="one office stood elsewhere", lang="en")
@@ -148,7 +148,9 @@ def test_a_day_tells_causes_and_owners_in_words() -> None:
         types={"document": ("Văn bản", "Document"), "dossier": ("Hồ sơ", "Dossier")},
     )
     told = build_daily_sheet(report, day, scope=ReportScope(), by=ReportGrouping.OFFICE, lang="vi")
-    assert told.rows[0].values["why"] == "hệ thống của đơn vị chưa kết nối: 1, chờ hệ thống nhận: 1"
+    assert told.rows[0].values["why"] == (
+        "hệ thống của nơi nhận chưa kết nối: 1, chờ hệ thống của nơi nhận tải về: 1"
+    )
     assert told.rows[0].values["owners"] == "nơi nhận: 2"
     assert [(row.labels["code"], row.labels["type"]) for row in told.rows] == [
         ("H1", "Văn bản"),

@@ -300,7 +300,7 @@ def test_the_command_finds_and_says_when_it_does_not(
     assert run("lien", "--from", "2026-11-20", "--to", "2026-11-20", "--json").exit_code == 0
     nothing = run("khong", "co")
     assert nothing.exit_code == 1
-    assert "nothing is found" in nothing.stderr
+    assert "no documents found" in nothing.stderr
     assert run().exception.code == "search.nothing-wanted"
     assert getattr(run("a", "--office", "khong co").exception, "code", "") == "office.unknown"
 

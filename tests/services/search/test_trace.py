@@ -72,12 +72,12 @@ async def test_the_story_is_told_in_both_languages(axis_on_postgresql: Installat
     english = build_timelines(story, lang="en", name_of=lambda code: code)
     vietnamese = build_timelines(story, lang="vi", name_of=lambda code: f"<{code}>")
     assert [line.text for line in english[1].lines] == [
-        f"accepted by the axis from {G22}",
-        f"on its way to {H41}",
+        f"the axis accepted the package from {G22}",
+        f"queued for delivery to {H41}",
     ]
     assert [line.text for line in vietnamese[1].lines] == [
-        f"trục đã tiếp nhận từ <{G22}>",
-        f"đã đưa vào hàng chờ giao cho <{H41}>",
+        f"Trục đã tiếp nhận gói tin từ <{G22}>",
+        f"đã đưa vào hàng đợi để chuyển đến <{H41}>",
     ]
     assert "signature.missing" in english[0].lines[0].text
     assert english[0].lines[0].text != vietnamese[0].lines[0].text
@@ -124,8 +124,8 @@ async def test_a_circular_is_summed_up(axis_on_postgresql: Installation) -> None
     )
     assert has_many_receivers(many)
     lines = list(summarize_deliveries(many, lang="vi", name_of=lambda code: f"xã {code}"))
-    assert lines[0] == "120 nơi nhận: 30 đã tải, chưa xác nhận, 90 đã xác nhận"
-    assert lines[1] == "  xã X90: đã tải, chưa xác nhận"
+    assert lines[0] == "120 nơi nhận: 30 đã tải về nhưng chưa xác nhận, 90 đã xác nhận"
+    assert lines[1] == "  xã X90: đã tải về nhưng chưa xác nhận"
     assert lines[-1] == "  … và 10 nơi khác"
     assert set(DELIVERY_STATE_LABELS) == set(DeliveryState)
 

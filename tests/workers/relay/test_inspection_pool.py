@@ -136,10 +136,10 @@ def test_a_refusal_comes_back_as_a_value(pool: InspectionProcessPool, signed: by
 @pytest.mark.parametrize(
     ("bomb", "reason"),
     [
-        (b"spin", "over its time of CPU"),
+        (b"spin", "the CPU time limit was exceeded"),
         (b"fat", "out of memory"),
-        (b"die", "its examiner died of SIGSEGV"),
-        (b"leave", "its examiner died"),
+        (b"die", "the validation process was terminated by SIGSEGV"),
+        (b"leave", "the validation process exited unexpectedly"),
     ],
 )
 def test_each_way_to_end_an_examiner_is_a_refusal_of_that_package(
@@ -158,7 +158,7 @@ def test_an_examiner_that_was_taken_over_runs_nothing_here(
     answers = armed.submit_many([signed, lie, signed])
     assert [code(answer) for answer in answers] == [None, "examine.resource-limit", None]
     assert isinstance(answers[1], Refusal)
-    assert answers[1].facts["reason"] == "its examiner gave no answer"
+    assert answers[1].facts["reason"] == "the validation process returned no valid result"
     assert ctypes.CDLL(None).getenv(LOADED.encode()) == 0
 
 
@@ -171,7 +171,10 @@ def test_an_examiner_that_hangs_is_ended_by_the_clock(
     ) as pool:
         answer = pool.submit(b"hang")
         assert isinstance(answer, Refusal)
-        assert (answer.code, answer.facts["reason"]) == ("examine.resource-limit", "over 5 s")
+        assert (answer.code, answer.facts["reason"]) == (
+            "examine.resource-limit",
+            "the time limit of 5 s was exceeded",
+        )
         assert isinstance(pool.submit(signed), PackageInspection)
 
 

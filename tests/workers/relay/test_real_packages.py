@@ -68,7 +68,7 @@ async def test_every_well_formed_sample_is_sent_delivered_and_traced(
     chapters = build_timelines(story, lang="vi", name_of=lambda code: code)
     assert len(chapters) == len(ORDER)
     lines = [line.text for chapter in chapters for line in chapter.lines]
-    assert "000.00.00.H41 báo 03, đã tiếp nhận, vào sổ" in lines
+    assert "000.00.00.H41 phản hồi trạng thái 03, đã tiếp nhận, vào sổ" in lines
     assert "hệ thống của 000.00.00.H14 xác nhận đã nhận" in lines
 
 

@@ -97,9 +97,9 @@ def test_settings_files_of_people_are_used_and_kept(tmp_path: Path) -> None:
         with serving(home, **changed) as (process, log):
             until(lambda: "AXIS_CONFIG=" in log.read_text("utf-8") or process.poll() is not None)
             said = log.read_text("utf-8")
-            (console,) = re.findall(r"the console is at (\S+)", said)
+            (console,) = re.findall(r"the console is available at (\S+)", said)
             assert "Trục thử của tỉnh Mẫu" in urlopen(console).read().decode()
-            (metrics,) = re.findall(r"metrics at (\S+)", said)
+            (metrics,) = re.findall(r"metrics are available at (\S+)", said)
             assert f":{taken}/" not in metrics
             until(lambda: _answers(metrics))
             told = load_settings(home / "axis.toml")

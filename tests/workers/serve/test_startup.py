@@ -177,7 +177,7 @@ def test_a_database_without_tables_has_one_next_step(
     env = {"AXIS_HOME": str(tmp_path), "AXIS_DATABASE_URL": url}
     refused = CliRunner().invoke(axis, words, env=env).exception
     assert isinstance(refused, SchemaOutdatedError)
-    assert refused.refusal.hint() == "run: axis db upgrade"
+    assert refused.refusal.hint() == "upgrade the schema with `axis db upgrade`"
 
 
 def test_a_missing_table_in_the_current_schema_is_a_bug(

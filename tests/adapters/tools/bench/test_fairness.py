@@ -21,4 +21,4 @@ def test_express_documents_arrive_beside_circulars_and_large_ones(
     assert figures["express"] > 0
     assert figures["deliveries"] == 3 * 120 + 2 + figures["express"]
     # The backlog is so small that the run has too few express documents, and reports that.
-    assert any("express" in why for why in figures["wrong"])
+    assert any("urgent documents" in why for why in figures["wrong"])

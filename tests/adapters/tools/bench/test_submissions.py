@@ -72,4 +72,4 @@ def test_submissions_and_receipts_are_measured_beside_another_server(
     assert (figures["lost"], figures["duplicated"], figures["refused"]) == (0, 0, 0)
     (row,) = figures["submissions"]
     assert (row["wrong"], row["receipts"]["wrong"], row["beside"]["wrong"]) == (0, 0, 1)
-    assert figures["wrong"] == ["1 answers over 1 connections were wrong"]
+    assert figures["wrong"] == ["1 responses were incorrect in the run with 1 connections"]

@@ -21,9 +21,12 @@ def test_three_example_systems_carry_all_four_types(tmp_path: Path, amqp_url: st
     told = "\n".join(lines)
     assert wrong == [], told
     # The data that the demo's checks use really existed.
-    assert told.count("danh sách 17:00 có") == 3
-    assert "H41-0003 (3): bản số 3 của H41-0003 đến trước bản số 2 [sender]" in told
-    assert "báo cáo 17:00 đúng với cả bốn loại" in told
+    assert told.count("danh sách tồn lúc 17:00 có") == 3
+    assert (
+        "H41-0003 (3): phiên bản được gửi không đúng thứ tự: "
+        "phiên bản 3 của H41-0003 đến trước phiên bản 2 [sender]"
+    ) in told
+    assert "báo cáo lúc 17:00 có số liệu đúng cho cả bốn loại" in told
 
 
 @pytest.mark.parametrize(

@@ -127,7 +127,7 @@ def test_fifty_offices_that_are_cut_off_are_all_named_within_one_round(
     map_ = page(country, tmp_path)
     offices = [seen.office for seen in list_office_reachability(engine, country.question())]
     assert {each.code for each in offices if f'/offices/{each.office_id}"' in map_} == CUT_OFF
-    assert 'aria-label="Nghệ An: 25 im lặng"' in map_
+    assert 'aria-label="Nghệ An: 25 mất kết nối"' in map_
     assert 'aria-label="Hà Nội' not in map_  # not in this directory
     province = page(country, tmp_path, province="000.00.00.H14")
     assert {code for code in ALL if f">{code}<" in province} == {c for c in ALL if "H14" in c}
