@@ -10,7 +10,8 @@ import importlib.util
 import sys
 import warnings
 from collections.abc import Sequence
-from functools import cache, partial
+from contextlib import suppress
+from functools import cache
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, cast
@@ -51,13 +52,13 @@ def _get_former_attribute(module: ModuleType, name: str) -> object:
         if target := table["names"].get(path, {}).get(name):
             home, _, current = target.rpartition(":")
             message = f"{path}.{name} has been renamed to {home or path}.{current}"
-            warnings.warn(message, DeprecationWarning, stacklevel=2)
+            warnings.warn(message, DeprecationWarning, stacklevel=3)
             return getattr(importlib.import_module(home or path), current)
         if code := table["errors"].get(path, {}).get(name):
             from axis.errors import get_error_class
 
             message = f"{path}.{name} has been replaced by AxisError with the code {code}"
-            warnings.warn(message, DeprecationWarning, stacklevel=2)
+            warnings.warn(message, DeprecationWarning, stacklevel=3)
             return get_error_class(code)
     raise AttributeError(f"module {path!r} has no attribute {name!r}", name=name, obj=module)
 
@@ -67,7 +68,15 @@ class _FormerNamesLoader(SourceFileLoader):
 
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
-        vars(module).setdefault("__getattr__", partial(_get_former_attribute, module))
+        own = vars(module).get("__getattr__")
+
+        def get_attribute(name: str) -> object:
+            if own is not None:
+                with suppress(AttributeError):
+                    return own(name)
+            return _get_former_attribute(module, name)
+
+        vars(module)["__getattr__"] = get_attribute
 
 
 class MovedModuleFinder:

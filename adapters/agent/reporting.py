@@ -47,8 +47,9 @@ _STATUS_FILE_PATTERN: Final = re.compile(r"(0[1-6]|13|15|16)\.txt(?:\.txt)?", re
 STATUS_FILE_NAMES: Final = tuple(
     f"{code}{end}" for code in StatusCode for end in (".txt", ".txt.txt")
 )
+#: Folders that an earlier release created have the label "Mã giao nhận".
 _DELIVERY_ID_PATTERN: Final = re.compile(
-    r"^(?:Mã giao nhận|Delivery): ([0-9a-f-]{36})\s*$", re.MULTILINE
+    r"^(?:Mã lượt chuyển phát|Mã giao nhận|Delivery): ([0-9a-f-]{36})\s*$", re.MULTILINE
 )
 _MAX_TEXT_LENGTH: Final = 2000
 _MAX_FILE_BYTES: Final = 1024 * 1024

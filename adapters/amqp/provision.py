@@ -202,11 +202,7 @@ def _plan_exchange(key: str, visitor: str | None) -> Iterator[ProvisioningStep]:
     if visitor is not None:
         path = f"/permissions/{key}/{_quote_name(visitor)}"
         yield _build_put_step(
-            f"permissions of {visitor}",
-            path,
-            None,
-            "temporary access for the next step",
-            asdict(AXIS_PERMISSIONS),
+            f"permissions of {visitor}", path, None, "for the next step", asdict(AXIS_PERMISSIONS)
         )
     path, body = f"/exchanges/{key}/{IN_EXCHANGE}", {"type": "topic", "durable": True}
     yield _build_put_step(f"exchange {IN_EXCHANGE}", path, None, "topic", body)
@@ -222,8 +218,8 @@ def _plan_user(
     if user is not None:
         tags = user.get("tags") or []
         tags = ",".join(tags) if isinstance(tags, list) else tags
-        was = f"{'password' if user.get('password_hash') else 'certificate'} authentication"
-        was += f", user tags: {tags}" if tags else ""
+        was = f"by {'password' if user.get('password_hash') else 'certificate'}"
+        was += f", administers: {tags}" if tags else ""
     body: dict[str, Any] = {"tags": ""}
     if account.external:
         body["password_hash"] = ""  # an empty hash matches no password
@@ -232,9 +228,9 @@ def _plan_user(
     elif user is not None:
         hashing = str(user.get("hashing_algorithm") or "rabbit_password_hashing_sha256")
         body |= {"password_hash": user["password_hash"], "hashing_algorithm": hashing}
-    step = _build_put_step("user", path, was, f"{by} authentication", body)
+    step = _build_put_step("user", path, was, f"by {by}", body)
     if account.password is not None and step.action == "keep":
-        step = replace(step, action="change", will=f"{by} authentication (new password)")
+        step = replace(step, action="change", will=f"by {by}, a new one")
     yield step
 
 
@@ -255,7 +251,7 @@ def _plan_revocations(
     if entered and management.user not in own_users:
         others.add(management.user)  # RabbitMQ also gives access to the creator
     for user in sorted(others):
-        was = permissions.get(user) or "access as creator of the virtual host"
+        was = permissions.get(user) or "who made the virtual host"
         yield _build_removal_step(
             f"permissions of {user}", f"/permissions/{key}/{_quote_name(user)}", was
         )
@@ -275,7 +271,7 @@ def _plan_limits(management: RabbitManagementClient, name: str) -> Iterator[Prov
         for limit, value in limits.items():
             was = str(now[limit]) if limit in now else None
             path = f"/{kind}-limits/{key}/{limit}"
-            yield _build_put_step(f"{kind} limit {limit}", path, was, str(value), {"value": value})
+            yield _build_put_step(f"limit {kind} {limit}", path, was, str(value), {"value": value})
 
 
 def _plan_queue_size_policy(management: RabbitManagementClient, name: str) -> ProvisioningStep:
@@ -291,7 +287,7 @@ def _plan_queue_size_policy(management: RabbitManagementClient, name: str) -> Pr
     policy = management.get(path)
     was = f"{policy['pattern']} {policy['definition']}" if policy is not None else None
     body = {"pattern": pattern, "definition": rules, "apply-to": "queues"}
-    return _build_put_step("queue size limit", path, was, f"{pattern} {rules}", body)
+    return _build_put_step("bytes of queues", path, was, f"{pattern} {rules}", body)
 
 
 def _build_put_step(

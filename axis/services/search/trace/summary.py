@@ -72,4 +72,4 @@ def summarize_deliveries(
         yield f"  {name_of(delivery.address)}: {DELIVERY_STATE_LABELS[delivery.state][lang_index]}"
     if len(unconfirmed) > MAX_LISTED_UNCONFIRMED:
         rest = len(unconfirmed) - MAX_LISTED_UNCONFIRMED
-        yield f"  … {('and', 'và')[lang_index]} {rest} {('more', 'nơi khác')[lang_index]}"
+        yield f"  … {('and', 'và')[lang_index]} {rest} {('more', 'nơi nhận khác')[lang_index]}"
