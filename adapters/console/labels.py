@@ -7,6 +7,7 @@ from typing import Final
 
 from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.operator_actions import OperatorAction
 from axis.delivery.reach import SystemReachability
 from axis.directory.values import (
     CodeScheme,
@@ -20,7 +21,6 @@ from axis.directory.values import (
 from axis.envelope.values import PRIORITY_NAMES
 from axis.errors import Lang
 from axis.services.accounts.console_accounts import ConsoleAccountKind
-from axis.services.deliveries.actions import OperatorAction
 from axis.services.search.queries import DocumentStatusFilter
 from axis.services.search.trace.summary import DELIVERY_STATE_LABELS, PROGRESS_LABELS
 

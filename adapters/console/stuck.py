@@ -27,6 +27,7 @@ from adapters.console.response import ConsoleResponse, build_download_response
 from adapters.console.totals import build_stuck_totals, get_filter_fields
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
 from axis.directory.errors import OfficeUnknownError
 from axis.errors import AxisError
@@ -34,7 +35,7 @@ from axis.formats.spelling import fold_diacritics
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
 from axis.services.accounts.admin_actions import AdminCommand, authorize_command, begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
-from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.contacts import OfficeBacklog, list_office_backlogs
 from axis.services.deliveries.stuck import (
     DeliveryFilter,

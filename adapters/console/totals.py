@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from axis.delivery.causes import ResponsibleParty
-from axis.services.deliveries.actions import OperatorAction
+from axis.delivery.operator_actions import OperatorAction
 from axis.services.deliveries.stuck import DeliveryFilter
 from axis.services.deliveries.totals import (
     SET_ASIDE_KEY,

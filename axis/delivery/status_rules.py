@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from enum import StrEnum
 from typing import Final
 from uuid import UUID
@@ -167,6 +168,32 @@ class ChangeRequest:
         """
         both_stop = self.kind in STOPPING_CHANGE_KINDS and other.kind in STOPPING_CHANGE_KINDS
         return both_stop or self.package_id == other.package_id
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ChangeRequestRecord:
+    """A recall, update or replacement request for one delivery, with its outcome."""
+
+    package_id: UUID  #: the change package or status
+    delivery_id: UUID  #: the delivery that the request refers to
+    target_package_id: UUID
+    office_id: str  #: the office that must answer
+    kind: ChangeKind
+    outcome: ChangeOutcome
+    asked_at: datetime
+    answered_at: datetime | None = None
+    answer_package_id: UUID | None = None
+
+    @property
+    def request(self) -> ChangeRequest:
+        """This record converted to a :class:`ChangeRequest`."""
+        return ChangeRequest(
+            package_id=self.package_id,
+            target_package_id=self.target_package_id,
+            delivery_id=self.delivery_id,
+            kind=self.kind,
+            outcome=self.outcome,
+        )
 
 
 def evaluate_status(

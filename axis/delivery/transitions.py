@@ -50,6 +50,7 @@ TIMESTAMP_STEP: Final = timedelta(microseconds=1)
 class DeliveryTransition:
     """The result of a state transition: the updated delivery and its ledger entry."""
 
+    event: DeliveryEvent
     delivery: Delivery
     entry: SealedLedgerEntry | None  #: None for an offer or a repeated transition
 
@@ -106,7 +107,9 @@ def apply_event(
     now = max(now, delivery.fetched_at or delivery.routed_at)
     enters_quarantine = reason == QUARANTINED_CAUSE and delivery.held_reason != QUARANTINED_CAUSE
     if _needs_no_entry(delivery, event, new_state) and not enters_quarantine:
-        return DeliveryTransition(delivery=replace(delivery, state=new_state), entry=None)
+        return DeliveryTransition(
+            event=event, delivery=replace(delivery, state=new_state), entry=None
+        )
     entry = sealer.seal(
         LedgerEntry(
             event=LEDGER_EVENTS[event],
@@ -147,7 +150,7 @@ def apply_event(
     if new_state in ENDED_STATES:
         changes["ended_at"] = now
     updated = replace(delivery, **changes)
-    return DeliveryTransition(delivery=updated, entry=entry)
+    return DeliveryTransition(event=event, delivery=updated, entry=entry)
 
 
 def _needs_no_entry(delivery: Delivery, event: DeliveryEvent, new_state: DeliveryState) -> bool:

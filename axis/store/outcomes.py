@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection
-from datetime import datetime
 from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import ENDED_STATES, DeliveryState
-from axis.delivery.status_rules import REFUSED_STATUS, STOPPING_CHANGE_KINDS, ChangeOutcome
+from axis.delivery.resubmission import DeliveryHistory
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import REFUSED_STATUS
 from axis.delivery.values import Delivery
-from axis.store.deliveries import row_to_delivery
+from axis.store.deliveries import list_package_deliveries, lock_deliveries
+from axis.store.packages import find_packages
 from axis.store.peers import delete_forwarded_deliveries
+from axis.store.requests import list_change_requests
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.webhooks import delete_webhook_pushes
 
 
@@ -41,70 +43,36 @@ def find_confirmed_copies(connection: sa.Connection, deliveries: Collection[Deli
     }
 
 
-def lock_failed_deliveries(
+def lock_missing_deliveries(
     connection: sa.Connection, package_ids: Collection[UUID]
-) -> list[Delivery]:
-    """Lock and return the deliveries that failed or whose document was returned.
-
-    This includes deliveries that the office returned, either with status 02 or by agreeing (status
-    15) to a recall that came after the document.
-    """
-    c, request = DELIVERY.c, CHANGE_REQUEST.c
-    final_states = [state.value for state in ENDED_STATES - {DeliveryState.REDIRECTED}]
-    given_back = sa.exists().where(
-        request.target_package_id == c.package_id,
-        request.delivery_id == c.id,
-        request.kind.in_(sorted(STOPPING_CHANGE_KINDS)),
-        request.outcome == ChangeOutcome.AGREED.value,
-        request.answered_at >= c.routed_at,
-    )
-    returned = sa.and_(
-        c.state.in_([DeliveryState.FETCHED.value, DeliveryState.CONFIRMED.value]),
-        sa.or_(c.status_code == REFUSED_STATUS, given_back),
-    )
-    query = (
-        sa.select(DELIVERY)
-        .where(c.package_id.in_(package_ids), sa.or_(c.state.in_(final_states), returned))
-        .order_by(c.id)
-        .with_for_update()
-    )
-    return [row_to_delivery(row) for row in connection.execute(query)]
-
-
-def find_return_times(
-    connection: sa.Connection, deliveries: Collection[Delivery]
-) -> dict[UUID, datetime]:
-    """Return when the document of each delivery was recalled or returned.
-
-    This is when the axis received the recall that stopped the delivery, the answer 15 to a recall,
-    or the status 02.
-    """
-    request, c = CHANGE_REQUEST.c, PACKAGE.c
-    packages = {delivery.package_id for delivery in deliveries}
-    ended_by = sa.func.coalesce(request.answer_package_id, request.package_id)
-    recalls = (
-        sa.select(request.delivery_id, sa.func.max(c.received_at, type_=c.received_at.type))
-        .join(PACKAGE, c.id == ended_by)
-        .where(
-            request.target_package_id.in_(packages),
-            request.delivery_id.in_({delivery.id for delivery in deliveries}),
-            request.kind.in_(sorted(STOPPING_CHANGE_KINDS)),
-            request.outcome.in_(
-                [ChangeOutcome.STOPPED.value, ChangeOutcome.AGREED.value, ChangeOutcome.MOOT.value]
-            ),
-        )
-        .group_by(request.delivery_id)
-    )
+) -> dict[UUID, DeliveryHistory]:
+    """Lock the deliveries whose offices lack the given packages, and return their histories."""
+    requests = defaultdict(list)
+    for request in list_change_requests(connection, package_ids):
+        requests[request.delivery_id].append(request)
+    involved = {r.answer_package_id or r.package_id for found in requests.values() for r in found}
+    received_at = {
+        key: found.received_at for key, found in find_packages(connection, involved).items()
+    }
+    c = PACKAGE.c
     refusals = (
         sa.select(c.about_delivery_id, sa.func.max(c.received_at, type_=c.received_at.type))
-        .where(c.about_package_id.in_(packages), c.status_code == REFUSED_STATUS)
+        .where(c.about_package_id.in_(package_ids), c.status_code == REFUSED_STATUS)
         .group_by(c.about_delivery_id)
     )
-    found: dict[UUID, datetime] = {}
-    for query in (recalls, refusals):
-        for delivery_id, at in connection.execute(query):
-            found[delivery_id] = max(at, found.get(delivery_id, at))
-    return found
+    refused_at = {row[0]: row[1] for row in connection.execute(refusals)}
+
+    def load(delivery: Delivery) -> DeliveryHistory:
+        return DeliveryHistory(
+            delivery=delivery,
+            requests=requests[delivery.id],
+            received_at=received_at,
+            refused_at=refused_at.get(delivery.id),
+        )
+
+    deliveries = list_package_deliveries(connection, package_ids)
+    missing = [delivery.id for delivery in deliveries if load(delivery).is_missing]
+    return {key: load(delivery) for key, delivery in lock_deliveries(connection, missing).items()}
 
 
 def reset_notifications(connection: sa.Connection, delivery_ids: Collection[UUID]) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 from uuid import UUID
@@ -14,37 +13,11 @@ from axis.delivery.status_rules import (
     STOPPING_CHANGE_KINDS,
     ChangeKind,
     ChangeOutcome,
-    ChangeRequest,
+    ChangeRequestRecord,
 )
 from axis.delivery.values import Delivery, Package
 from axis.store.bulk import is_postgresql
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST, EARLY_RECALL
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ChangeRequestRecord:
-    """A recall, update or replacement request for one delivery, with its outcome."""
-
-    package_id: UUID  #: the change package or status
-    delivery_id: UUID  #: the delivery that the request refers to
-    target_package_id: UUID
-    office_id: str  #: the office that must answer
-    kind: ChangeKind
-    outcome: ChangeOutcome
-    asked_at: datetime
-    answered_at: datetime | None = None
-    answer_package_id: UUID | None = None
-
-    @property
-    def request(self) -> ChangeRequest:
-        """This record converted to a :class:`ChangeRequest`."""
-        return ChangeRequest(
-            package_id=self.package_id,
-            target_package_id=self.target_package_id,
-            delivery_id=self.delivery_id,
-            kind=self.kind,
-            outcome=self.outcome,
-        )
 
 
 def insert_change_requests(
@@ -57,30 +30,10 @@ def insert_change_requests(
         )
 
 
-def save_change_request_answers(
-    connection: sa.Connection,
-    requests: Sequence[ChangeRequest],
-    *,
-    outcome: ChangeOutcome,
-    at: datetime,
-    by_package: UUID,
-) -> None:
-    """Record the answer to the given change requests."""
-    for request in requests:
-        connection.execute(
-            sa.update(CHANGE_REQUEST)
-            .where(
-                CHANGE_REQUEST.c.package_id == request.package_id,
-                CHANGE_REQUEST.c.delivery_id == request.delivery_id,
-            )
-            .values(outcome=outcome.value, answered_at=at, answer_package_id=by_package)
-        )
-
-
-def reset_change_requests(
+def update_change_requests(
     connection: sa.Connection, requests: Iterable[ChangeRequestRecord]
 ) -> None:
-    """Overwrite resubmitted change requests, discarding their earlier answers."""
+    """Overwrite change requests that were answered or made again."""
     for request in requests:
         connection.execute(
             sa.update(CHANGE_REQUEST)

@@ -16,6 +16,8 @@ from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
 from axis.delivery.ids import derive_package_id
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
+from axis.delivery.status_rules import ChangeRequestRecord
 from axis.delivery.values import Delivery, ListedDelivery, Package
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
@@ -31,7 +33,7 @@ from axis.envelope.values import (
     ReceiverType,
     StatusCode,
 )
-from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.mailbox import (
     confirm_delivery,
@@ -47,7 +49,7 @@ from axis.store.directory_changes import update_directory
 from axis.store.engine import open_engine, transaction
 from axis.store.migrate import upgrade_schema
 from axis.store.packages import find_package
-from axis.store.requests import ChangeRequestRecord, list_change_requests
+from axis.store.requests import list_change_requests
 from axis.trust.pki import write_crls
 from tests.support.documents import document, package, status
 from tests.support.installation import SYSTEM_OF, Installation, build

@@ -25,6 +25,7 @@ from adapters.tools.ready.sizes import ScenarioSizes
 from adapters.tools.ready.stage import GOVERNMENT_SYSTEM, ScenarioContext
 from adapters.tools.ready.variants import EnvelopeVariant, keep_unchanged
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.types.compose import wrap_payload
 from axis.envelope.values import (
@@ -42,7 +43,7 @@ from axis.envelope.values import (
 )
 from axis.envelope.writer import encode_package
 from axis.services.attachments import store_attachment
-from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.actions import apply_operator_action
 from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.packages.results import load_verdicts
 

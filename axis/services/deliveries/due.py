@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
-from axis.delivery.admission.admit import NO_SYSTEM
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.routing import RoutingResult, route_delivery
-from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.status_rules import REGISTERED_STATUSES
-from axis.delivery.transitions import DeliveryTransition, apply_event, assign_ordered_times
-from axis.delivery.values import Delivery
+from axis.delivery.rerouting import (
+    end_overdue_delivery,
+    find_current_route,
+    is_notified_through,
+    release_delivery,
+    reroute_delivery,
+)
+from axis.delivery.routing import route_delivery
+from axis.delivery.transitions import assign_ordered_times
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
-from axis.directory.values import QUEUED_RECEIVE_METHODS, OfficeState, SystemState
+from axis.directory.values import OfficeState
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
@@ -36,15 +40,12 @@ from axis.store.deliveries import (
     lock_open_deliveries,
     lock_overdue_deliveries,
     lock_parked_deliveries,
-    save_deliveries,
     save_scheduler_run,
 )
+from axis.store.delivery_changes import save_changes
 from axis.store.directory import load_directory, refresh_directory
 from axis.store.engine import transaction
-from axis.store.ledger import append_ledger_entries
-from axis.store.outcomes import reset_notifications
 from axis.store.packages import find_document_types
-from axis.store.requests import transfer_change_requests
 from axis.store.types import load_type_registry, select_types_version
 
 log = logging.getLogger(__name__)
@@ -121,38 +122,17 @@ class DeliveryScheduler:
                 last = held[-1]
                 now = self.clock()
                 types = find_document_types(connection, {delivery.package_id for delivery in held})
-                timed_deliveries = assign_ordered_times(held, now, first=count)
-                routes = [
-                    (
-                        route_delivery(
-                            delivery, directory, at, document_type=types.get(delivery.package_id)
-                        ),
-                        at,
-                    )
-                    for delivery, at in timed_deliveries
-                ]
-                moved = [
-                    apply_event(
-                        route.delivery,
-                        DeliveryEvent.RELEASE,
-                        sealer=self.sealer,
-                        now=at,
-                        system=route.delivery.system_id,
-                        served=route.served,
-                    )
-                    for route, at in routes
-                    if route.held_reason is None
-                ]
-                # Operators rely on the reason, so update it. An office may have closed since.
-                still_held = [
-                    DeliveryTransition(
-                        delivery=replace(delivery, held_reason=route.held_reason), entry=None
-                    )
-                    for (delivery, _), (route, _) in zip(timed_deliveries, routes, strict=True)
-                    if route.held_reason not in (None, delivery.held_reason)
-                ]
-                self._save_transitions(connection, [*moved, *still_held], before=held)
-                count += len(moved)
+                changes = DeliveryChanges()
+                for delivery, at in assign_ordered_times(held, now, first=count):
+                    kind = types.get(delivery.package_id)
+                    route = route_delivery(delivery, directory, at, document_type=kind)
+                    if route.held_reason is None:
+                        changes.record(delivery, *release_delivery(route, self.sealer, at))
+                        count += 1
+                    elif route.held_reason != delivery.held_reason:
+                        # Operators rely on the reason, which changes when an office closes.
+                        changes.update(replace(delivery, held_reason=route.held_reason))
+                save_changes(connection, changes)
 
     def _reassign(self) -> int:
         """Reassign unfetched deliveries according to the current office directory.
@@ -186,23 +166,16 @@ class DeliveryScheduler:
                 types = find_document_types(
                     connection, {delivery.package_id for delivery in deliveries}
                 )
-                steps = [
-                    step
-                    for delivery, at in assign_ordered_times(deliveries, now, first=count)
-                    for step in _reroute_delivery(
-                        delivery,
-                        _find_current_route(
-                            delivery, directory, at, types.get(delivery.package_id)
-                        ),
-                        directory,
-                        self.sealer,
-                        at,
+                changes = DeliveryChanges()
+                for delivery, at in assign_ordered_times(deliveries, now, first=count):
+                    route = find_current_route(
+                        delivery, directory, at, types.get(delivery.package_id)
                     )
-                ]
-                self._save_transitions(connection, steps, before=deliveries)
-                moved = {step.delivery.id for step in steps}
-                reset_notifications(connection, moved)
-                count += len(moved)
+                    changes.record(
+                        delivery, *reroute_delivery(delivery, route, directory, self.sealer, at)
+                    )
+                save_changes(connection, changes)
+                count += len(changes.updated)
 
     def _release_parked(self, directory: Directory) -> int:
         """Release deliveries that are parked because of a queue their office no longer uses."""
@@ -218,40 +191,15 @@ class DeliveryScheduler:
                 types = find_document_types(
                     connection, {delivery.package_id for delivery in parked}
                 )
-                steps = []
+                changes = DeliveryChanges()
                 for delivery, at in assign_ordered_times(parked, now, first=count):
-                    route = _find_current_route(
+                    route = find_current_route(
                         delivery, directory, at, types.get(delivery.package_id)
                     )
-                    if not _is_notified_through(delivery.system_id, route, directory):
-                        steps += _release_parked_delivery(route, self.sealer, at)
-                self._save_transitions(connection, steps, before=parked)
-                moved = {step.delivery.id for step in steps}
-                reset_notifications(connection, moved)
-                count += len(moved)
-
-    def _save_transitions(
-        self,
-        connection: sa.Connection,
-        moved: Sequence[DeliveryTransition],
-        *,
-        before: Sequence[Delivery] = (),
-    ) -> None:
-        """Save delivery state transitions.
-
-        If a delivery has moved to another office, its requests are transferred to that office.
-        """
-        now = {step.delivery.id: step.delivery for step in moved}
-        append_ledger_entries(connection, [step.entry for step in moved if step.entry is not None])
-        save_deliveries(connection, list(now.values()))
-        transfer_change_requests(
-            connection,
-            [
-                (delivery.package_id, delivery.office_id, now[delivery.id].office_id)
-                for delivery in before
-                if delivery.id in now and now[delivery.id].office_id != delivery.office_id
-            ],
-        )
+                    if not is_notified_through(delivery.system_id, route, directory):
+                        changes.record(delivery, *release_delivery(route, self.sealer, at))
+                save_changes(connection, changes)
+                count += len(changes.updated)
 
     def _begin_round(self) -> SchedulerRun:
         """Record the start of a scheduler run.
@@ -295,10 +243,10 @@ class DeliveryScheduler:
                     expired = lock_overdue_deliveries(
                         connection, lane, before=before, limit=BATCH_SIZE
                     )
-                    moved = [
-                        _end_overdue_delivery(delivery, self.sealer, now) for delivery in expired
-                    ]
-                    self._save_transitions(connection, moved)
+                    changes = DeliveryChanges()
+                    for delivery in expired:
+                        changes.record(delivery, end_overdue_delivery(delivery, self.sealer, now))
+                    save_changes(connection, changes)
                 count += len(expired)
                 if len(expired) < BATCH_SIZE:
                     break
@@ -322,18 +270,6 @@ class DeliveryScheduler:
         return self._directory
 
 
-def _end_overdue_delivery(
-    delivery: Delivery, sealer: EntrySealer, now: datetime
-) -> DeliveryTransition:
-    if delivery.fetched_at is None:
-        return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason="expired")
-    if delivery.status_code in REGISTERED_STATUSES:
-        return apply_event(
-            delivery, DeliveryEvent.CONFIRM, sealer=sealer, now=now, reason="registered"
-        )
-    return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason="unconfirmed")
-
-
 def _may_need_rerouting(to: DeliveryDestination, directory: Directory, now: datetime) -> bool:
     """Return whether a recipient's pending deliveries may need to be rerouted."""
     office = directory.get_office(to.office_id, now)
@@ -344,91 +280,3 @@ def _may_need_rerouting(to: DeliveryDestination, directory: Directory, now: date
         or system is None
         or system.system_id != to.system_id
     )
-
-
-def _find_current_route(
-    delivery: Delivery, directory: Directory, now: datetime, document_type: str | None
-) -> RoutingResult:
-    """Return a delivery's route according to the current directory.
-
-    The delivery stays with its office as long as that office is active.
-    """
-    office = directory.get_office(delivery.office_id, now)
-    if office is None or office.state != OfficeState.ACTIVE:
-        return route_delivery(delivery, directory, now, document_type=document_type)
-    system = directory.get_office_system(delivery.office_id, now)
-    if system is None:
-        return RoutingResult(delivery, held_reason=NO_SYSTEM)
-    return RoutingResult(replace(delivery, system_id=system.system_id))
-
-
-def _is_notified_through(system_id: str | None, route: RoutingResult, directory: Directory) -> bool:
-    """Return whether a delivery is still routed through the given system's queue."""
-    system = directory.get_system(system_id or "")
-    is_same = route.held_reason is None and route.delivery.system_id == system_id
-    return is_same and system is not None and system.receives_by in QUEUED_RECEIVE_METHODS
-
-
-def _release_parked_delivery(
-    route: RoutingResult, sealer: EntrySealer, now: datetime
-) -> list[DeliveryTransition]:
-    """Return the state transitions that release a parked delivery.
-
-    A delivery that cannot be routed is held instead.
-    """
-    system = None if route.held_reason else route.delivery.system_id
-    rerouted = replace(route.delivery, system_id=system)
-    released = apply_event(
-        rerouted, DeliveryEvent.RELEASE, sealer=sealer, now=now, system=system, served=route.served
-    )
-    if route.held_reason is None:
-        return [released]
-    held = apply_event(
-        released.delivery, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=route.held_reason
-    )
-    return [released, held]
-
-
-def _reroute_delivery(
-    delivery: Delivery,
-    route: RoutingResult,
-    directory: Directory,
-    sealer: EntrySealer,
-    now: datetime,
-) -> list[DeliveryTransition]:
-    """Return the transitions that move a delivery to its new route, if the route changed.
-
-    A fetched delivery stays with its system as long as that system is connected and may confirm.
-    """
-    rerouted = route.delivery
-    before = directory.get_system(delivery.system_id or "")
-    may_confirm = before is not None and before.connected and before.state is not SystemState.CLOSED
-    if delivery.fetched_at is not None and may_confirm:
-        return []
-    if route.held_reason is not None:
-        if delivery.state is DeliveryState.FETCHED:
-            return []  # it was fetched, and no other system can receive it yet
-        held = replace(rerouted, system_id=None)
-        return [
-            apply_event(held, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=route.held_reason)
-        ]
-    if (rerouted.office_id, rerouted.system_id) == (delivery.office_id, delivery.system_id):
-        return []
-    first = []
-    if delivery.state is DeliveryState.FETCHED:
-        first = [
-            apply_event(delivery, DeliveryEvent.PARK, sealer=sealer, now=now, reason=NO_SYSTEM)
-        ]
-        parked = first[0].delivery
-        rerouted = replace(parked, office_id=rerouted.office_id, system_id=rerouted.system_id)
-    elif rerouted.system_id != delivery.system_id:
-        rerouted = replace(rerouted, routed_at=now)
-    released = apply_event(
-        rerouted,
-        DeliveryEvent.RELEASE,
-        sealer=sealer,
-        now=now,
-        system=rerouted.system_id,
-        served=route.served,
-    )
-    return [*first, released]

@@ -14,6 +14,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.errors import DeliveryUnknownError
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryEvent
@@ -32,13 +33,12 @@ from axis.store.bodies import BodyStore
 from axis.store.deliveries import (
     find_deliveries_with_bodies,
     lock_delivery_with_digest,
-    save_deliveries,
     select_mailbox,
     select_mailbox_page,
 )
+from axis.store.delivery_changes import save_changes
 from axis.store.directory import load_directory
 from axis.store.engine import open_read_connection, transaction
-from axis.store.ledger import append_ledger_entries
 
 
 def list_pending_deliveries(
@@ -212,10 +212,9 @@ def apply_delivery_step(
         reason=reason,
         why=why,
     )
-    if transition.entry is not None:
-        append_ledger_entries(connection, [transition.entry])
-    if transition.delivery != delivery:
-        save_deliveries(connection, [transition.delivery])
+    changes = DeliveryChanges()
+    changes.record(delivery, transition)
+    save_changes(connection, changes)
     return transition.delivery
 
 

@@ -15,20 +15,20 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.errors import DeliveryUnknownError
 from axis.delivery.states import DeliveryEvent, DeliveryState, get_next_state
 from axis.delivery.transitions import DeliveryTransition, apply_event
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
 from axis.errors import AxisError
-from axis.ledger.entry import EntrySealer, SealedLedgerEntry
+from axis.ledger.entry import EntrySealer
 from axis.metrics import increment_counter, observe_histogram
 from axis.store.deliveries import (
     find_deliveries_with_bodies,
     lock_deliveries_with_bodies,
-    save_deliveries,
 )
+from axis.store.delivery_changes import save_changes
 from axis.store.engine import open_read_connection, transaction
-from axis.store.ledger import append_ledger_entries
 from axis.store.notifications import find_newest_open_times, select_mailboxes
 from axis.store.outcomes import find_confirmed_copies
 from axis.tracing import is_tracing, record_span
@@ -120,7 +120,7 @@ def apply_step_requests(
         DatabaseUnavailableError: the outcome is unknown; repeating the call is safe.
     """
     results: list[Delivery | AxisError] = []
-    entries: list[SealedLedgerEntry] = []
+    changes = DeliveryChanges()
     with transaction(engine) as connection:
         stored = lock_deliveries_with_bodies(
             connection, {request.delivery_id for request in requests}
@@ -140,19 +140,12 @@ def apply_step_requests(
             except AxisError as error:
                 results.append(error)
                 continue
-            delivery = transition.delivery
-            current[delivery.id] = replace(current[delivery.id], delivery=delivery)
-            if transition.entry is not None:
-                entries.append(transition.entry)
+            before = current[request.delivery_id]
+            delivery = changes.record(before.delivery, transition)
+            current[delivery.id] = replace(before, delivery=delivery)
             results.append(delivery)
-        append_ledger_entries(connection, entries)
-        changed = [
-            found.delivery
-            for key, found in current.items()
-            if found.delivery != stored[key].delivery
-        ]
-        save_deliveries(connection, changed)
-    for delivery in changed:
+        save_changes(connection, changes)
+    for delivery in changes.updated.values():
         _record_step_metrics(delivery, now)
     return results
 

@@ -30,6 +30,7 @@ from axis.delivery.backoff import (
     get_circuit_state,
     register_failure,
 )
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.transitions import apply_event, assign_ordered_times
@@ -37,9 +38,9 @@ from axis.delivery.values import Delivery
 from axis.ledger.entry import EntrySealer
 from axis.services.packages.commit import build_delivery_notice
 from axis.settings import SchedulerSettings, WebhookSenderSettings
-from axis.store.deliveries import lock_deliveries, save_deliveries
+from axis.store.deliveries import lock_deliveries
+from axis.store.delivery_changes import save_changes
 from axis.store.engine import transaction
-from axis.store.ledger import append_ledger_entries
 from axis.store.notifications import (
     PendingNotification,
     list_pending_notifications,
@@ -177,7 +178,7 @@ class DeliveryNotifier:
         now = self.clock()
         with transaction(self.engine) as connection:
             locked = lock_deliveries(connection, [notification.delivery.id for notification in due])
-            changed: list[Delivery] = []
+            changes = DeliveryChanges()
             exhausted: list[Delivery] = []
             for notification, error in zip(due, results, strict=True):
                 delivery = locked[notification.delivery.id]
@@ -198,10 +199,10 @@ class DeliveryNotifier:
                     delivery = replace(delivery, offered_at=now, tries=tries, state=state)
                 else:
                     delivery = replace(delivery, tries=delivery.tries + 1)
-                changed.append(delivery)
+                changes.update(delivery)
                 if error is not None and delivery.tries >= self.settings.tries:
                     exhausted.append(delivery)
-            save_deliveries(connection, changed)
+            save_changes(connection, changes)
             _apply_event_to_all(
                 connection, exhausted, DeliveryEvent.PARK, self.sealer, now, reason=REASON_NOT_TAKEN
             )
@@ -276,15 +277,13 @@ def _apply_event_to_all(
     *,
     reason: str | None,
 ) -> list[Delivery]:
-    transitions = [
-        apply_event(delivery, event, sealer=sealer, now=at, reason=reason)
+    changes = DeliveryChanges()
+    moved = [
+        changes.record(delivery, apply_event(delivery, event, sealer=sealer, now=at, reason=reason))
         for delivery, at in assign_ordered_times(deliveries, now)
     ]
-    append_ledger_entries(
-        connection, [step.entry for step in transitions if step.entry is not None]
-    )
-    save_deliveries(connection, [step.delivery for step in transitions])
-    return [step.delivery for step in transitions]
+    save_changes(connection, changes)
+    return moved
 
 
 def _is_queue_rejection(error: PublishUnconfirmedError) -> bool:

@@ -17,6 +17,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.routing import route_delivery
 from axis.delivery.states import ENDED_STATES
@@ -30,9 +31,9 @@ from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent
 from axis.settings import SchedulerSettings
 from axis.store.assignments import OfficeAssignment, list_due_assignments
-from axis.store.deliveries import lock_deliveries, save_deliveries
+from axis.store.deliveries import lock_deliveries
+from axis.store.delivery_changes import save_changes
 from axis.store.engine import transaction
-from axis.store.ledger import append_ledger_entries
 from axis.store.reminders import find_reminder_times, lock_deliveries_to_remind, save_reminders
 
 log = logging.getLogger(__name__)
@@ -147,7 +148,7 @@ class ReminderSender:
         directory: Directory,
         now: datetime,
     ) -> int:
-        reminders, saved, entries = [], [], []
+        reminders, changes = [], DeliveryChanges()
         for delivery in late:
             contact = self._find_contact_email(delivery, kind, directory, now)
             entry = self.sealer.seal(
@@ -164,11 +165,9 @@ class ReminderSender:
                     who=contact or None,
                 )
             )
-            entries.append(entry)
-            saved.append(replace(delivery, last_entry=entry.entry_id))
+            changes.update(replace(delivery, last_entry=entry.entry_id), entry)
             reminders.append((delivery.id, contact))
-        append_ledger_entries(connection, entries)
-        save_deliveries(connection, saved)
+        save_changes(connection, changes)
         save_reminders(connection, reminders, kind=kind, at=now)
         for delivery_id, contact in reminders:
             log.warning(

@@ -14,9 +14,9 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES, DeliveryCause, ResponsibleParty
+from axis.delivery.operator_actions import OperatorAction
 from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact
-from axis.services.deliveries.actions import OperatorAction
 from axis.services.deliveries.contacts import find_office_contact
 from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds
 from axis.services.reports.locations import get_office_snapshot

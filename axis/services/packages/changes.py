@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from uuid import UUID
 
@@ -14,27 +14,25 @@ from axis.delivery.admission.admit import (
     DeliveryRoute,
     build_no_local_recipient_error,
 )
+from axis.delivery.change_requests import (
+    add_delivery,
+    add_holder_routes,
+    build_routes_to_removed_receivers,
+    request_change,
+)
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.changes import (
     EMPTY_CHANGE_PLAN,
     ChangeContext,
-    ChangePlan,
     list_referenced_documents,
     list_referenced_receivers,
     plan_change,
 )
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind, ChangeOutcome
-from axis.delivery.values import Delivery
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError
-from axis.ledger.entry import EntrySealer, SealedLedgerEntry
-from axis.services.packages.change_requests import (
-    ChangeResult,
-    add_holder_routes,
-    build_additional_delivery,
-    build_routes_to_removed_receivers,
-    request_change,
-)
+from axis.ledger.entry import EntrySealer
 from axis.services.packages.records import build_accepted_records, build_refused_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.addressed import (
@@ -45,17 +43,13 @@ from axis.store.addressed import (
     insert_update_without_original,
 )
 from axis.store.deliveries import (
-    insert_deliveries,
     list_package_deliveries,
     lock_deliveries,
-    save_deliveries,
 )
-from axis.store.ledger import append_ledger_entries
+from axis.store.delivery_changes import save_changes
 from axis.store.packages import find_packages
 from axis.store.recording import PackageRecords
 from axis.store.requests import (
-    close_obsolete_requests,
-    insert_change_requests,
     insert_early_recall,
     list_change_requests,
     list_early_recalls,
@@ -72,32 +66,14 @@ class DocumentChange:
     """
 
     records: PackageRecords
-    asked: tuple[ChangeResult, ...] = ()
-    added: tuple[Delivery, ...] = ()  #: deliveries of the original to newly added receivers
-    entries: tuple[SealedLedgerEntry, ...] = ()
+    changes: DeliveryChanges = field(default_factory=DeliveryChanges)
     waits_for: str | None = None  #: DocumentId of a recalled document that has not arrived yet
     #: DocumentId of an update's original that will never arrive
     missing_original: str | None = None
 
-    @property
-    def stopped(self) -> set[UUID]:
-        """The ids of the deliveries that were recalled before the receiver fetched them."""
-        return {delivery.id for delivery in self._list_stopped_deliveries()}
-
-    def _list_stopped_deliveries(self) -> list[Delivery]:
-        return [
-            change.delivery
-            for change in self.asked
-            if change.delivery.state is DeliveryState.RECALLED
-        ]
-
     def apply(self, connection: sa.Connection) -> None:
         """Write the effects of the change in the same transaction as its package records."""
-        save_deliveries(connection, [result.delivery for result in self.asked])
-        insert_change_requests(connection, [result.request for result in self.asked])
-        insert_deliveries(connection, self.added)
-        close_obsolete_requests(connection, self._list_stopped_deliveries())
-        append_ledger_entries(connection, [*(result.entry for result in self.asked), *self.entries])
+        save_changes(connection, self.changes)
         if self.waits_for is not None:
             insert_early_recall(connection, self.records.package, self.waits_for)
         if self.missing_original is not None:
@@ -154,7 +130,8 @@ def build_change_records(
         for delivery in records.deliveries
         if delivery.address in withheld
     ]
-    requested = tuple(
+    changes = DeliveryChanges()
+    for kind, delivery in concerned:
         request_change(
             delivery,
             kind=kind,
@@ -162,21 +139,19 @@ def build_change_records(
             sealer=sealer,
             now=now,
             office_id=request_offices.get(delivery.office_id),
-        )
-        for kind, delivery in concerned
-    )
-    added, entries = _build_added_deliveries(connection, plan, admission, sealer, now=now)
+        ).add_to(changes)
+    routes: dict[str, DeliveryRoute] = {route.address: route for route in admission.added}
+    originals = list_package_deliveries(connection, {sent.package_id for sent, _ in plan.added})
+    for original, address in plan.added:
+        siblings = [sibling for sibling in originals if sibling.package_id == original.package_id]
+        add_delivery(changes, siblings, routes[address], sealer, now=now)
     addressed = {delivery.address for delivery in records.deliveries}
-    update_deliveries = [
-        _build_update_delivery(records, address, number, admission, sealer, now=now)
-        for number, address in enumerate(plan.back)
-        if address not in addressed
-    ]
+    for address in plan.back:
+        if address not in addressed:
+            add_delivery(changes, records.deliveries, routes[address], sealer, now=now)
     return DocumentChange(
         records=records,
-        asked=requested,
-        added=(*added, *(delivery for delivery, _ in update_deliveries)),
-        entries=(*entries, *(entry for _, entry in update_deliveries)),
+        changes=changes,
         # Only a peer link preserves order. Any other update may have overtaken its document.
         missing_original=plan.missing_original if admission.from_peer else None,
     )
@@ -227,47 +202,6 @@ def _load_known_documents(
     )
 
 
-def _build_added_deliveries(
-    connection: sa.Connection,
-    plan: ChangePlan,
-    admission: AdmissionResult,
-    sealer: EntrySealer,
-    *,
-    now: datetime,
-) -> tuple[tuple[Delivery, ...], tuple[SealedLedgerEntry, ...]]:
-    """Build deliveries of the original document for receivers added by an update."""
-    if not plan.added:
-        return (), ()
-    routes: Mapping[str, DeliveryRoute] = {route.address: route for route in admission.added}
-    originals: dict[UUID, Sequence[Delivery]] = {}
-    added, entries = [], []
-    for number, (original, address) in enumerate(plan.added):
-        siblings = originals.setdefault(
-            original.package_id, list_package_deliveries(connection, [original.package_id])
-        )
-        position = max(sibling.position for sibling in siblings) + 1 + number
-        route = routes[address]
-        delivery, entry = build_additional_delivery(siblings[0], route, position, sealer, now=now)
-        added.append(delivery)
-        entries.append(entry)
-    return tuple(added), tuple(entries)
-
-
-def _build_update_delivery(
-    records: PackageRecords,
-    address: str,
-    number: int,
-    admission: AdmissionResult,
-    sealer: EntrySealer,
-    *,
-    now: datetime,
-) -> tuple[Delivery, SealedLedgerEntry]:
-    """Build the delivery that sends an update to a receiver that has no earlier version."""
-    (route,) = [route for route in admission.added if route.address == address]
-    position = max(sibling.position for sibling in records.deliveries) + 1 + number
-    return build_additional_delivery(records.deliveries[0], route, position, sealer, now=now)
-
-
 def apply_early_recalls(
     connection: sa.Connection,
     documents: Sequence[PackageRecords],
@@ -282,7 +216,7 @@ def apply_early_recalls(
     stops none of them.
     """
     names = {document.package.document_id for document in documents if document.package.document_id}
-    results: list[ChangeResult] = []
+    changes = DeliveryChanges()
     for recall in list_early_recalls(connection, names) if names else ():
         matching = [document for document in documents if recall.is_about(document.package)]
         before = {
@@ -296,19 +230,14 @@ def apply_early_recalls(
         # The code of a closed office stands for that office, not for its successor's own copy.
         inherited = find_successor_deliveries(connection, recall.package_id)
         offices = {delivery.office_id for delivery in receivers if delivery.id not in inherited}
-        results += [
-            request_change(
-                delivery,
-                kind=ChangeKind.RECALL,
-                by_package=recall.package_id,
-                sealer=sealer,
-                now=now,
-            )
-            for document in matching
-            for delivery in document.deliveries
-            if delivery.address in addresses or delivery.office_id in offices
-        ]
-    save_deliveries(connection, [result.delivery for result in results])
-    insert_change_requests(connection, [result.request for result in results])
-    append_ledger_entries(connection, [result.entry for result in results])
-    return {result.delivery.id for result in results}
+        for delivery in (delivery for document in matching for delivery in document.deliveries):
+            if delivery.address in addresses or delivery.office_id in offices:
+                request_change(
+                    changes.get_current(delivery),
+                    kind=ChangeKind.RECALL,
+                    by_package=recall.package_id,
+                    sealer=sealer,
+                    now=now,
+                ).add_to(changes)
+    save_changes(connection, changes)
+    return set(changes.updated)

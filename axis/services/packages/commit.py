@@ -203,8 +203,8 @@ def _commit_once(
         change = build_change_records(connection, package, sealer, papers=document_types, now=at)
         progress.save(connection, [change.records])
         change.apply(connection)
-        progress.stopped |= change.stopped
-        progress.reopened += [delivery.id for delivery in change.added]
+        progress.stopped |= {delivery.id for delivery in change.changes.stopped}
+        progress.reopened += change.changes.added
         at += TIMESTAMP_STEP
 
     # 3. Statuses, in bulk again.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime
 from uuid import UUID
 
@@ -11,6 +11,8 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from axis.delivery.admission.admit import EDXML_TYPES, AdmissionResult
+from axis.delivery.change_requests import add_holder_routes, request_change
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.documents import DocumentDelivery, filter_by_receivers
 from axis.delivery.status_rules import (
     ANSWER_STATUSES,
@@ -18,6 +20,7 @@ from axis.delivery.status_rules import (
     ChangeKind,
     ChangeOutcome,
     ChangeRequest,
+    ChangeRequestRecord,
     StatusEffect,
 )
 from axis.delivery.statuses import SENDER_STATUSES, StatusMatch, match_status
@@ -27,28 +30,15 @@ from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentId, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
-from axis.services.packages.change_requests import add_holder_routes, request_change
 from axis.services.packages.records import build_accepted_records, build_refused_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.addressed import find_referenced_deliveries, include_update_deliveries
-from axis.store.deliveries import lock_deliveries, save_deliveries
+from axis.store.deliveries import lock_deliveries
+from axis.store.delivery_changes import save_changes
 from axis.store.recording import PackageRecords
 from axis.store.requests import (
-    ChangeRequestRecord,
-    close_obsolete_requests,
-    insert_change_requests,
     list_change_requests,
-    save_change_request_answers,
 )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class AnsweredRequests:
-    """The change requests that a status package answers, with their outcome."""
-
-    requests: tuple[ChangeRequest, ...]
-    outcome: ChangeOutcome
-    by_package: UUID
 
 
 class StatusBatch:
@@ -72,8 +62,7 @@ class StatusBatch:
         self._before = dict(deliveries)
         self._addressed = addressed
         self._requests = requests
-        self._new_requests: list[ChangeRequestRecord] = []
-        self._answered: list[AnsweredRequests] = []
+        self._changes = DeliveryChanges()
         self._sealer = sealer
         self._now = now
 
@@ -177,18 +166,11 @@ class StatusBatch:
 
         The packages must already have been saved.
         """
-        changed = [d for key, d in self._deliveries.items() if d != self._before[key]]
-        save_deliveries(connection, sorted(changed, key=lambda d: d.id))
-        insert_change_requests(connection, self._new_requests)
-        close_obsolete_requests(connection, [self._deliveries[key] for key in self.stopped])
-        for answered in self._answered:
-            save_change_request_answers(
-                connection,
-                answered.requests,
-                outcome=answered.outcome,
-                at=self._now,
-                by_package=answered.by_package,
-            )
+        for key, delivery in self._deliveries.items():
+            if delivery != self._before[key]:
+                self._changes.update(delivery)
+        self._changes.stopped += [self._deliveries[key] for key in self.stopped]
+        save_changes(connection, self._changes)
 
     def _request_take_back(
         self,
@@ -213,7 +195,7 @@ class StatusBatch:
                 office_id=request_offices.get(delivery.office_id),
             )
             self._deliveries[target.delivery_id] = result.delivery
-            self._new_requests.append(result.request)
+            self._changes.new_requests.append(result.request)
             self._requests.append(result.request)
             entries.append(result.entry)
             if result.request.outcome is ChangeOutcome.STOPPED:
@@ -238,17 +220,17 @@ class StatusBatch:
                 )
             )
         ]
-        self._requests = [
-            replace(known, outcome=outcome) if known in matching else known
-            for known in self._requests
-        ]
-        self._answered.append(
-            AnsweredRequests(
-                requests=tuple(known.request for known in matching),
+        answered = {
+            known: replace(
+                known,
                 outcome=outcome,
-                by_package=validated.notice.package_id,
+                answered_at=self._now,
+                answer_package_id=validated.notice.package_id,
             )
-        )
+            for known in matching
+        }
+        self._requests = [answered.get(known, known) for known in self._requests]
+        self._changes.updated_requests += answered.values()
 
     def _with_current_state(self, addressed: DocumentDelivery) -> DocumentDelivery:
         known = self._deliveries.get(addressed.delivery_id)

@@ -20,6 +20,7 @@ import sqlalchemy as sa
 
 from axis.delivery.backoff import RetryPolicy, compute_backoff
 from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.errors import DeliveryEndedError, DeliveryUnknownError, TransitionRefusedError
 from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState, get_next_state
 from axis.delivery.values import Delivery
@@ -29,10 +30,11 @@ from axis.ledger.events import LedgerEvent
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
 from axis.store.bodies import BodyStore
 from axis.store.bodies.threads import enter_in_thread
-from axis.store.deliveries import lock_delivery_with_digest, save_deliveries
+from axis.store.deliveries import lock_delivery_with_digest
+from axis.store.delivery_changes import save_changes
 from axis.store.detached_attachments import select_detached_attachments
 from axis.store.engine import transaction
-from axis.store.ledger import append_ledger_entries, find_entry_by_id
+from axis.store.ledger import find_entry_by_id
 from axis.store.peers import (
     ForwardedDelivery,
     ForwardingBundle,
@@ -165,7 +167,7 @@ def record_peer_acceptance(
 
     The package id and the ledger entry that the peer assigned are stored.
     """
-    accepted = []
+    accepted, changes = [], DeliveryChanges()
     with transaction(engine) as connection:
         for forwarded in sent.bundle.deliveries:
             try:
@@ -186,8 +188,7 @@ def record_peer_acceptance(
                     facts={"relayed": entry},
                 )
             )
-            append_ledger_entries(connection, [sealed])
-            save_deliveries(connection, [replace(delivery, last_entry=sealed.entry_id)])
+            changes.update(replace(delivery, last_entry=sealed.entry_id), sealed)
             accepted.append(
                 ForwardedDelivery(
                     delivery_id=delivery.id,
@@ -199,6 +200,7 @@ def record_peer_acceptance(
                     ask_at=now + FIRST_POLL_DELAY,
                 )
             )
+        save_changes(connection, changes)
         save_forwarded_deliveries(connection, accepted)
 
 

@@ -12,6 +12,7 @@ from msgspec import structs
 
 from adapters.agent.spool import SendJob
 from adapters.client.redirection import find_proven_redirection
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
 from axis.directory.values import SuccessionKind, to_micros
@@ -19,7 +20,7 @@ from axis.envelope.values import BusinessInfo, BusinessType, ReceiverChange, Rec
 from axis.ledger.entry import LedgerLeaf
 from axis.ledger.events import LedgerEvent
 from axis.ledger.receipt import VerifiedReceipt
-from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.actions import apply_operator_action
 from axis.store.directory_changes import update_directory
 from tests.support.agent import Office, is_done, jobs, open_office
 from tests.support.documents import G22, H14, H41, document, package

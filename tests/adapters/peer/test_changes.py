@@ -6,6 +6,7 @@ from uuid import uuid4
 import pytest
 from msgspec import structs
 
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
 from axis.envelope.values import (
     BusinessInfo,
@@ -15,7 +16,7 @@ from axis.envelope.values import (
     ReplacementInfo,
     StatusCode,
 )
-from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.actions import apply_operator_action
 from tests.adapters.peer.actions import assign, outcomes, recall, refusals, take
 from tests.adapters.peer.axes import PROVINCE, ask_now, delivery, letter, send
 from tests.support.documents import G22, H14, H41, document, package, status

@@ -15,7 +15,7 @@ import sqlalchemy as sa
 from axis.commands.office.directory import import_
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import ChangeKind, ChangeOutcome
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome, ChangeRequestRecord
 from axis.delivery.values import Delivery, Package
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
@@ -42,7 +42,7 @@ from axis.store.ledger import append_ledger_entries, claim_notary_role, sequence
 from axis.store.messages import insert_package_cases
 from axis.store.migrate import upgrade_schema
 from axis.store.packages import find_packages_by_reference, insert_packages
-from axis.store.requests import ChangeRequestRecord, insert_change_requests
+from axis.store.requests import insert_change_requests
 from axis.store.tables.administrators import ADMIN_REQUEST, READING
 from axis.store.tables.delivery_tracking import LEGAL_HOLD
 from axis.trust.roles import AdminRole

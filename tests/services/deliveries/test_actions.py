@@ -10,15 +10,11 @@ from uuid import UUID, uuid4
 import pytest
 import sqlalchemy as sa
 
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
 from axis.ledger.opening import verify_entry_opening
-from axis.services.deliveries.actions import (
-    ActionRequest,
-    ActionResult,
-    OperatorAction,
-    apply_operator_action,
-)
+from axis.services.deliveries.actions import ActionResult, apply_operator_action
 from axis.services.search.trace.history import load_document_history
 from axis.services.search.trace.timeline import build_timelines
 from axis.store.deliveries import list_package_deliveries

@@ -10,6 +10,7 @@ import pytest
 import sqlalchemy as sa
 
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
@@ -19,7 +20,7 @@ from axis.errors import FaultCategory, Refusal
 from axis.ledger.events import LedgerEvent
 from axis.ledger.opening import verify_entry_opening
 from axis.sections import WorkdaySettings
-from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.settings import SchedulerSettings, Settings
 from axis.store.alarms import select_alarms

@@ -36,7 +36,7 @@ POINTS = {
     "fetch: written, not committed": (
         "fetch",
         "axis.services.deliveries.mailbox_batch",
-        "save_deliveries",
+        "save_changes",
         "after",
     ),
     "fetch: committed, not answered": (
@@ -48,7 +48,7 @@ POINTS = {
     "confirm: written, not committed": (
         "confirm",
         "axis.services.deliveries.mailbox_batch",
-        "save_deliveries",
+        "save_changes",
         "after",
     ),
     "confirm: committed, not answered": (
@@ -72,13 +72,13 @@ POINTS = {
     "clock: recorded, not committed": (
         "tell",
         "axis.services.deliveries.notification",
-        "save_deliveries",
+        "save_changes",
         "after",
     ),
     "expiry: written, not committed": (
         "expire",
         "axis.services.deliveries.due",
-        "save_deliveries",
+        "save_changes",
         "after",
     ),
     "expiry: committed": (
@@ -139,7 +139,7 @@ POINTS = {
     "gateway: step written, not committed": (
         "gateway",
         "axis.services.deliveries.mailbox_batch",
-        "save_deliveries",
+        "save_changes",
         "after",
     ),
     "gateway: step committed, not answered": (

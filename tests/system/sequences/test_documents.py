@@ -10,6 +10,7 @@ from msgspec import structs
 
 from adapters.tools import documents
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.operator_actions import OperatorAction
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.transitions import apply_event
 from axis.envelope.values import (
@@ -24,7 +25,6 @@ from axis.envelope.values import (
 )
 from axis.envelope.writer import encode_package
 from axis.errors import AxisError
-from axis.services.deliveries.actions import OperatorAction
 from axis.services.deliveries.mailbox import confirm_delivery, refuse_delivery
 from axis.services.packages.urgency import PriorityScanner
 from axis.services.retention.classes import build_retention_rules

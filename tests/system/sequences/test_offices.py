@@ -9,11 +9,12 @@ from uuid import uuid4
 import pytest
 from msgspec import structs
 
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
 from axis.directory.systems import plan_system_update
 from axis.directory.values import ReceiveMethod, SystemState
 from axis.envelope.values import BusinessType
-from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.actions import apply_operator_action
 from axis.settings import PolicySettings
 from axis.store.deliveries import save_deliveries
 from axis.store.directory_groups import save_office_group

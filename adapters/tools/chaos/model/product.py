@@ -18,6 +18,7 @@ from axis.broker.notices import DeliveryNotice, IntakeNotice, parse_notice
 from axis.broker.topology import get_intake_queue, get_system_queue
 from axis.delivery.ids import PACKAGE_ID_NAMESPACE
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.directory.snapshot import Directory
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
@@ -25,7 +26,7 @@ from axis.services.attachments.inspection.guard import AttachmentGuard
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.audit.consistency import check_consistency
 from axis.services.deliveries import mailbox
-from axis.services.deliveries.actions import ActionRequest, OperatorAction, apply_operator_action
+from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.notification import DeliveryNotifier
 from axis.services.packages.commit import RecordedBatch, commit_batch

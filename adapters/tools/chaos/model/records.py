@@ -11,12 +11,11 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from adapters.tools.chaos.model.country import START_TIME, SimulatedAxis
-from axis.delivery.status_rules import ChangeKind, ChangeOutcome
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome, ChangeRequestRecord
 from axis.delivery.values import Delivery, Package
 from axis.store.deliveries import row_to_delivery
 from axis.store.engine import transaction
 from axis.store.packages import row_to_package
-from axis.store.requests import ChangeRequestRecord
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE, CHANGE_REQUEST
 from axis.store.tables.peers import PEER_RELAY

@@ -10,6 +10,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.quarantine import QUARANTINED_CAUSE, can_quarantine
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.transitions import apply_event
@@ -17,10 +18,10 @@ from axis.delivery.values import Delivery, Package
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.store import attachments
-from axis.store.deliveries import list_package_deliveries, lock_deliveries, save_deliveries
+from axis.store.deliveries import list_package_deliveries, lock_deliveries
+from axis.store.delivery_changes import save_changes
 from axis.store.directory import find_office_names
 from axis.store.engine import open_read_connection, transaction
-from axis.store.ledger import append_ledger_entries
 from axis.store.packages import find_packages
 
 #: A relay may still be recording packages that it screened before a file was blocked.
@@ -50,8 +51,9 @@ def quarantine_deliveries(
     Every transaction that creates or reopens deliveries calls this before it commits.
     """
     affected = attachments.filter_quarantined(connection, delivery_ids) if delivery_ids else []
-    transitions = [
-        apply_event(
+    changes = DeliveryChanges()
+    for delivery in filter(can_quarantine, lock_deliveries(connection, affected).values()):
+        parked = apply_event(
             delivery,
             DeliveryEvent.PARK,
             sealer=sealer,
@@ -60,14 +62,9 @@ def quarantine_deliveries(
             who=who,
             why=why,
         )
-        for delivery in lock_deliveries(connection, affected).values()
-        if can_quarantine(delivery)
-    ]
-    append_ledger_entries(
-        connection, [step.entry for step in transitions if step.entry is not None]
-    )
-    save_deliveries(connection, [step.delivery for step in transitions])
-    return {step.delivery.id for step in transitions}
+        changes.update(parked.delivery, parked.entry)
+    save_changes(connection, changes)
+    return set(changes.updated)
 
 
 def list_file_recipients(engine: sa.Engine, sha256: bytes, *, now: datetime) -> list[FileRecipient]:

@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from adapters.peer import forwarding, process, progress
 from adapters.tools.chaos.model.permutations import ExplorationResult, explore_scenario
 from adapters.tools.chaos.model.scenarios import SCENARIOS
-from axis.delivery import changes, states, statuses
+from axis.delivery import changes, rerouting, states, statuses
 from axis.delivery.admission import admit
 from axis.delivery.documents import DocumentDelivery
 from axis.delivery.states import DeliveryEvent, DeliveryState
@@ -98,7 +98,7 @@ def the_rules_of_a_divided_office_are_not_asked(patch):
 
 @planted("ward", "a release begins anew")
 def a_release_keeps_the_day_of_the_first_routing(patch):
-    real = due.apply_event
+    real = rerouting.apply_event
 
     def move(delivery, event, **words):
         moved = real(delivery, event, **words)
@@ -106,7 +106,7 @@ def a_release_keeps_the_day_of_the_first_routing(patch):
             return moved
         return replace(moved, delivery=replace(moved.delivery, routed_at=delivery.routed_at))
 
-    patch.setattr(due, "apply_event", move)
+    patch.setattr(rerouting, "apply_event", move)
 
 
 @planted("new office", "both axes agree")

@@ -6,18 +6,20 @@ request.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from uuid import UUID
 
 from axis.delivery.admission.admit import NO_SYSTEM, AdmissionResult, DeliveryRoute
+from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import (
     STOPPING_CHANGE_KINDS,
     ChangeKind,
     ChangeOutcome,
+    ChangeRequestRecord,
     get_initial_outcome,
 )
 from axis.delivery.transitions import apply_event
@@ -25,7 +27,6 @@ from axis.delivery.values import Delivery
 from axis.envelope.values import OrganId
 from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
 from axis.ledger.events import RECEIVER_ADDED, RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
-from axis.store.requests import ChangeRequestRecord
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,6 +36,13 @@ class ChangeResult:
     delivery: Delivery
     request: ChangeRequestRecord
     entry: SealedLedgerEntry
+
+    def add_to(self, changes: DeliveryChanges) -> None:
+        """Record this result as a new change request."""
+        changes.update(self.delivery, self.entry)
+        changes.new_requests.append(self.request)
+        if self.delivery.state is DeliveryState.RECALLED:
+            changes.stopped.append(self.delivery)
 
 
 def request_change(
@@ -168,10 +176,18 @@ def build_route_to_holder(delivery: Delivery) -> DeliveryRoute:
     )
 
 
-def build_additional_delivery(
-    sibling: Delivery, route: DeliveryRoute, position: int, sealer: EntrySealer, *, now: datetime
-) -> tuple[Delivery, SealedLedgerEntry]:
-    """Build another delivery of the same package as ``sibling``, with its ledger entry."""
+def add_delivery(
+    changes: DeliveryChanges,
+    siblings: Sequence[Delivery],
+    route: DeliveryRoute,
+    sealer: EntrySealer,
+    *,
+    now: datetime,
+) -> Delivery:
+    """Add a further delivery to a package, given the stored deliveries of that package."""
+    sibling = siblings[0]
+    unsaved = [other for other in changes.added.values() if other.package_id == sibling.package_id]
+    position = max(other.position for other in (*siblings, *unsaved)) + 1
     held = route.held_reason is not None
     delivery_id = derive_delivery_id(sibling.package_id, route.address)
     entry = sealer.seal(
@@ -207,7 +223,8 @@ def build_additional_delivery(
         tries=0,
         redirect_of=None,
     )
-    return delivery, entry
+    changes.add(delivery, entry)
+    return delivery
 
 
 def _get_initial_outcome(kind: ChangeKind, delivery: Delivery) -> ChangeOutcome:

@@ -1,0 +1,192 @@
+"""Compute the effects of an operator's action on a delivery."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from enum import StrEnum
+from typing import Any, Final
+
+from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.ids import derive_delivery_id
+from axis.delivery.quarantine import QUARANTINED_CAUSE, is_quarantine_selected
+from axis.delivery.rerouting import release_delivery
+from axis.delivery.routing import RoutingResult, route_delivery
+from axis.delivery.states import ENDED_STATES, DeliveryEvent, DeliveryState, build_transition_error
+from axis.delivery.transitions import DeliveryTransition, apply_event
+from axis.delivery.values import Delivery
+from axis.directory.snapshot import Directory
+from axis.errors import AxisError
+from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.events import LedgerEvent
+
+#: States of a delivery in which an operator can still send the document to its office.
+_RESENDABLE_STATES: Final = ENDED_STATES - {DeliveryState.RECALLED}
+
+
+class OperatorAction(StrEnum):
+    """An action that an operator can apply to deliveries."""
+
+    RETRY = "retry"  #: notify the system again
+    RELEASE = "release"  #: resume a held or parked delivery
+    PARK = "park"  #: set it aside
+    REDIRECT = "redirect"  #: deliver it to another office
+    GIVE_UP = "give-up"  #: end it, with a ledger entry for the sender
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ActionRequest:
+    """An operator's request to apply an action to deliveries, with the reason."""
+
+    act: OperatorAction
+    who: str
+    why: str
+    to: str | None = None  #: for REDIRECT: the code of the other office
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ActionContext:
+    """An operator's request, with the data that is needed to apply it to one delivery."""
+
+    request: ActionRequest
+    directory: Directory
+    sealer: EntrySealer
+    now: datetime
+    document_type: str | None  #: may decide between the successors of a divided office
+
+    def find_route(self, delivery: Delivery) -> RoutingResult:
+        """Return the current route of a delivery."""
+        return route_delivery(delivery, self.directory, self.now, document_type=self.document_type)
+
+    def apply_event(
+        self, delivery: Delivery, event: DeliveryEvent, **details: Any
+    ) -> DeliveryTransition:
+        """Apply an event in the operator's name."""
+        who, why = self.request.who, self.request.why
+        return apply_event(
+            delivery, event, sealer=self.sealer, now=self.now, who=who, why=why, **details
+        )
+
+
+def apply_action(
+    changes: DeliveryChanges, delivery: Delivery, context: ActionContext, chosen: Mapping[str, Any]
+) -> None:
+    """Apply any action except a redirection. ``chosen`` is the filter that selected the delivery.
+
+    Raises:
+        AxisError: the delivery does not allow the action; nothing is changed.
+    """
+    action = context.request.act
+    if action is OperatorAction.GIVE_UP:
+        transitions = [context.apply_event(delivery, DeliveryEvent.GIVE_UP, reason="given-up")]
+    elif action is OperatorAction.PARK:
+        if delivery.state is DeliveryState.HELD:  # only a quarantine parks a held delivery
+            raise build_transition_error(delivery.state, DeliveryEvent.PARK)
+        transitions = [context.apply_event(delivery, DeliveryEvent.PARK, reason="by-operator")]
+    elif delivery.state in {DeliveryState.HELD, DeliveryState.PARKED}:
+        route = context.find_route(delivery)
+        if delivery.held_reason == QUARANTINED_CAUSE:
+            if action is not OperatorAction.RELEASE or not is_quarantine_selected(chosen):
+                raise AxisError("dispatch.quarantined", address=delivery.address)
+        elif route.held_reason is not None:
+            raise AxisError("dispatch.no-way", address=delivery.address)
+        who, why = context.request.who, context.request.why
+        transitions = release_delivery(route, context.sealer, context.now, who=who, why=why)
+    else:
+        transitions = [
+            context.apply_event(delivery, DeliveryEvent.RELEASE, system=delivery.system_id)
+        ]
+    changes.record(delivery, *transitions)
+
+
+def redirect_delivery(
+    changes: DeliveryChanges, delivery: Delivery, stored: Sequence[Delivery], context: ActionContext
+) -> Delivery:
+    """End a delivery, and return the delivery to the other office that replaces it.
+
+    ``stored`` must contain all stored deliveries of the same package.
+
+    Raises:
+        AxisError: the package cannot be sent to that office; nothing is changed.
+    """
+    address, now = context.request.to or "", context.now
+    siblings = [
+        changes.get_current(other)
+        for other in (*stored, *changes.added.values())
+        if other.package_id == delivery.package_id
+    ]
+    existing = next((sibling for sibling in siblings if sibling.address == address), None)
+    route = context.find_route(
+        existing
+        or replace(
+            delivery,
+            id=derive_delivery_id(delivery.package_id, address),
+            position=max(sibling.position for sibling in siblings) + 1,
+            address=address,
+            redirect_of=delivery.id,
+            state=DeliveryState.ROUTED,
+            held_reason=None,
+            routed_at=now,
+            offered_at=None,
+            fetched_at=None,
+            status_code=None,
+            tries=0,
+        )
+    )
+    _check_redirection(delivery, route, existing, siblings, context.directory)
+    ended = context.apply_event(
+        delivery, DeliveryEvent.REDIRECT, reason="redirected", served=address
+    )
+    changes.record(delivery, ended)
+    target = route.delivery
+    changes.transfer_requests(delivery, target)
+    if existing is not None:
+        reopened = apply_event(
+            target,
+            DeliveryEvent.SEND_AGAIN,
+            sealer=context.sealer,
+            now=now,
+            system=target.system_id,
+            served=route.served,
+        )
+        return changes.record(existing, reopened)
+    entry = context.sealer.seal(
+        LedgerEntry(
+            event=LedgerEvent.CONTENT_CONSIGNMENT,
+            at=now,
+            package_id=delivery.package_id,
+            delivery_id=target.id,
+            prev=ended.delivery.last_entry,
+            recipient=address,
+            served=route.served,
+            system=target.system_id,
+        )
+    )
+    target = replace(target, last_entry=entry.entry_id)
+    changes.add(target, entry)
+    return target
+
+
+def _check_redirection(
+    delivery: Delivery,
+    route: RoutingResult,
+    existing: Delivery | None,
+    siblings: Sequence[Delivery],
+    directory: Directory,
+) -> None:
+    target = route.delivery
+    if route.held_reason is not None:
+        raise AxisError("dispatch.no-way", address=target.address)
+    if target.id == delivery.id or any(
+        target.office_id == sibling.office_id or sibling == existing
+        for sibling in siblings
+        if sibling.id != delivery.id and sibling.state not in _RESENDABLE_STATES
+    ):
+        raise AxisError("dispatch.already-addressed", address=target.address)
+    # A peer routes by the signed addresses, so only its own operator can redirect to its offices.
+    can_route_to_peer = existing is not None or delivery.system_id in {None, target.system_id}
+    if directory.is_peer(target.system_id) and not can_route_to_peer:
+        raise AxisError(
+            "dispatch.other-axis", address=target.address, system_id=target.system_id or ""
+        )

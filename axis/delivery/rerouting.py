@@ -1,0 +1,129 @@
+"""Decide how unfinished deliveries react to a change of the directory or to a deadline."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime
+
+from axis.delivery.admission.admit import NO_SYSTEM
+from axis.delivery.routing import RoutingResult, route_delivery
+from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.status_rules import REGISTERED_STATUSES
+from axis.delivery.transitions import DeliveryTransition, apply_event
+from axis.delivery.values import Delivery
+from axis.directory.snapshot import Directory
+from axis.directory.values import QUEUED_RECEIVE_METHODS, OfficeState, SystemState
+from axis.ledger.entry import EntrySealer
+
+
+def end_overdue_delivery(
+    delivery: Delivery, sealer: EntrySealer, now: datetime
+) -> DeliveryTransition:
+    """Return the transition for a delivery that was not confirmed within its lifetime."""
+    if delivery.fetched_at is None:
+        return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason="expired")
+    if delivery.status_code in REGISTERED_STATUSES:
+        return apply_event(
+            delivery, DeliveryEvent.CONFIRM, sealer=sealer, now=now, reason="registered"
+        )
+    return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason="unconfirmed")
+
+
+def find_current_route(
+    delivery: Delivery, directory: Directory, now: datetime, document_type: str | None
+) -> RoutingResult:
+    """Return a delivery's route according to the current directory.
+
+    The delivery stays with its office as long as that office is active.
+    """
+    office = directory.get_office(delivery.office_id, now)
+    if office is None or office.state != OfficeState.ACTIVE:
+        return route_delivery(delivery, directory, now, document_type=document_type)
+    system = directory.get_office_system(delivery.office_id, now)
+    if system is None:
+        return RoutingResult(delivery, held_reason=NO_SYSTEM)
+    return RoutingResult(replace(delivery, system_id=system.system_id))
+
+
+def is_notified_through(system_id: str | None, route: RoutingResult, directory: Directory) -> bool:
+    """Return whether a delivery is still routed through the given system's queue."""
+    system = directory.get_system(system_id or "")
+    is_same = route.held_reason is None and route.delivery.system_id == system_id
+    return is_same and system is not None and system.receives_by in QUEUED_RECEIVE_METHODS
+
+
+def release_delivery(
+    route: RoutingResult,
+    sealer: EntrySealer,
+    now: datetime,
+    *,
+    who: str | None = None,
+    why: str | None = None,
+) -> list[DeliveryTransition]:
+    """Return the state transitions that release a held or parked delivery.
+
+    A delivery that cannot be routed is held instead.
+    """
+    system = None if route.held_reason else route.delivery.system_id
+    rerouted = replace(route.delivery, system_id=system)
+    released = apply_event(
+        rerouted,
+        DeliveryEvent.RELEASE,
+        sealer=sealer,
+        now=now,
+        system=system,
+        served=route.served,
+        who=who,
+        why=why,
+    )
+    if route.held_reason is None:
+        return [released]
+    held = apply_event(
+        released.delivery, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=route.held_reason
+    )
+    return [released, held]
+
+
+def reroute_delivery(
+    delivery: Delivery,
+    route: RoutingResult,
+    directory: Directory,
+    sealer: EntrySealer,
+    now: datetime,
+) -> list[DeliveryTransition]:
+    """Return the transitions that move a delivery to its new route, if the route changed.
+
+    A fetched delivery stays with its system as long as that system is connected and may confirm.
+    """
+    rerouted = route.delivery
+    before = directory.get_system(delivery.system_id or "")
+    may_confirm = before is not None and before.connected and before.state is not SystemState.CLOSED
+    if delivery.fetched_at is not None and may_confirm:
+        return []
+    if route.held_reason is not None:
+        if delivery.state is DeliveryState.FETCHED:
+            return []  # it was fetched, and no other system can receive it yet
+        held = replace(rerouted, system_id=None)
+        return [
+            apply_event(held, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=route.held_reason)
+        ]
+    if (rerouted.office_id, rerouted.system_id) == (delivery.office_id, delivery.system_id):
+        return []
+    first = []
+    if delivery.state is DeliveryState.FETCHED:
+        first = [
+            apply_event(delivery, DeliveryEvent.PARK, sealer=sealer, now=now, reason=NO_SYSTEM)
+        ]
+        parked = first[0].delivery
+        rerouted = replace(parked, office_id=rerouted.office_id, system_id=rerouted.system_id)
+    elif rerouted.system_id != delivery.system_id:
+        rerouted = replace(rerouted, routed_at=now)
+    released = apply_event(
+        rerouted,
+        DeliveryEvent.RELEASE,
+        sealer=sealer,
+        now=now,
+        system=rerouted.system_id,
+        served=route.served,
+    )
+    return [*first, released]
