@@ -206,6 +206,7 @@ class GatewayServices:
         door: str,
         admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
         relayed: str | None = None,
+        forwarded_to: tuple[str, ...] | None = None,
     ) -> SubmissionHandle:
         """Submit a package for an authenticated system and return a handle for its verdict.
 
@@ -215,6 +216,7 @@ class GatewayServices:
             door: the API through which it came.
             admit: can refuse the package by digest and size before it is stored.
             relayed: the ledger entry of another axis that forwarded the package.
+            forwarded_to: the addresses for which it was forwarded.
 
         Raises:
             IntakeBusyError, BodyStoreFullError, PublishUnconfirmedError: nothing was accepted.
@@ -241,6 +243,7 @@ class GatewayServices:
                 reply_to=self.broker.reply_to,
                 admit=admit_and_expect,
                 relayed=relayed,
+                forwarded_to=forwarded_to,
             )
         except BaseException:
             for future in expected:

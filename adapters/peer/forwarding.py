@@ -23,6 +23,7 @@ from adapters.peer.refusals import is_permanent_peer_refusal, to_peer_refusal
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent
+from axis.services.peers.addresses import format_forwarded_addresses
 from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
     begin_forwarding,
@@ -170,6 +171,8 @@ class PeerForwarder:
 
     async def _submit(self, client: AsyncClient, outgoing: OutgoingPeerPackage) -> Submission:
         headers = {"Axis-Relayed": f"{self.origin_of(outgoing.log)} {outgoing.acceptance}"}
+        if addresses := format_forwarded_addresses(d.address for d in outgoing.bundle.deliveries):
+            headers["Axis-Recipients"] = addresses
         async with open_body_as_file(self.bodies, outgoing.bundle.digest) as package:
             body = await asyncio.to_thread(hash_content, package)
             return await client.run(

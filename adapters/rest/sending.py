@@ -48,6 +48,7 @@ from axis.services.packages.results import (
     find_verdict,
     list_sent_verdicts,
 )
+from axis.services.peers.addresses import parse_forwarded_addresses
 from axis.services.search.trace.history import find_failure_reasons
 from axis.structs import prepare_struct_type
 
@@ -100,7 +101,12 @@ class RestSubmissionHandler:
         # 2. Store the bytes, publish the notice. Crashes: see axis/services/packages/intake.py.
         async with self._upload_slots:
             submitted = await installation.submit(
-                pieces(), system_id=caller.system_id, door=API_NAME, admit=admit, relayed=relayed
+                pieces(),
+                system_id=caller.system_id,
+                door=API_NAME,
+                admit=admit,
+                relayed=relayed,
+                forwarded_to=parse_forwarded_addresses(call.get_header("axis-recipients")),
             )
         # 3. Return the verdict if it is ready in time, otherwise the URL to poll.
         clock = asyncio.get_running_loop().time

@@ -73,6 +73,11 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
                     "and ledger entry.",
                 ),
                 ApiParameter(
+                    name="Axis-Recipients",
+                    meaning="Set by a peer that forwards a package. Lists the percent-encoded "
+                    "addresses for which it is forwarded, separated by commas.",
+                ),
+                ApiParameter(
                     name="Prefer",
                     meaning="Use `wait=20` to wait up to 20 seconds for the validation result, or "
                     "`respond-async` not to wait. Add `receipts` to include the signed "

@@ -34,6 +34,7 @@ class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_
     received_at: datetime  #: when the last byte was durable
     reply_to: str | None = None  #: queue of the API that waits for the verdict
     relayed: str | None = None  #: the ledger entry under which another axis forwarded it
+    forwarded_to: tuple[str, ...] | None = None  #: the addresses for which it was forwarded
     stored: bool = True  #: false if the body was over the size limit and not kept
 
 

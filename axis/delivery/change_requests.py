@@ -183,12 +183,18 @@ def add_delivery(
     sealer: EntrySealer,
     *,
     now: datetime,
+    is_addressed: bool = False,
 ) -> Delivery:
-    """Add a further delivery to a package, given the stored deliveries of that package."""
+    """Add a further delivery to a package, given the stored deliveries of that package.
+
+    Unless the package itself addresses the office, the ledger entry says why the office gets it.
+    """
     sibling = siblings[0]
     unsaved = [other for other in changes.added.values() if other.package_id == sibling.package_id]
     position = max(other.position for other in (*siblings, *unsaved)) + 1
     held = route.held_reason is not None
+    role = RECEIVER_HOLDER if route.is_holder else RECEIVER_ADDED
+    group = {"group": route.group} if route.group else None
     delivery_id = derive_delivery_id(sibling.package_id, route.address)
     entry = sealer.seal(
         LedgerEntry(
@@ -201,7 +207,7 @@ def add_delivery(
             served=route.served,
             system=route.system_id,
             reason=route.held_reason,
-            facts={RECEIVER_FACT: RECEIVER_HOLDER if route.is_holder else RECEIVER_ADDED},
+            facts=group if is_addressed else {RECEIVER_FACT: role},
         )
     )
     delivery = replace(

@@ -1,15 +1,15 @@
 """Compute the effects of a recall, update or replacement (BussinessDocType 1, 2, 3).
 
-A change names its target in Bussiness/DocumentId. If that is missing or unknown, the target is the
-first ResponseFor that names a document of this sender, by DocumentId or else by number, else the
-package's own DocumentId. A change applies to one document (:mod:`axis.delivery.documents`): to the
+A change names its target in Bussiness/DocumentId. If that is missing or unknown, the targets are
+the documents of this sender that ResponseFor names, by DocumentId or else by number and date, else
+the package's own DocumentId. A change applies to documents (:mod:`axis.delivery.documents`): to the
 packages that the axis accepted before the change, and to all their receivers, whichever code they
 were addressed by. Only the sender, or the office that succeeded it, may change a document. A change
 of a document that the axis never carried is relayed as an ordinary package, also to the receivers
 that it adds.
 
-A receiver that an update adds gets the latest earlier version. It gets the package of the update
-itself instead if it was a receiver before (recalled, removed from the list, refused), if the
+A receiver that an update adds gets the latest earlier version that has attachments. It gets the
+update instead if it was a receiver before (recalled, removed from the list, refused), if the
 bytes of the earlier version have been purged, or if it is at another axis that cannot give it one.
 """
 
@@ -17,14 +17,16 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import date, datetime
 from uuid import UUID
 
 from axis.delivery.documents import (
     BUSINESS_TYPE_RECALL,
     DocumentDelivery,
+    filter_by_issue_date,
     filter_by_receivers,
     filter_documents,
+    get_referenced_date,
     group_by_document,
 )
 from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind
@@ -56,6 +58,9 @@ class ChangePlan:
 
 EMPTY_CHANGE_PLAN = ChangePlan()
 
+#: The references of a change, each with the deliveries of the documents that it matches.
+_Targets = Sequence[tuple[str, list[DocumentDelivery]]]
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChangeContext:
@@ -68,6 +73,7 @@ class ChangeContext:
     #: by group id: the deliveries to its members
     by_group: Mapping[str, Collection[UUID]] = field(default_factory=dict)
     purged: Collection[UUID] = ()  #: packages whose bytes were purged
+    without_content: Collection[UUID] = ()  #: updates that have no attachments
     #: by address: its office, and the closed offices whose documents that office receives
     offices: Mapping[str, Collection[str]] = field(default_factory=dict)
     #: by address of a receiver that an update adds: the office that would get the document
@@ -136,8 +142,8 @@ def plan_change(
     if envelope.business.doc_type is BusinessType.REPLACE:
         return _plan_replacement(envelope, from_sender=from_sender, all_=before, known=known)
     is_recall = envelope.business.doc_type is BusinessType.RECALL
-    target = _find_target_document_id(envelope, from_sender=from_sender, all_=before)
-    if target is None:
+    targets = _find_targets(envelope, from_sender=from_sender, all_=before)
+    if not targets:
         if is_recall:
             return ChangePlan(waits_for=_get_first_reference(envelope))
         added, original = _list_added_receivers(envelope, reachable), _get_first_reference(envelope)
@@ -145,20 +151,26 @@ def plan_change(
             back=tuple(code for code in added if code not in envelope.addresses),
             missing_original=original if original != envelope.document_id else None,
         )
-    sent = _exclude_recalls(from_sender[target])
     if is_recall:
+        return _plan_recall(envelope, targets, known)
+    documents = [_select_single_document(sent, envelope, name, known) for name, sent in targets]
+    if len({document[0].package_id for document in documents}) > 1:
+        raise _build_ambiguous_error(targets[0][0], documents)
+    return _plan_update(envelope, documents[0], known, reachable)
+
+
+def _plan_recall(envelope: DocumentEnvelope, targets: _Targets, known: ChangeContext) -> ChangePlan:
+    """Plan the recall of all named documents; if one cannot be recalled, none is."""
+    requests = {}
+    for name, sent in targets:
         concerned = _filter_by_address(sent, envelope.addresses, known)
         if not concerned:
-            raise AxisError("change.not-addressed", document_id=target)
-        document = _select_single_document(concerned, envelope, target, known)
-        return ChangePlan(
-            asked=tuple(
-                RequestedChange(kind=ChangeKind.RECALL, target=delivery) for delivery in document
+            raise AxisError("change.not-addressed", document_id=name)
+        for delivery in _select_single_document(concerned, envelope, name, known):
+            requests[delivery.delivery_id] = RequestedChange(
+                kind=ChangeKind.RECALL, target=delivery
             )
-        )
-    return _plan_update(
-        envelope, _select_single_document(sent, envelope, target, known), known, reachable
-    )
+    return ChangePlan(asked=tuple(requests.values()))
 
 
 def _was_received_before(delivery: DocumentDelivery, received_at: datetime | None) -> bool:
@@ -177,28 +189,35 @@ def _list_added_receivers(envelope: DocumentEnvelope, reachable: Sequence[str] |
     return list(dict.fromkeys(envelope.added if reachable is None else reachable))
 
 
-def _find_target_document_id(
+def _find_targets(
     envelope: DocumentEnvelope,
     *,
     from_sender: Mapping[str, Sequence[DocumentDelivery]],
     all_: Mapping[str, Sequence[DocumentDelivery]],
-) -> str | None:
-    named = envelope.business.document_id
+) -> _Targets:
+    def find(name: str, issued_on: date | None = None) -> _Targets:
+        sent = filter_by_issue_date(_exclude_recalls(from_sender.get(name, ())), issued_on)
+        return [(name, sent)] if sent else []
+
+    named, itself = envelope.business.document_id, envelope.document_id
     if named and all_.get(named):
-        if not _exclude_recalls(from_sender.get(named, ())):
-            raise AxisError("change.not-sender", sender=envelope.sender.organ_id, document_id=named)
-        return named
-    for answered in envelope.response_for:
-        if answered.name and _exclude_recalls(from_sender.get(answered.name, ())):
-            return answered.name
-    itself = envelope.document_id
-    if _exclude_recalls(from_sender.get(itself, ())):
-        return itself
+        if targets := find(named):
+            return targets
+        raise AxisError("change.not-sender", sender=envelope.sender.organ_id, document_id=named)
+    targets = [
+        target
+        for reference in envelope.response_for
+        for target in find(
+            reference.name, None if reference.document_id else get_referenced_date(reference)
+        )
+    ] or find(itself)
+    if targets:
+        return targets
     # An id that begins with the sender's code belongs to it, even if another office used it too.
     foreign = not itself.startswith(f"{envelope.sender.organ_id},")
     if not named and foreign and _exclude_recalls(all_.get(itself, ())):
         raise AxisError("change.not-sender", sender=envelope.sender.organ_id, document_id=itself)
-    return None
+    return []
 
 
 def _select_single_document(
@@ -229,13 +248,15 @@ def _select_single_document(
     }
     groups = filter_documents(left or groups[-1:], signs=signs, subject=envelope.subject)
     if len(groups) > 1:
-        raise AxisError(
-            "change.ambiguous",
-            document_id=document_id,
-            count=len(groups),
-            candidates=", ".join(str(group[0].package_id) for group in groups),
-        )
+        raise _build_ambiguous_error(document_id, groups)
     return groups[0]
+
+
+def _build_ambiguous_error(name: str, documents: Sequence[Sequence[DocumentDelivery]]) -> AxisError:
+    candidates = ", ".join(str(document[0].package_id) for document in documents)
+    return AxisError(
+        "change.ambiguous", document_id=name, count=len(documents), candidates=candidates
+    )
 
 
 def _plan_update(
@@ -305,6 +326,9 @@ def _find_earlier_version(
     only forward a version that it has, and does so if the update is addressed to one of its
     offices.
     """
+    document = [
+        sent for sent in document if sent.package_id not in known.without_content
+    ] or document
     if address not in known.added_at_peers:
         return document[-1]
     peer = known.added_at_peers[address]

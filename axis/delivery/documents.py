@@ -2,21 +2,23 @@
 
 A DocumentId is free text written by an eOffice, not a unique key: some write ``N/A``, some reuse a
 number, some create a document again when the response was lost. Packages are the same document if
-number, subject and sender are equal; without a real number, their attachments must be equal as
-well. An update or replacement belongs to the document that it changed.
+sender, number, date of issue and subject are equal; without a real number, their attachments must
+be equal as well. An update or replacement belongs to the document that it changed.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import date, datetime
 from types import MappingProxyType
 from typing import Final
 from uuid import UUID
 
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.status_rules import may_have_document
+from axis.envelope.dates import parse_date
+from axis.envelope.values import ResponseFor
 
 BUSINESS_TYPE_RECALL: Final = 1  #: BussinessDocType of a recall
 BUSINESS_TYPE_UPDATE: Final = 2  #: BussinessDocType of an update
@@ -42,6 +44,7 @@ class DocumentDelivery:
     received_at: datetime | None = None  #: when the axis received the package
     sign: str | None = None
     subject: str | None = None
+    issued_on: date | None = None
     #: digests of the attachments; looked up only if nothing else distinguishes the documents
     contents: str | None = None
     changed: UUID | None = None  #: for an update or replacement, the package that it changed
@@ -111,8 +114,40 @@ def is_same_document(first: DocumentDelivery, second: DocumentDelivery) -> bool:
         first.sender_office == second.sender_office
         and first.sign == second.sign
         and first.subject == second.subject
+        and (first.issued_on == second.issued_on or None in (first.issued_on, second.issued_on))
         and (is_real_document_number(first.sign) or first.contents == second.contents)
     )
+
+
+def parse_issue_date(document_id: str | None) -> date | None:
+    """Return the date in a DocumentId of the standard form ``OrganId,date,number``, or None."""
+    parts = (document_id or "").split(",")
+    found = parse_date(parts[1].strip()) if len(parts) > 2 else None
+    return found.date if found else None
+
+
+def get_referenced_date(reference: ResponseFor) -> date | None:
+    """Return the date of issue that a reference states."""
+    stated = reference.promulgation_date.date if reference.promulgation_date else None
+    return parse_issue_date(reference.document_id) or stated
+
+
+def filter_by_issue_date(
+    deliveries: Sequence[DocumentDelivery], issued_on: date | None
+) -> list[DocumentDelivery]:
+    """Return the deliveries of the documents that a number with this date of issue can mean.
+
+    Numbers start again each year, so a document of another year never matches. Within a year, a
+    wrong day is tolerated if no document has the stated one.
+    """
+    if issued_on is None:
+        return list(deliveries)
+    dated = [(group, group[0].issued_on) for group in group_by_document(deliveries)]
+    groups = [group for group, day in dated if day == issued_on] or [
+        group for group, day in dated if day is None or day.year == issued_on.year
+    ]
+    chosen = {delivery.delivery_id for group in groups for delivery in group}
+    return [delivery for delivery in deliveries if delivery.delivery_id in chosen]
 
 
 def is_real_document_number(sign: str | None) -> bool:

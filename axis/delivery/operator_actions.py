@@ -12,7 +12,7 @@ from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.quarantine import QUARANTINED_CAUSE, is_quarantine_selected
 from axis.delivery.rerouting import release_delivery
-from axis.delivery.routing import RoutingResult, route_delivery
+from axis.delivery.routing import RoutingFacts, RoutingResult, route_delivery
 from axis.delivery.states import ENDED_STATES, DeliveryEvent, DeliveryState, build_transition_error
 from axis.delivery.transitions import DeliveryTransition, apply_event
 from axis.delivery.values import Delivery
@@ -53,11 +53,11 @@ class ActionContext:
     directory: Directory
     sealer: EntrySealer
     now: datetime
-    document_type: str | None  #: may decide between the successors of a divided office
+    facts: RoutingFacts
 
     def find_route(self, delivery: Delivery) -> RoutingResult:
         """Return the current route of a delivery."""
-        return route_delivery(delivery, self.directory, self.now, document_type=self.document_type)
+        return route_delivery(delivery, self.directory, self.now, self.facts)
 
     def apply_event(
         self, delivery: Delivery, event: DeliveryEvent, **details: Any
@@ -117,7 +117,8 @@ def redirect_delivery(
         if other.package_id == delivery.package_id
     ]
     existing = next((sibling for sibling in siblings if sibling.address == address), None)
-    route = context.find_route(
+    # The operator means the office that has the code now.
+    route = replace(context, facts=replace(context.facts, accepted_at=None)).find_route(
         existing
         or replace(
             delivery,

@@ -6,7 +6,12 @@ from dataclasses import replace
 from datetime import datetime
 
 from axis.delivery.admission.admit import NO_SYSTEM
-from axis.delivery.routing import RoutingResult, route_delivery
+from axis.delivery.routing import (
+    RoutingFacts,
+    RoutingResult,
+    resolve_delivery_address,
+    route_delivery,
+)
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import REGISTERED_STATUSES
 from axis.delivery.transitions import DeliveryTransition, apply_event
@@ -30,19 +35,34 @@ def end_overdue_delivery(
 
 
 def find_current_route(
-    delivery: Delivery, directory: Directory, now: datetime, document_type: str | None
+    delivery: Delivery, directory: Directory, now: datetime, facts: RoutingFacts
 ) -> RoutingResult:
-    """Return a delivery's route according to the current directory.
-
-    The delivery stays with its office as long as that office is active.
-    """
-    office = directory.get_office(delivery.office_id, now)
-    if office is None or office.state != OfficeState.ACTIVE:
-        return route_delivery(delivery, directory, now, document_type=document_type)
+    """Return a delivery's route according to the current directory."""
+    if not _stays_with_office(delivery, directory, now, facts):
+        return route_delivery(delivery, directory, now, facts)
     system = directory.get_office_system(delivery.office_id, now)
     if system is None:
         return RoutingResult(delivery, held_reason=NO_SYSTEM)
     return RoutingResult(replace(delivery, system_id=system.system_id))
+
+
+def _stays_with_office(
+    delivery: Delivery, directory: Directory, now: datetime, facts: RoutingFacts
+) -> bool:
+    """Return whether a delivery still belongs to its office.
+
+    It does not if the office has closed, or if the reorganisation that led to the office has been
+    revoked. A change follows the document that it changes, so it stays with an office that has it.
+    """
+    office = directory.get_office(delivery.office_id, now)
+    if office is None or office.state != OfficeState.ACTIVE:
+        return False
+    resolution = resolve_delivery_address(delivery, directory, now, facts)
+    if resolution is None or resolution.office_id == delivery.office_id:
+        return True
+    if delivery.office_id not in facts.asked:
+        return False
+    return facts.asked[delivery.office_id] or resolution.office_id != resolution.written_office_id
 
 
 def is_notified_through(system_id: str | None, route: RoutingResult, directory: Directory) -> bool:

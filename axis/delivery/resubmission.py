@@ -7,7 +7,7 @@ still wants.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -18,6 +18,7 @@ from axis.delivery.states import ENDED_STATES, DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import (
     REFUSED_STATUS,
     STOPPING_CHANGE_KINDS,
+    ChangeKind,
     ChangeOutcome,
     ChangeRequestRecord,
 )
@@ -43,6 +44,17 @@ class DeliveryHistory:
     requests: Sequence[ChangeRequestRecord]
     received_at: Mapping[UUID, datetime]  #: of the packages that made or answered the requests
     refused_at: datetime | None  #: when the axis last received a status 02 for the delivery
+    updates: Collection[UUID] = ()  #: the updates of the document that were sent to the same office
+
+    @property
+    def is_wanted(self) -> bool:
+        """Whether the office is still a recipient: it was never removed, or was added again."""
+        removals = [request for request in self.requests if request.kind is ChangeKind.REMOVAL]
+        if not removals:
+            return True
+        removed_at = max(request.asked_at for request in removals)
+        others = set(self.updates) - {request.package_id for request in removals}
+        return any(self.received_at[update] > removed_at for update in others)
 
     @property
     def is_missing(self) -> bool:
@@ -63,7 +75,7 @@ class DeliveryHistory:
 
         A submission from before the failure is a retry, or a message that a crash left behind.
         """
-        return self.is_missing and submitted_at > self._get_failure_time()
+        return self.is_missing and self.is_wanted and submitted_at > self._get_failure_time()
 
     def _get_failure_time(self) -> datetime:
         delivery = self.delivery
@@ -100,4 +112,17 @@ def reopen_delivery(
     return [
         transition,
         apply_event(waiting, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=reason),
+    ]
+
+
+def list_new_routes(
+    routes: Sequence[DeliveryRoute], deliveries: Sequence[Delivery]
+) -> list[DeliveryRoute]:
+    """Return the routes of a resubmitted package to offices that had no delivery of it."""
+    addresses = {delivery.address for delivery in deliveries}
+    offices = {delivery.office_id for delivery in deliveries}
+    return [
+        route
+        for route in routes
+        if route.address not in addresses and route.office_id not in offices
     ]

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 from datetime import datetime
+from typing import Final
 
 from axis.delivery.admission.admit import NO_SYSTEM
 from axis.delivery.values import Delivery
 from axis.directory.errors import RecipientNotYetError, RecipientUnknownError
 from axis.directory.snapshot import Directory
-from axis.directory.values import HeldAddress, HoldReason
+from axis.directory.values import HeldAddress, HoldReason, ResolvedAddress
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,20 +23,43 @@ class RoutingResult:
     held_reason: str | None = None  #: why no system can receive it now
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RoutingFacts:
+    """The facts about a package that the routes of its deliveries depend on."""
+
+    accepted_at: datetime | None = None  #: codes mean the offices that had them at this time
+    document_type: str | None = None  #: may decide between the successors of a divided office
+    #: for a change: the offices that it asks, and whether each has fetched the changed document
+    asked: Mapping[str, bool] = field(default_factory=dict)
+
+
+NO_ROUTING_FACTS: Final = RoutingFacts()
+
+
+def resolve_delivery_address(
+    delivery: Delivery, directory: Directory, now: datetime, facts: RoutingFacts
+) -> ResolvedAddress | HeldAddress | None:
+    """Return the office that a delivery's address leads to, or None if the address is unknown."""
+    address, kind = delivery.address, facts.document_type
+    try:
+        current = directory.resolve(address, now, document_type=kind)
+        # An update or an operator may have added the address after the package was accepted.
+        if facts.accepted_at is None or current.office_id == delivery.office_id:
+            return current
+        return directory.resolve_as_written(address, facts.accepted_at, now, document_type=kind)
+    except (RecipientUnknownError, RecipientNotYetError):
+        return None
+
+
 def route_delivery(
     delivery: Delivery,
     directory: Directory,
     now: datetime,
-    *,
-    document_type: str | None = None,
+    facts: RoutingFacts = NO_ROUTING_FACTS,
 ) -> RoutingResult:
-    """Determine a delivery's route from the current office directory.
-
-    ``document_type``, such as ``Công văn``, may decide between the successors of a divided office.
-    """
-    try:
-        resolution = directory.resolve(delivery.address, now, document_type=document_type)
-    except (RecipientUnknownError, RecipientNotYetError):
+    """Determine a delivery's route from the current office directory."""
+    resolution = resolve_delivery_address(delivery, directory, now, facts)
+    if resolution is None:
         return RoutingResult(delivery, held_reason=HoldReason.NO_SUCCESSOR.value)
     if isinstance(resolution, HeldAddress):
         return RoutingResult(delivery, held_reason=resolution.reason.value)

@@ -44,6 +44,7 @@ class Package:
     document_type: str | None = None  #: TypeName, such as ``Công văn``
     #: the latest earlier package from this sender with the same DocumentId
     earlier_package_id: UUID | None = None
+    issued_on: date | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -26,13 +26,15 @@ def find_offices_for_code(directory: Directory, code: str, at: datetime) -> froz
     return find_inherited_offices(directory, office_id, at) | {office_id}
 
 
-def find_inherited_offices(directory: Directory, office_id: str, at: datetime) -> frozenset[str]:
+def find_inherited_offices(
+    directory: Directory, office_id: str, at: datetime, *, undecided: bool = False
+) -> frozenset[str]:
     """Return the ids of the closed offices whose documents go to the given office.
 
     This includes offices that are linked to it through several successions.
 
     The documents of a split office go to the successor in its default rule. If each document needs
-    a manual decision, no office inherits them.
+    a manual decision, no office inherits them, or all successors do if ``undecided`` is true.
     """
     t, inherited, queue = to_micros(at), set[str](), [office_id]
     while queue:
@@ -42,7 +44,7 @@ def find_inherited_offices(directory: Directory, office_id: str, at: datetime) -
             if (
                 old not in inherited
                 and old != office_id
-                and _find_inheriting_office(record, t) == receiver
+                and receiver in _find_inheriting_offices(record, t, undecided=undecided)
             ):
                 inherited.add(old)
                 queue.append(old)
@@ -63,12 +65,14 @@ def find_receiving_successor(directory: Directory, code: str, at: datetime) -> s
     return resolution.office_id
 
 
-def _find_inheriting_office(record: OfficeRecord, t: int) -> str | None:
+def _find_inheriting_offices(record: OfficeRecord, t: int, *, undecided: bool) -> set[str | None]:
     status = get_status_at(record, t)
     if status is None or status.state != OfficeState.CLOSED:
-        return None
+        return set()
     successor_ids = {fact.successor_id for fact in list_successions(record, t)}
     if len(successor_ids) > 1 or record.rules:
         rule = choose_split_rule(record.rules, t, subunit=None, document_type=None)
-        return rule.successor_id if rule is not None else None
-    return successor_ids.pop() if successor_ids else None
+        if rule is not None and rule.successor_id is not None:
+            return {rule.successor_id}
+        return successor_ids if undecided else set()
+    return successor_ids

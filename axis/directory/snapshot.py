@@ -27,7 +27,7 @@ from axis.directory.records import (
     sort_facts,
 )
 from axis.directory.relations import OfficeRelationIndex
-from axis.directory.resolution import resolve_address
+from axis.directory.resolution import find_code_holder, resolve_address
 from axis.directory.values import (
     MAX_TIMESTAMP,
     MIN_TIMESTAMP,
@@ -146,6 +146,22 @@ class Directory:
         if office is None:
             raise OfficeUnknownError(code=code, at=at.isoformat())
         return office
+
+    def resolve_as_written(
+        self, code: str, written_at: datetime, at: datetime, *, document_type: str | None = None
+    ) -> ResolvedAddress | HeldAddress:
+        """Resolve a code for the office that had it at ``written_at``, like :meth:`resolve`.
+
+        Raises:
+            RecipientUnknownError: no office has or ever had the code.
+            RecipientNotYetError: the code takes effect later.
+        """
+        holders = self._lookup_holders(code)
+        holder = find_code_holder(holders, to_micros(written_at), None)
+        if holder is None or all(fact.office_id == holder.office_id for fact in holders):
+            return self.resolve(code, at, document_type=document_type)
+        own = [fact for fact in holders if fact.office_id == holder.office_id]
+        return resolve_address(self._records, own, code, to_micros(at), document_type=document_type)
 
     def resolve(
         self,

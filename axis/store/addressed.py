@@ -11,7 +11,7 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.documents import DocumentDelivery, is_real_document_number
+from axis.delivery.documents import DocumentDelivery, is_real_document_number, parse_issue_date
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ChangeKind
 from axis.formats.spelling import list_spelling_variants
@@ -34,6 +34,7 @@ _FIELD_COLUMNS: Final = {
     "received_at": PACKAGE.c.received_at,
     "sign": PACKAGE.c.sign,
     "subject": PACKAGE.c.subject,
+    "issued_on": PACKAGE.c.issued_on,
     "delivery_id": DELIVERY.c.id,
     "package_id": DELIVERY.c.package_id,
     "office_id": DELIVERY.c.office_id,
@@ -233,6 +234,7 @@ def _select_deliveries() -> sa.Select[Any]:
 def _row_to_delivery(row: Iterable[Any]) -> DocumentDelivery:
     values = dict(zip(_FIELD_COLUMNS, row, strict=True))
     values["business_type"] = values["business_type"] or 0
+    values["issued_on"] = values["issued_on"] or parse_issue_date(values["document_id"])
     values["state"] = DeliveryState(values["state"])
     values["fetched"] = values["fetched"] is not None
     return DocumentDelivery(**values)
@@ -255,7 +257,7 @@ def _disambiguate_packages(
         delivery.package_id for delivery in several if not is_real_document_number(delivery.sign)
     } - changes
     changed = _find_changed_packages(connection, changes) if changes else {}
-    contents = _find_attachment_digests(connection, unnumbered) if unnumbered else {}
+    contents = find_attachment_digests(connection, unnumbered) if unnumbered else {}
     if not changed and not contents:
         return by_name
     return {
@@ -283,10 +285,10 @@ def _find_changed_packages(
     return {row.package_id: row.target_package_id for row in rows}
 
 
-def _find_attachment_digests(
+def find_attachment_digests(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, str]:
-    """Return the attachment digests of each package, joined into one string."""
+    """Return the attachment digests of each package that has attachments, as one string."""
     found: dict[UUID, str] = {}
     for table in (LEDGER_INBOX, LEDGER_ENTRY):
         query = sa.select(table.c.package_id, table.c.opening).where(

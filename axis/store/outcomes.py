@@ -10,7 +10,7 @@ import sqlalchemy as sa
 
 from axis.delivery.resubmission import DeliveryHistory
 from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import REFUSED_STATUS
+from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind
 from axis.delivery.values import Delivery
 from axis.store.deliveries import list_package_deliveries, lock_deliveries
 from axis.store.packages import find_packages
@@ -47,10 +47,18 @@ def lock_missing_deliveries(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, DeliveryHistory]:
     """Lock the deliveries whose offices lack the given packages, and return their histories."""
-    requests = defaultdict(list)
-    for request in list_change_requests(connection, package_ids):
+    all_requests = list_change_requests(connection, package_ids)
+    requests, updates = defaultdict(list), defaultdict(set)
+    for request in all_requests:
         requests[request.delivery_id].append(request)
-    involved = {r.answer_package_id or r.package_id for found in requests.values() for r in found}
+    if any(request.kind is ChangeKind.REMOVAL for request in all_requests):
+        kinds = {ChangeKind.UPDATE, ChangeKind.REMOVAL}
+        targets = {(r.package_id, r.target_package_id) for r in all_requests if r.kind in kinds}
+        for sent in list_package_deliveries(connection, {update for update, _ in targets}):
+            for update, target in targets:
+                if update == sent.package_id:
+                    updates[target, sent.office_id].add(update)
+    involved = {key for r in all_requests for key in (r.package_id, r.answer_package_id) if key}
     received_at = {
         key: found.received_at for key, found in find_packages(connection, involved).items()
     }
@@ -68,6 +76,7 @@ def lock_missing_deliveries(
             requests=requests[delivery.id],
             received_at=received_at,
             refused_at=refused_at.get(delivery.id),
+            updates=updates[delivery.package_id, delivery.office_id],
         )
 
     deliveries = list_package_deliveries(connection, package_ids)

@@ -125,16 +125,6 @@ def lock_refused_packages(connection: sa.Connection, ids: Collection[UUID]) -> d
     return {row.id: row.refusal["code"] for row in connection.execute(query)}
 
 
-def find_document_types(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, str]:
-    """Map package IDs to document types, such as ``Công văn``.
-
-    The routing rules of divided offices use the document type.
-    """
-    c = PACKAGE.c
-    query = sa.select(c.id, c.document_type).where(c.id.in_(ids), c.document_type.is_not(None))
-    return {row.id: row.document_type for row in connection.execute(query)}
-
-
 def find_earlier_packages(
     connection: sa.Connection, named: Collection[tuple[str, str]]
 ) -> dict[tuple[str, str], UUID]:

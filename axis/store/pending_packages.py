@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -190,6 +191,7 @@ def _notice_to_row(notice: IntakeNotice) -> dict[str, Any]:
         "door": notice.door,
         "received_at": notice.received_at,
         "relayed": notice.relayed,
+        "forwarded_to": json.dumps(notice.forwarded_to) if notice.forwarded_to else None,
         "stored": notice.stored,
         "published_at": notice.received_at,
         "tries": 0,
@@ -210,6 +212,7 @@ def _row_to_pending_package(row: sa.Row[Any]) -> PendingPackage:
             door=row.door,
             received_at=row.received_at,
             relayed=row.relayed,
+            forwarded_to=tuple(json.loads(row.forwarded_to)) if row.forwarded_to else None,
             stored=row.stored,
         ),
         published_at=row.published_at,

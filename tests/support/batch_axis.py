@@ -94,7 +94,9 @@ class World:
         """Return the signed bytes that the sender's system submits."""
         return self.axis.sign(envelope.sender.organ_id, package(envelope, content))
 
-    def relay(self, *packages: bytes, system: str = "vpcp", told: list | None = None) -> list[UUID]:
+    def relay(
+        self, *packages: bytes, system: str = "vpcp", told: list | None = None, **notice_fields: Any
+    ) -> list[UUID]:
         """Process packages in one batch, in this order."""
         reference = self.worker.reference.get_current()
         inspections = self.worker.examiners.inspect_packages(packages, reference.types)
@@ -109,6 +111,7 @@ class World:
                 size_bytes=len(data),
                 door="test",
                 received_at=self.now,
+                **notice_fields,
             )
             judged.append(validate_package(notice, examined, reference, now=self.now))
         done: RecordedBatch = commit_batch(

@@ -35,7 +35,7 @@ from axis.store.delivery_changes import save_changes
 from axis.store.delivery_search import insert_operator_action
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.packages import find_document_types
+from axis.store.routing import load_routing_facts
 
 #: The number of deliveries that one transaction changes.
 BATCH_SIZE: Final = 200
@@ -85,7 +85,7 @@ def apply_operator_action(
         with transaction(engine) as connection:
             locked = lock_deliveries(connection, ids[start : start + BATCH_SIZE])
             packages = {delivery.package_id for delivery in locked.values()}
-            types = find_document_types(connection, packages)
+            facts = load_routing_facts(connection, locked.values())
             is_redirect = order.act is OperatorAction.REDIRECT
             siblings = list_package_deliveries(connection, packages) if is_redirect else []
             changes, targets = DeliveryChanges(), []
@@ -96,7 +96,7 @@ def apply_operator_action(
                     directory=directory,
                     sealer=sealer,
                     now=at,
-                    document_type=types.get(delivery.package_id),
+                    facts=facts[delivery.package_id],
                 )
                 try:
                     if is_redirect:

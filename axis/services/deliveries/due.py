@@ -45,7 +45,7 @@ from axis.store.deliveries import (
 from axis.store.delivery_changes import save_changes
 from axis.store.directory import load_directory, refresh_directory
 from axis.store.engine import transaction
-from axis.store.packages import find_document_types
+from axis.store.routing import load_routing_facts
 from axis.store.types import load_type_registry, select_types_version
 
 log = logging.getLogger(__name__)
@@ -121,11 +121,10 @@ class DeliveryScheduler:
                     return count
                 last = held[-1]
                 now = self.clock()
-                types = find_document_types(connection, {delivery.package_id for delivery in held})
+                facts = load_routing_facts(connection, held)
                 changes = DeliveryChanges()
                 for delivery, at in assign_ordered_times(held, now, first=count):
-                    kind = types.get(delivery.package_id)
-                    route = route_delivery(delivery, directory, at, document_type=kind)
+                    route = route_delivery(delivery, directory, at, facts[delivery.package_id])
                     if route.held_reason is None:
                         changes.record(delivery, *release_delivery(route, self.sealer, at))
                         count += 1
@@ -163,14 +162,10 @@ class DeliveryScheduler:
                 if not deliveries:
                     return count
                 last, now = deliveries[-1], self.clock()
-                types = find_document_types(
-                    connection, {delivery.package_id for delivery in deliveries}
-                )
+                facts = load_routing_facts(connection, deliveries)
                 changes = DeliveryChanges()
                 for delivery, at in assign_ordered_times(deliveries, now, first=count):
-                    route = find_current_route(
-                        delivery, directory, at, types.get(delivery.package_id)
-                    )
+                    route = find_current_route(delivery, directory, at, facts[delivery.package_id])
                     changes.record(
                         delivery, *reroute_delivery(delivery, route, directory, self.sealer, at)
                     )
@@ -188,14 +183,10 @@ class DeliveryScheduler:
                 if not parked:
                     return count
                 last, now = parked[-1], self.clock()
-                types = find_document_types(
-                    connection, {delivery.package_id for delivery in parked}
-                )
+                facts = load_routing_facts(connection, parked)
                 changes = DeliveryChanges()
                 for delivery, at in assign_ordered_times(parked, now, first=count):
-                    route = find_current_route(
-                        delivery, directory, at, types.get(delivery.package_id)
-                    )
+                    route = find_current_route(delivery, directory, at, facts[delivery.package_id])
                     if not is_notified_through(delivery.system_id, route, directory):
                         changes.record(delivery, *release_delivery(route, self.sealer, at))
                 save_changes(connection, changes)
@@ -272,11 +263,11 @@ class DeliveryScheduler:
 
 def _may_need_rerouting(to: DeliveryDestination, directory: Directory, now: datetime) -> bool:
     """Return whether a recipient's pending deliveries may need to be rerouted."""
-    office = directory.get_office(to.office_id, now)
+    addressed = directory.find(to.address, now)
     system = directory.get_office_system(to.office_id, now)
     return (
-        office is None
-        or office.state != OfficeState.ACTIVE
+        addressed is None
+        or (addressed.office_id, addressed.state) != (to.office_id, OfficeState.ACTIVE)
         or system is None
         or system.system_id != to.system_id
     )

@@ -28,6 +28,7 @@ from axis.delivery.changes import (
     list_referenced_receivers,
     plan_change,
 )
+from axis.delivery.documents import BUSINESS_TYPE_UPDATE
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind, ChangeOutcome
 from axis.envelope.values import DocumentEnvelope
@@ -36,6 +37,7 @@ from axis.ledger.entry import EntrySealer
 from axis.services.packages.records import build_accepted_records, build_refused_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.addressed import (
+    find_attachment_digests,
     find_group_deliveries,
     find_referenced_deliveries,
     find_successor_deliveries,
@@ -177,7 +179,15 @@ def _load_known_documents(
         code for code in list_referenced_receivers(envelope) if not validated.offices.get(code)
     }
     added: dict[str, str] = {route.address: route.office_id for route in admission.added}
+    updates = {
+        delivery.package_id
+        for delivery in (all_deliveries if envelope.added else ())
+        if delivery.business_type == BUSINESS_TYPE_UPDATE
+    }
     return ChangeContext(
+        without_content=updates - find_attachment_digests(connection, updates).keys()
+        if updates
+        else (),
         deliveries=deliveries,
         taken_off={key for key, kind, _ in requests if kind is ChangeKind.REMOVAL},
         asked_back={

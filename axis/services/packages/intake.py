@@ -46,12 +46,14 @@ async def submit_package(
     backpressure: IntakeBackpressure | None = None,
     admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
     relayed: str | None = None,
+    forwarded_to: tuple[str, ...] | None = None,
 ) -> SubmissionTicket:
     """Store a package from an authenticated system and queue it for validation.
 
     A package over ``max_bytes`` is hashed completely but not kept; the relay records its refusal
     like any other. ``admit`` may refuse a package by its digest and size before it is kept.
-    ``relayed`` is the ledger entry under which another axis forwarded the package.
+    ``relayed`` is the ledger entry under which another axis forwarded the package, and
+    ``forwarded_to`` has the addresses for which it did so.
 
     Raises:
         IntakeBusyError: ``backpressure`` refuses more packages now; nothing was read or accepted.
@@ -81,6 +83,7 @@ async def submit_package(
         received_at=now,
         reply_to=reply_to,
         relayed=relayed,
+        forwarded_to=forwarded_to,
         stored=stored,
     )
     await publisher.publish(encode_notice(notice), routing_key=get_intake_queue(scanner.lane))

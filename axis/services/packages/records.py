@@ -263,6 +263,7 @@ def _build_accepted_package(
         certificate=admission.certificate,
         weak=admission.weak,
         document_type=get_document_type(envelope),
+        issued_on=document.promulgation_info.promulgation_date.date if document else None,
     )
 
 

@@ -17,7 +17,7 @@ from axis.delivery.change_requests import (
     request_change,
 )
 from axis.delivery.change_set import DeliveryChanges, RequestTransfer
-from axis.delivery.resubmission import reopen_delivery
+from axis.delivery.resubmission import list_new_routes, reopen_delivery
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
 from axis.delivery.transitions import apply_event, assign_ordered_times
@@ -47,12 +47,12 @@ def reopen_resent_deliveries(
 
     Args:
         connection: the transaction of the batch.
-        resent: accepted packages that were sent again, by id; a new verdict on them is ignored.
+        resent: accepted packages that were sent again, by id.
         sealer: for the ledger entries.
         now: the time of the batch.
 
     Returns:
-        the ids of the reopened deliveries.
+        the ids of the reopened and new deliveries.
     """
     if not resent:
         return []
@@ -60,13 +60,46 @@ def reopen_resent_deliveries(
     missing = lock_missing_deliveries(connection, resent.keys())
     for delivery, at in assign_ordered_times([item.delivery for item in missing.values()], now):
         package = resent[delivery.package_id]
-        if missing[delivery.id].is_reopened_by(package.notice.received_at):
+        is_submitted = _is_submitted_for(package, delivery.address)
+        if is_submitted and missing[delivery.id].is_reopened_by(package.notice.received_at):
             route = _find_route(package, delivery.address)
             changes.record(delivery, *reopen_delivery(delivery, route, sealer, at))
+    for package in resent.values():
+        _add_new_recipients(connection, changes, package, sealer, now=now)
     save_changes(connection, changes)
-    if changes.updated:
-        undo_body_purge(connection, {delivery.package_id for delivery in changes.updated.values()})
-    return list(changes.updated)
+    opened = changes.updated | changes.added
+    if opened:
+        undo_body_purge(connection, {delivery.package_id for delivery in opened.values()})
+    return list(opened)
+
+
+def _is_submitted_for(package: ValidatedPackage, address: str) -> bool:
+    """Return whether a submission is meant for an address.
+
+    A peer repeats the bytes of a package for some of its recipients, which says nothing about the
+    sender's intent for the others.
+    """
+    return package.notice.forwarded_to is None or address in package.notice.forwarded_to
+
+
+def _add_new_recipients(
+    connection: sa.Connection,
+    changes: DeliveryChanges,
+    package: ValidatedPackage,
+    sealer: EntrySealer,
+    *,
+    now: datetime,
+) -> None:
+    """Add deliveries for the addresses of a forwarded package that were unknown the first time."""
+    admission = package.admission
+    if admission is None or not admission.from_peer or package.notice.forwarded_to is None:
+        return
+    if admission.envelope.is_change or admission.envelope.is_status:
+        return
+    siblings = list_package_deliveries(connection, [package.notice.package_id])
+    for route in list_new_routes(admission.routes, siblings):
+        if _is_submitted_for(package, route.address):
+            add_delivery(changes, siblings, route, sealer, now=now, is_addressed=True)
 
 
 def reapply_resent_recalls(

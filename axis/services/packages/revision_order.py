@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain
 from uuid import UUID
 
 import sqlalchemy as sa
@@ -43,7 +44,13 @@ def check_revision_order(
     ]
     if not ordered or types is None:
         return OrderedBatch(packages)
-    known = list_revisions(connection, {series for _, series in ordered})
+    inherited = {
+        package.notice.package_id: [(name, office, key) for office in sorted(package.inherited)]
+        for package, (name, _, key) in ordered
+    }
+    known = list_revisions(
+        connection, chain((series for _, series in ordered), *inherited.values())
+    )
     after: dict[UUID, int] = {}
     counts: dict[RevisionSeries, int] = {}
     # Sort by revision, so that a revision may arrive before its predecessor in the same batch.
@@ -51,10 +58,14 @@ def check_revision_order(
         message, package_id = _get_message(package), package.notice.package_id
         accepted = known.setdefault(series, [])
         order = types.rules_of(message).order
+        first = order.first if order else 1
+        # A successor continues the series of a closed office, unless it has started its own.
+        former = [known[other] for other in inherited[package_id] if known.get(other)]
+        if former and not accepted and message.revision != first:
+            fitting = [found for found in former if found[-1].number + 1 == message.revision]
+            accepted += (fitting or former)[0]
         try:
-            _check_next_revision(
-                message, accepted, first=order.first if order else 1, itself=package_id
-            )
+            _check_next_revision(message, accepted, first=first, itself=package_id)
         except AxisError as error:
             packages[package_id] = replace(package, admission=None, refusal=error.refusal)
             continue

@@ -13,7 +13,13 @@ from msgspec import structs
 from axis.delivery.admission.admit import EDXML_TYPES, AdmissionResult
 from axis.delivery.change_requests import add_holder_routes, request_change
 from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.documents import DocumentDelivery, filter_by_receivers
+from axis.delivery.documents import (
+    DocumentDelivery,
+    filter_by_issue_date,
+    filter_by_receivers,
+    get_referenced_date,
+    is_real_document_number,
+)
 from axis.delivery.status_rules import (
     ANSWER_STATUSES,
     BEFORE_REGISTRATION_ERROR,
@@ -26,6 +32,7 @@ from axis.delivery.status_rules import (
 from axis.delivery.statuses import SENDER_STATUSES, StatusMatch, match_status
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery
+from axis.envelope.dates import format_edxml_date
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentId, StatusEnvelope
 from axis.errors import AxisError
@@ -83,7 +90,11 @@ class StatusBatch:
         if self.records:
             self._now += TIMESTAMP_STEP
         assert admission is not None  # noqa: S101
-        document_id = status.response_for.name
+        reference = status.response_for
+        document_id = reference.name
+        candidates = [self._with_current_state(d) for d in self._addressed.get(document_id, ())]
+        if not reference.document_id:
+            candidates = filter_by_issue_date(candidates, get_referenced_date(reference))
         try:
             self._require_status_used(status.status_code.value, document_id)
             meaning = match_status(
@@ -92,9 +103,7 @@ class StatusBatch:
                 reporter=status.sender.organ_id,
                 reporter_office=admission.sender_office,
                 target=_resolve_target_address(judged),
-                deliveries=[
-                    self._with_current_state(d) for d in self._addressed.get(document_id, ())
-                ],
+                deliveries=candidates,
                 inherited=judged.inherited,
                 requests=self._list_requests_to(
                     document_id, {admission.sender_office, *judged.inherited}
@@ -265,18 +274,14 @@ def build_status_batch(
     addressed: dict[str, list[DocumentDelivery]] = {}
     requests: list[ChangeRequestRecord] = []
     if judged:
-        wanted: dict[str, set[str]] = {}
-        for package in judged:
-            name = _get_status_envelope(package).response_for.name
-            wanted.setdefault(name, set()).update(_get_possible_senders(package))
         document_types = (types or EDXML_TYPES).roles.papers
+        judged, wanted, found = _find_documents(connection, judged, document_types)
         with_requests = {
             _get_status_envelope(package).response_for.name
             for package in judged
             if _get_status_envelope(package).status_code.value
             in {*SENDER_STATUSES, *ANSWER_STATUSES}
         }
-        found = find_referenced_deliveries(connection, wanted, papers=document_types)
         addressed = include_update_deliveries(
             connection, found, {name: wanted[name] for name in with_requests}
         )
@@ -293,6 +298,53 @@ def build_status_batch(
         statuses.add_status(package)
     statuses.add_deferred_statuses()
     return statuses
+
+
+def _find_documents(
+    connection: sa.Connection, statuses: Sequence[ValidatedPackage], types: Collection[str]
+) -> tuple[Sequence[ValidatedPackage], dict[str, set[str]], Mapping[str, list[DocumentDelivery]]]:
+    """Return the statuses, the possible senders of each reference, and the matching deliveries.
+
+    Some systems rebuild the DocumentId instead of keeping it. If it is unknown and the number is
+    known, the returned status refers to the document by its number.
+    """
+
+    def list_senders(packages: Sequence[ValidatedPackage]) -> dict[str, set[str]]:
+        senders: dict[str, set[str]] = {}
+        for package in packages:
+            name = _get_status_envelope(package).response_for.name
+            senders.setdefault(name, set()).update(_get_possible_senders(package))
+        return senders
+
+    found = dict(find_referenced_deliveries(connection, list_senders(statuses), papers=types))
+    by_number = {
+        package.notice.package_id: _refer_by_number(package)
+        for package in statuses
+        if (reference := _get_status_envelope(package).response_for).name not in found
+        and reference.document_id
+        and is_real_document_number(reference.code)
+    }
+    if by_number:
+        retried = [by_number.get(package.notice.package_id, package) for package in statuses]
+        found |= find_referenced_deliveries(connection, list_senders(retried), papers=types)
+        statuses = [
+            second if _get_status_envelope(second).response_for.name in found else first
+            for first, second in zip(statuses, retried, strict=True)
+        ]
+    return statuses, list_senders(statuses), found
+
+
+def _refer_by_number(package: ValidatedPackage) -> ValidatedPackage:
+    assert package.admission is not None  # noqa: S101  only admitted packages are passed in
+    status = _get_status_envelope(package)
+    day = get_referenced_date(status.response_for)
+    reference = structs.replace(
+        status.response_for,
+        document_id=None,
+        promulgation_date=format_edxml_date(day) if day else None,
+    )
+    envelope = structs.replace(status, response_for=reference)
+    return replace(package, admission=replace(package.admission, envelope=envelope))
 
 
 def _list_affected_deliveries(

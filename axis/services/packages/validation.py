@@ -10,13 +10,14 @@ from axis.broker.notices import IntakeNotice
 from axis.delivery.admission.admit import NO_UPLOADS, AdmissionResult, UploadIndex, admit_package
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
 from axis.delivery.changes import list_referenced_receivers
+from axis.delivery.status_rules import list_receiver_statuses
 from axis.directory.groups import NO_GROUPS, OfficeGroups
 from axis.directory.inheritance import find_inherited_offices, find_offices_for_code
 from axis.directory.snapshot import Directory
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import PackageLimits
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.values import DocumentEnvelope
+from axis.envelope.values import CustomMessage, DocumentEnvelope, StatusEnvelope
 from axis.errors import AxisError, Refusal
 from axis.trust.inspection.inspect import PackageInspection
 from axis.trust.registry import CertificateRegistry
@@ -46,7 +47,7 @@ class ValidatedPackage:
     admission: AdmissionResult | None
     refusal: Refusal | None
     refused_before: str | None = None  #: the earlier refusal code, if these bytes were refused
-    #: For changes and statuses, the closed offices whose documents the sender receives.
+    #: For changes, statuses and revisions, the closed offices whose documents the sender receives.
     inherited: frozenset[str] = frozenset()
     #: For changes and statuses, the offices that each address in the package resolves to.
     offices: Mapping[str, frozenset[str]] = field(default_factory=dict)
@@ -104,15 +105,23 @@ def validate_package(
         notice=notice, inspection=inspection, admission=admission, refusal=None
     )
     envelope, directory = admission.envelope, reference.directory
-    if not (envelope.is_change or envelope.is_status):
+    is_revision = isinstance(envelope, CustomMessage) and envelope.order_key is not None
+    if not (envelope.is_change or envelope.is_status or is_revision):
         return validated
     codes = (
         list_referenced_receivers(envelope)
         if isinstance(envelope, DocumentEnvelope)
         else envelope.addresses
     )
+    # After a division without a rule, any successor may finish the former office's work.
+    is_progress = (
+        isinstance(envelope, StatusEnvelope)
+        and envelope.status_code.value in list_receiver_statuses()
+    )
     return replace(
         validated,
-        inherited=find_inherited_offices(directory, admission.sender_office, now),
+        inherited=find_inherited_offices(
+            directory, admission.sender_office, now, undecided=is_progress
+        ),
         offices={code: find_offices_for_code(directory, code, now) for code in codes},
     )

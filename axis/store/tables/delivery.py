@@ -45,6 +45,7 @@ PACKAGE = sa.Table(
     sa.Column("purged", sa.Boolean, nullable=False, server_default=sa.false()),  # see body_purge
     sa.Column("document_type", sa.String(100)),  # TypeName, such as Công văn; used by split rules
     sa.Column("earlier_package_id", sa.Uuid),  # the sender's previous package with this DocumentId
+    sa.Column("issued_on", sa.Date),  # PromulgationDate of a document
     sa.UniqueConstraint("system_id", "digest"),
     sa.Index("ix_package_document", "document_id", "sender_office", "decided_at"),
     sa.Index("ix_package_sign", "sign"),
@@ -78,6 +79,7 @@ UNJUDGED_PACKAGE = sa.Table(
     sa.Column("set_aside_at", UtcTimestamp),
     sa.Column("times_set_aside", sa.SmallInteger, nullable=False),
     sa.Column("answer", sa.Text),  # data that an API needs to send the verdict
+    sa.Column("forwarded_to", sa.Text),  # JSON list of the addresses that a peer forwarded it for
 )
 
 #: One row for each package and receiving office.

@@ -209,6 +209,28 @@ def test_an_office_that_neither_axis_takes_for_its_own_waits(pair: tuple[Axis, A
     assert refused.code == "peer.not-delivered-there"
 
 
+def test_a_retry_reaches_an_office_that_was_added_and_reopens_nothing(
+    pair: tuple[Axis, Axis],
+) -> None:
+    nation, province = pair
+    assign(nation, PROVINCE, H14)
+    sent = send(nation, letter(nation, to=(H41, H14)))
+    nation.link()
+    recall(nation, document(1))
+    ask_now(nation)
+    nation.link()
+    assert province.count("delivery", "state = 'recalled'") == 1
+    assign(province, "nghean", H14)
+    send_again_now(nation)
+    nation.link()
+    assert province.count("delivery", "state = 'recalled'") == 1
+    take(province)
+    ask_now(nation)
+    nation.link()
+    assert delivery(nation, sent, H41).state is DeliveryState.RECALLED
+    assert delivery(nation, sent, H14).state is DeliveryState.CONFIRMED
+
+
 def test_a_package_without_a_verdict_is_sent_again_later(
     axes: tuple[Axis, Axis], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -453,6 +453,7 @@ def test_an_update_that_is_sent_again_reaches_the_removed_office_that_has_the_do
     update = world.sign(change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER]))
     first, asked = world.relay(data, update)
     assert OTHER not in world.states(asked)
+    world.send(change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER], number=100))
     world.relay(data)
     world.take(world.deliveries(first)[OTHER])
     told = []

@@ -11,12 +11,19 @@ from msgspec import structs
 
 from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
+from axis.directory.reorganisations import (
+    OfficeReorganisation,
+    SuccessorOffice,
+)
+from axis.directory.succession import plan_reorganisation
 from axis.directory.systems import plan_system_update
-from axis.directory.values import ReceiveMethod, SystemState
+from axis.directory.values import ReceiveMethod, SuccessionKind, SystemState, to_micros
 from axis.envelope.values import BusinessType
 from axis.services.deliveries.actions import apply_operator_action
 from axis.settings import PolicySettings
 from axis.store.deliveries import save_deliveries
+from axis.store.directory import load_directory
+from axis.store.directory_changes import revert_directory_change
 from axis.store.directory_groups import save_office_group
 from axis.store.engine import transaction
 from axis.store.reminders import find_reminder_times
@@ -37,7 +44,7 @@ from tests.support.batch_axis import (
     change_of,
 )
 from tests.support.documents import document
-from tests.support.messages import activate, framed, task
+from tests.support.messages import activate, dossier, framed, task
 
 RECALL, UPDATE = BusinessType.RECALL, BusinessType.UPDATE
 GROUP = "nhom.cac-tinh"
@@ -381,3 +388,113 @@ def test_who_gets_a_redirected_update_answers_it(world: World) -> None:
         world.take(world.deliveries(package_id)[PROVINCE])
     assert world.answer(world.report("15", update, by=PROVINCE)) == "accepted"
     assert world.outcomes(asked) == ["agreed"]
+
+
+# --- offices own their documents ---
+
+
+def revoke_last_change(world: World) -> None:
+    with transaction(world.engine) as connection:
+        version = load_directory(connection).version
+    revert_directory_change(world.engine, version, by="test", basis="ghi nhầm", at=world.now)
+    world.now += timedelta(seconds=1)
+
+
+@pytest.mark.parametrize("successor", [None, MINISTRY])
+def test_a_revoked_merger_takes_unfetched_deliveries_away_from_the_false_successor(
+    world, successor
+):
+    first = world.send(document(to=(OTHER,)))
+    world.reorganise("merge", OTHER, PROVINCE)
+    scheduler = world.scheduler()
+    scheduler.release_deliveries()
+    assert world.deliveries(first)[OTHER].system_id == "nghean"
+    revoke_last_change(world)
+    if successor:
+        world.reorganise("merge", OTHER, successor)
+    scheduler.release_deliveries()
+    assert world.deliveries(first)[OTHER].system_id == ("vpcp" if successor else "khac")
+
+
+@pytest.mark.parametrize(("fetched", "system"), [(False, "khac"), (True, "nghean")])
+def test_after_a_revoked_merger_an_update_is_with_the_office_that_has_the_document(
+    world, fetched, system
+):
+    world.reorganise("merge", OTHER, PROVINCE)
+    paper = document(to=(OTHER,))
+    first = world.send(paper)
+    if fetched:
+        world.take(world.deliveries(first)[OTHER])
+    update = world.send(change_of(paper, UPDATE, to=[OTHER]))
+    revoke_last_change(world)
+    world.scheduler().release_deliveries()
+    assert [world.deliveries(sent)[OTHER].system_id for sent in (first, update)] == [system] * 2
+    assert world.answer(world.report("15", paper, by=PROVINCE if fetched else OTHER)) == "accepted"
+
+
+def test_a_held_document_follows_its_office_and_not_the_code_that_was_reassigned(world):
+    first = world.send(document(to=(UNCONNECTED,)))
+    world.now += timedelta(seconds=5)
+    split = OfficeReorganisation(
+        kind=SuccessionKind.SPLIT,
+        old=(UNCONNECTED,),
+        at=to_micros(world.now),
+        legal_basis="NQ 1/2026",
+        new=(SuccessorOffice(code=UNCONNECTED, name="Phường mới"), SuccessorOffice(code=OTHER)),
+        default=OTHER,
+    )
+    world.change(lambda directory: plan_reorganisation(directory, [split], source="test"))
+    world.now += timedelta(seconds=1)
+    world.assign("nghean", UNCONNECTED)
+    later = world.send(document(2, to=(UNCONNECTED,)))
+    world.scheduler().release_deliveries()
+    systems = [world.deliveries(sent)[UNCONNECTED].system_id for sent in (first, later)]
+    assert systems == ["khac", "nghean"]
+
+
+@pytest.mark.parametrize(
+    ("rule", "answer"), [("hold", "accepted"), ("default", "status.not-addressed")]
+)
+def test_after_a_division_without_a_rule_any_successor_can_finish_the_work(world, rule, answer):
+    paper = document(to=(OTHER,))
+    world.take(world.deliveries(world.send(paper))[OTHER])
+    world.report("03", paper, by=OTHER)
+    world.reorganise("split", OTHER, BUILDING, PROVINCE, **{rule: BUILDING})
+    assert world.answer(world.report("06", paper, by=PROVINCE)) == answer
+
+
+@pytest.mark.parametrize(
+    ("revisions", "answer"),
+    [((3, 4), "accepted"), ((1, 2), "accepted"), ((4,), "order.revision-early")],
+)
+def test_a_successor_continues_a_dossier_or_starts_its_own(world, revisions, answer):
+    activate(world.axis, "dossier", systems=("vpcp", "nghean", "khac"))
+    world.worker = world.axis.make_worker()
+
+    def send(revision, sender, system):
+        payload = dossier(
+            "A-1", revision, step="state" if revision > 1 else "submission", sender=sender
+        )
+        data = world.axis.sign(sender, framed(payload, "dossier/1"))
+        return world.answer(world.relay(data, system=system)[0])
+
+    assert [send(revision, OTHER, "khac") for revision in (1, 2)] == ["accepted"] * 2
+    world.reorganise("merge", OTHER, PROVINCE)
+    assert {send(revision, PROVINCE, "nghean") for revision in revisions} == {answer}
+
+
+@pytest.mark.parametrize(
+    ("forwarded_to", "state"), [((OTHER,), "recalled"), ((PROVINCE, OTHER), "routed")]
+)
+def test_a_peer_that_repeats_a_package_affects_only_the_recipients_that_it_lists(
+    world, forwarded_to, state
+):
+    world.connect(PEER, MINISTRY, OTHER, by=ReceiveMethod.PEER)
+    paper = document(to=(PROVINCE, OTHER))
+    data = world.sign(paper)
+    (first,) = world.relay(data, system=PEER)
+    world.send(change_of(paper, RECALL, to=[PROVINCE]), system=PEER)
+    assert world.states(first) == {PROVINCE: "recalled"}
+    world.assign("khac", OTHER)
+    world.relay(data, system=PEER, forwarded_to=forwarded_to)
+    assert world.states(first) == {PROVINCE: state, OTHER: "routed"}

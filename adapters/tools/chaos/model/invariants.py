@@ -26,7 +26,7 @@ from adapters.tools.chaos.model.packages import GROUP_ADDRESS
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import ChangeOutcome
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome
 from axis.delivery.values import Delivery
 from axis.envelope.values import BusinessType, DocumentEnvelope
 
@@ -159,7 +159,11 @@ def check_resubmission_reopens(moment: EventSnapshot) -> Iterator[str]:
     for package in moment.iter_validated() if moment.is_clock_right else ():
         if package.id != moment.effects.sent_again or not package.accepted:
             continue
-        for delivery in moment.after[NATIONAL_AXIS].list_deliveries(package.id):
+        records = moment.after[NATIONAL_AXIS]
+        removed = {r.delivery_id for r in records.requests if r.kind is ChangeKind.REMOVAL}
+        for delivery in records.list_deliveries(package.id):
+            if delivery.id in removed:
+                continue
             is_lost = delivery.state in {DeliveryState.REFUSED, DeliveryState.UNDELIVERABLE}
             if is_lost or (delivery.state is DeliveryState.EXPIRED and delivery.fetched_at is None):
                 yield (

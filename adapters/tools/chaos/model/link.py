@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Final, Self
 from uuid import UUID
 
@@ -18,7 +18,7 @@ from axis.ledger.events import LedgerEvent
 #: Slow enough that packages that are sent together arrive in the order of their size.
 BYTES_PER_S: Final = 10_000
 
-SubmitFunction = Callable[[bytes, str | None], UUID]
+SubmitFunction = Callable[[bytes, Mapping[str, str]], UUID]
 
 
 class SimulatedPeerClient:
@@ -90,9 +90,7 @@ class SimulatedPeerClient:
             body = what if isinstance(what, bytes) else what.read_bytes()
             if len(body) > self._package_bytes:
                 return 413, _encode_problem("http.body-too-large")
-            return 200, self._encode_submission(
-                self._take(body, request.headers.get("Axis-Relayed"))
-            )
+            return 200, self._encode_submission(self._take(body, request.headers))
         package_id = UUID(request.path.split("/")[3])
         if package_id not in self._records().packages:
             return 404, _encode_problem("package.unknown")

@@ -14,6 +14,8 @@ from types import TracebackType
 from typing import Any, Final, Self, TypeVar
 from uuid import UUID
 
+from msgspec import structs
+
 from adapters.tools.chaos.model import offices, product
 from adapters.tools.chaos.model.broker import InMemoryBroker
 from adapters.tools.chaos.model.country import (
@@ -37,6 +39,7 @@ from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError, Refusal
 from axis.services.packages.urgency import PriorityScanner
 from axis.services.packages.validation import ReferenceData
+from axis.services.peers.addresses import parse_forwarded_addresses
 from axis.trust.inspection.inspect import PackageInspection
 
 T = TypeVar("T")
@@ -277,10 +280,14 @@ class ModelSimulation:
         self._run_peer_link(PROVINCIAL_AXIS, NATIONAL_AXIS)
 
     def _run_peer_link(self, here: str, there: str) -> None:
-        def take(body: bytes, relayed: str | None) -> UUID:
+        def take(body: bytes, headers: Mapping[str, str]) -> UUID:
             digest = sha256(body).digest()
             arrived = self.now + timedelta(seconds=self._loop.time() - began)
-            notice = _build_intake_notice(here, digest, len(body), arrived, relayed=relayed)
+            notice = structs.replace(
+                _build_intake_notice(here, digest, len(body), arrived),
+                relayed=headers.get("Axis-Relayed"),
+                forwarded_to=parse_forwarded_addresses(headers.get("Axis-Recipients")),
+            )
             try:
                 self.validate_batch(there, [notice])
             except Exception as error:
@@ -312,9 +319,7 @@ def _detect_lane(body: bytes) -> PriorityLane:
     return scanner.lane
 
 
-def _build_intake_notice(
-    system: str, digest: bytes, size_bytes: int, at: datetime, relayed: str | None = None
-) -> IntakeNotice:
+def _build_intake_notice(system: str, digest: bytes, size_bytes: int, at: datetime) -> IntakeNotice:
     return IntakeNotice(
         package_id=derive_package_id(system, digest),
         system_id=system,
@@ -322,5 +327,4 @@ def _build_intake_notice(
         size_bytes=size_bytes,
         door="model",
         received_at=at,
-        relayed=relayed,
     )
