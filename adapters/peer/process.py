@@ -65,6 +65,7 @@ class PeerLinkManager:
         self._clock = clock
         self._bodies = open_body_store(settings)
         self._failures: dict[str, dict[LinkDirection, str]] = {}  #: by system id
+        self._status_lock = asyncio.Lock()
 
     async def run(self, stop: asyncio.Event) -> None:
         """Maintain a link to every peer until ``stop`` is set."""
@@ -148,12 +149,14 @@ class PeerLinkManager:
         The link counts as up only if both directions are working.
         """
         failures = self._failures.setdefault(peer.system_id, {})
-        if failure is None:
-            failures.pop(way, None)
-        else:
-            failures[way] = failure
-        reason = next(iter(failures.values()), None)
-        await asyncio.to_thread(record_link_status, self._engine, peer.system_id, reason, at)
+        # Without the lock, an earlier success could be written after a later failure.
+        async with self._status_lock:
+            if failure is None:
+                failures.pop(way, None)
+            else:
+                failures[way] = failure
+            reason = next(iter(failures.values()), None)
+            await asyncio.to_thread(record_link_status, self._engine, peer.system_id, reason, at)
 
     def create_client(self, peer: PeerRecord) -> AsyncClient:
         """Create an API client for a peer.
