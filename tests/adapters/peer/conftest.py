@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
+from uuid import uuid4
 
 import pytest
 import sqlalchemy as sa
@@ -23,7 +24,7 @@ def axes(
     rabbitmq: PrivateRabbitMQ,
 ) -> Iterator[tuple[Axis, Axis]]:
     now = some_time_ago()
-    name = f"{VHOST}-{tmp_path.name[-40:]}"
+    name = f"{VHOST}-{uuid4().hex}"
     nation = make_axis(
         NATION, tmp_path / "nation", postgresql_engine, amqp_url, now=now, origin="truc.gov.vn/log"
     )

@@ -82,6 +82,7 @@ async def test_a_package_is_told_of_again_less_and_less_often(
     assert await queue_depth(axis, INTAKE_QUEUE) == 4
 
 
+@pytest.mark.system
 async def test_what_was_set_aside_is_tried_after_a_restart_but_not_for_ever(
     axis: Installation,
 ) -> None:

@@ -116,6 +116,7 @@ def test_a_body_that_came_again_a_moment_ago_stays(axis_on_postgresql: Installat
     assert run(axis).removed == 1
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("point", POINTS)
 def test_a_purge_killed_at_a_step_is_finished_by_the_next(axis: Installation, point: str) -> None:
     over(axis, 6)

@@ -65,6 +65,7 @@ async def test_a_package_that_wakes_a_bug_is_set_aside_and_its_neighbours_are_ju
     assert await queue_depth(axis, INTAKE_QUEUE) == 0
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("how", ["missing", "unreadable", "not mounted"])
 async def test_while_the_store_is_away_packages_wait_and_none_is_blamed(
     axis_on_postgresql: Installation, how: str

@@ -58,7 +58,7 @@ def crash_at(point: str) -> None:
         case "claimed":
             after(process.WebhookSender, "_claim")
         case "pushed":
-            after_awaiting(WebhookClient, "send_webhook")
+            after_awaiting(WebhookClient, "push")
         case "recorded":
             after(process.WebhookSender, "_record_accepted")
 

@@ -83,7 +83,7 @@ def an_office_stands_only_for_itself(patch):
         "find_offices_for_code",
         lambda directory, code, at: frozenset({directory.resolve(code, at).office_id}),
     )
-    patch.setattr(validation, "find_inherited_offices", lambda *_: frozenset())
+    patch.setattr(validation, "find_inherited_offices", lambda *_a, **_words: frozenset())
 
 
 @planted("new eOffice", "it waits where the office looks")

@@ -86,6 +86,7 @@ async def sign_as_person(axis):
     return await asyncio.to_thread(sign_pdf, create_pdf("Quyết định"), *signer)
 
 
+@pytest.mark.system
 async def test_each_distinct_pdf_is_checked_once_after_its_delivery(axis):
     pdf = await sign_as_person(axis)
     first = await send(axis, document(1, to=(H14,)), {"a.pdf": pdf, "b.pdf": resave_pdf(pdf)})
@@ -108,6 +109,7 @@ async def test_each_distinct_pdf_is_checked_once_after_its_delivery(axis):
     assert list(check_consistency(axis.engine, axis.bodies, axis.sealer)) == []
 
 
+@pytest.mark.system
 async def test_a_result_that_lacks_revocation_data_is_checked_again(axis_on_postgresql, tmp_path):
     axis = axis_on_postgresql
     package = await send(axis, document(), {"a.pdf": await sign_as_person(axis)})
