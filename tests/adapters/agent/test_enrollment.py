@@ -33,6 +33,8 @@ from tests.support.documents import H41
 from tests.support.paths import CHECKOUT
 from tests.support.running_axis import Running
 
+pytestmark = pytest.mark.system
+
 
 def test_an_office_enrols_and_documents_reach_it(
     world: Running, config: Path, tmp_path: Path

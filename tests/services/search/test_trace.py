@@ -126,7 +126,7 @@ async def test_a_circular_is_summed_up(axis_on_postgresql: Installation) -> None
     lines = list(summarize_deliveries(many, lang="vi", name_of=lambda code: f"xã {code}"))
     assert lines[0] == "120 nơi nhận: 30 đã tải về nhưng chưa xác nhận, 90 đã xác nhận"
     assert lines[1] == "  xã X90: đã tải về nhưng chưa xác nhận"
-    assert lines[-1] == "  … và 10 nơi khác"
+    assert lines[-1] == "  … và 10 nơi nhận khác"
     assert set(DELIVERY_STATE_LABELS) == set(DeliveryState)
 
 

@@ -190,7 +190,7 @@ async def test_an_upgraded_installation_warns_and_still_finds_older_packages(axi
     digest = hashlib.sha256(b"older").hexdigest()
     older = await send(axis, document(1), {"a.txt": b"text", "b.txt": b"older"})
     assert diagnose(axis) == []
-    downgrade_schema(axis.engine, "-1")
+    downgrade_schema(axis.engine, "0026_revocation_data")
     upgrade_schema(axis.engine)
 
     assert diagnose(axis) == ["doctor.quarantine-off"]
