@@ -117,24 +117,22 @@ def redirect_delivery(
         if other.package_id == delivery.package_id
     ]
     existing = next((sibling for sibling in siblings if sibling.address == address), None)
-    # The operator means the office that has the code now.
-    route = replace(context, facts=replace(context.facts, accepted_at=None)).find_route(
-        existing
-        or replace(
-            delivery,
-            id=derive_delivery_id(delivery.package_id, address),
-            position=max(sibling.position for sibling in siblings) + 1,
-            address=address,
-            redirect_of=delivery.id,
-            state=DeliveryState.ROUTED,
-            held_reason=None,
-            routed_at=now,
-            offered_at=None,
-            fetched_at=None,
-            status_code=None,
-            tries=0,
-        )
+    replacement = existing or replace(
+        delivery,
+        id=derive_delivery_id(delivery.package_id, address),
+        position=max(sibling.position for sibling in siblings) + 1,
+        address=address,
+        redirect_of=delivery.id,
+        state=DeliveryState.ROUTED,
+        held_reason=None,
+        routed_at=now,
+        offered_at=None,
+        fetched_at=None,
+        status_code=None,
+        tries=0,
     )
+    # The operator means the office that has the code now, whichever office had the delivery.
+    route = context.find_route(replace(replacement, office_id=""))
     _check_redirection(delivery, route, existing, siblings, context.directory)
     ended = context.apply_event(
         delivery, DeliveryEvent.REDIRECT, reason="redirected", served=address

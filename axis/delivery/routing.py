@@ -27,7 +27,6 @@ class RoutingResult:
 class RoutingFacts:
     """The facts about a package that the routes of its deliveries depend on."""
 
-    accepted_at: datetime | None = None  #: codes mean the offices that had them at this time
     document_type: str | None = None  #: may decide between the successors of a divided office
     #: for a change: the offices that it asks, and whether each has fetched the changed document
     asked: Mapping[str, bool] = field(default_factory=dict)
@@ -40,13 +39,10 @@ def resolve_delivery_address(
     delivery: Delivery, directory: Directory, now: datetime, facts: RoutingFacts
 ) -> ResolvedAddress | HeldAddress | None:
     """Return the office that a delivery's address leads to, or None if the address is unknown."""
-    address, kind = delivery.address, facts.document_type
     try:
-        current = directory.resolve(address, now, document_type=kind)
-        # An update or an operator may have added the address after the package was accepted.
-        if facts.accepted_at is None or current.office_id == delivery.office_id:
-            return current
-        return directory.resolve_as_written(address, facts.accepted_at, now, document_type=kind)
+        return directory.resolve_through(
+            delivery.address, delivery.office_id, now, document_type=facts.document_type
+        )
     except (RecipientUnknownError, RecipientNotYetError):
         return None
 

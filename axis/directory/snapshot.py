@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from datetime import datetime
+from itertools import chain
 from typing import Self
 
 from msgspec import structs
@@ -27,7 +28,7 @@ from axis.directory.records import (
     sort_facts,
 )
 from axis.directory.relations import OfficeRelationIndex
-from axis.directory.resolution import find_code_holder, resolve_address
+from axis.directory.resolution import resolve_address
 from axis.directory.values import (
     MAX_TIMESTAMP,
     MIN_TIMESTAMP,
@@ -147,21 +148,28 @@ class Directory:
             raise OfficeUnknownError(code=code, at=at.isoformat())
         return office
 
-    def resolve_as_written(
-        self, code: str, written_at: datetime, at: datetime, *, document_type: str | None = None
+    def resolve_through(
+        self, code: str, office_id: str, at: datetime, *, document_type: str | None = None
     ) -> ResolvedAddress | HeldAddress:
-        """Resolve a code for the office that had it at ``written_at``, like :meth:`resolve`.
+        """Resolve a code like :meth:`resolve`, for a document that is already with an office.
+
+        If several offices have had the code, start from the one that leads to ``office_id``.
 
         Raises:
             RecipientUnknownError: no office has or ever had the code.
             RecipientNotYetError: the code takes effect later.
         """
-        holders = self._lookup_holders(code)
-        holder = find_code_holder(holders, to_micros(written_at), None)
-        if holder is None or all(fact.office_id == holder.office_id for fact in holders):
-            return self.resolve(code, at, document_type=document_type)
-        own = [fact for fact in holders if fact.office_id == holder.office_id]
-        return resolve_address(self._records, own, code, to_micros(at), document_type=document_type)
+        current = self.resolve(code, at, document_type=document_type)
+        holders, t = self._lookup_holders(code), to_micros(at)
+        former = (
+            resolve_address(self._records, [fact], code, t, document_type=document_type)
+            for fact in reversed(holders)
+            if fact.start <= t and fact.office_id != current.written_office_id
+        )
+        for result in chain([current], former):
+            if office_id in {result.written_office_id, *(step.to_office_id for step in result.via)}:
+                return result
+        return current
 
     def resolve(
         self,

@@ -29,10 +29,8 @@ def load_routing_facts(
     for package_id, office_id, fetched in connection.execute(requests):
         asked[package_id][office_id] = fetched > 0
     c = PACKAGE.c
-    packages = sa.select(c.id, c.decided_at, c.document_type).where(c.id.in_(ids))
+    packages = sa.select(c.id, c.document_type).where(c.id.in_(ids))
     return {
-        row.id: RoutingFacts(
-            accepted_at=row.decided_at, document_type=row.document_type, asked=asked[row.id]
-        )
+        row.id: RoutingFacts(document_type=row.document_type, asked=asked[row.id])
         for row in connection.execute(packages)
     }

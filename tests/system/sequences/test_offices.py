@@ -432,13 +432,17 @@ def test_after_a_revoked_merger_an_update_is_with_the_office_that_has_the_docume
     assert world.answer(world.report("15", paper, by=PROVINCE if fetched else OTHER)) == "accepted"
 
 
-def test_a_held_document_follows_its_office_and_not_the_code_that_was_reassigned(world):
+@pytest.mark.parametrize("backdated_s", [0, 6])
+def test_a_held_document_follows_its_office_and_not_the_code_that_was_reassigned(
+    world, backdated_s
+):
+    world.now += timedelta(seconds=10)
     first = world.send(document(to=(UNCONNECTED,)))
     world.now += timedelta(seconds=5)
     split = OfficeReorganisation(
         kind=SuccessionKind.SPLIT,
         old=(UNCONNECTED,),
-        at=to_micros(world.now),
+        at=to_micros(world.now - timedelta(seconds=backdated_s)),
         legal_basis="NQ 1/2026",
         new=(SuccessorOffice(code=UNCONNECTED, name="Phường mới"), SuccessorOffice(code=OTHER)),
         default=OTHER,
