@@ -62,6 +62,7 @@ from axis.services.packages.results import (
     load_verdicts,
 )
 from axis.services.packages.waiting import record_pending_packages
+from axis.services.peers.headers import NO_PEER_HEADERS, PeerHeaders
 from axis.settings import Settings
 
 if TYPE_CHECKING:
@@ -206,7 +207,7 @@ class GatewayServices:
         door: str,
         admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
         relayed: str | None = None,
-        forwarded_to: tuple[str, ...] | None = None,
+        peer: PeerHeaders = NO_PEER_HEADERS,
     ) -> SubmissionHandle:
         """Submit a package for an authenticated system and return a handle for its verdict.
 
@@ -216,7 +217,7 @@ class GatewayServices:
             door: the API through which it came.
             admit: can refuse the package by digest and size before it is stored.
             relayed: the ledger entry of another axis that forwarded the package.
-            forwarded_to: the addresses for which it was forwarded.
+            peer: the addresses for which it was forwarded, and other details.
 
         Raises:
             IntakeBusyError, BodyStoreFullError, PublishUnconfirmedError: nothing was accepted.
@@ -243,7 +244,7 @@ class GatewayServices:
                 reply_to=self.broker.reply_to,
                 admit=admit_and_expect,
                 relayed=relayed,
-                forwarded_to=forwarded_to,
+                peer=peer,
             )
         except BaseException:
             for future in expected:

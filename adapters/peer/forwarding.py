@@ -23,7 +23,6 @@ from adapters.peer.refusals import is_permanent_peer_refusal, to_peer_refusal
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent
-from axis.services.peers.addresses import format_forwarded_addresses
 from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
     begin_forwarding,
@@ -33,6 +32,7 @@ from axis.services.peers.forwarding import (
     record_peer_acceptance,
     record_peer_refusal,
 )
+from axis.services.peers.headers import format_peer_headers
 from axis.services.peers.links import DatabaseUnavailableError
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ class PeerForwarder:
             DatabaseUnavailableError: our database cannot be reached.
         """
         waiting = await asyncio.to_thread(
-            list_packages_to_forward, self.engine, self.system_id, now=self.clock()
+            list_packages_to_forward, self.engine, self.sealer, self.system_id, now=self.clock()
         )
         if not waiting:
             return 0
@@ -171,8 +171,7 @@ class PeerForwarder:
 
     async def _submit(self, client: AsyncClient, outgoing: OutgoingPeerPackage) -> Submission:
         headers = {"Axis-Relayed": f"{self.origin_of(outgoing.log)} {outgoing.acceptance}"}
-        if addresses := format_forwarded_addresses(d.address for d in outgoing.bundle.deliveries):
-            headers["Axis-Recipients"] = addresses
+        headers |= format_peer_headers(outgoing.headers)
         async with open_body_as_file(self.bodies, outgoing.bundle.digest) as package:
             body = await asyncio.to_thread(hash_content, package)
             return await client.run(

@@ -13,6 +13,7 @@ from adapters.client.asynchronous import AsyncClient
 from adapters.client.errors import ProblemError
 from adapters.client.values import RecipientStatus
 from adapters.peer.refusals import PACKAGE_UNKNOWN_CODE, to_peer_refusal
+from axis.delivery.forwarding import PeerDeliveryReport
 from axis.delivery.states import DeliveryState
 from axis.ledger.entry import EntrySealer
 from axis.services.peers.forwarding import (
@@ -84,12 +85,16 @@ class PeerProgressPoller:
 
 def _resolve_final_states(
     recipients: Sequence[RecipientStatus],
-) -> Mapping[str, tuple[str, str | None]]:
+) -> Mapping[str, PeerDeliveryReport]:
     """Map each recipient address to the delivery state and hold reason the peer reports.
 
     After a redirection, the state of the final recipient is used.
     """
     successors = {recipient.redirect_of: recipient for recipient in reversed(recipients)}
+    by_id = {recipient.delivery_id: recipient for recipient in recipients}
+    for recipient in recipients:  # a redirection back to the first address creates no delivery
+        if recipient.redirect_of in by_id:
+            successors.setdefault(recipient.delivery_id, by_id[recipient.redirect_of])
     states = {}
     for recipient in reversed(recipients):
         final = recipient
@@ -97,5 +102,7 @@ def _resolve_final_states(
             if final.state != DeliveryState.REDIRECTED or final.delivery_id not in successors:
                 break
             final = successors[final.delivery_id]
-        states[recipient.address] = final.state, final.held_reason
+        states[recipient.address] = PeerDeliveryReport(
+            state=final.state, cause=final.held_reason, holder=final.address
+        )
     return states

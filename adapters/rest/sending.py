@@ -48,7 +48,7 @@ from axis.services.packages.results import (
     find_verdict,
     list_sent_verdicts,
 )
-from axis.services.peers.addresses import parse_forwarded_addresses
+from axis.services.peers.headers import parse_peer_headers
 from axis.services.search.trace.history import find_failure_reasons
 from axis.structs import prepare_struct_type
 
@@ -106,7 +106,7 @@ class RestSubmissionHandler:
                 door=API_NAME,
                 admit=admit,
                 relayed=relayed,
-                forwarded_to=parse_forwarded_addresses(call.get_header("axis-recipients")),
+                peer=parse_peer_headers(call.get_header),
             )
         # 3. Return the verdict if it is ready in time, otherwise the URL to poll.
         clock = asyncio.get_running_loop().time

@@ -35,6 +35,8 @@ class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_
     reply_to: str | None = None  #: queue of the API that waits for the verdict
     relayed: str | None = None  #: the ledger entry under which another axis forwarded it
     forwarded_to: tuple[str, ...] | None = None  #: the addresses for which it was forwarded
+    routed_at: datetime | None = None  #: when the peer last routed it to these addresses
+    reports_for: str | None = None  #: for a status, the address to which the peer has applied it
     stored: bool = True  #: false if the body was over the size limit and not kept
 
 

@@ -7,6 +7,9 @@ import click
 from axis.commands.support.output import json_option, print_json_object, print_message
 from axis.commands.support.session import CommandSession
 
+#: The number of packages between two progress messages.
+_PROGRESS_STEP = 50_000
+
 
 @click.command
 @click.pass_obj
@@ -18,10 +21,16 @@ def upgrade(session: CommandSession) -> None:
       axis db upgrade
       AXIS_DATABASE_URL=postgresql://axis@db/axis axis db upgrade
     """
+    from axis.services.documents.migration import migrate_next_batch
     from axis.services.installation.resources import upgrade_database
 
     revision = upgrade_database(session.engine)
     print_message("the database schema is at revision {revision}", revision=revision)
+    done = 0
+    while (count := migrate_next_batch(session.engine)) is not None:
+        done, before = done + count, done
+        if done // _PROGRESS_STEP > before // _PROGRESS_STEP:
+            print_message("migrated {count} packages", count=done)
 
 
 @click.command

@@ -157,6 +157,22 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         next_en="no action is needed; the document will not be delivered",
         next_vi="không cần xử lý; văn bản sẽ không được chuyển đến nơi nhận",
     ),
+    "same-office": DeliveryCause(
+        owner=ResponsibleParty.NOBODY,
+        en="the office receives the same package under another address",
+        vi="cơ quan này nhận cùng văn bản theo một mã định danh khác",
+        next_en="no action is needed; track the office's other delivery instead",
+        next_vi="không cần xử lý; theo dõi tiếp ở lượt chuyển phát còn lại của cơ quan này",
+    ),
+    "resubmission-refused": DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="the document was resent, but it no longer passes validation",
+        vi="văn bản đã được gửi lại nhưng không còn hợp lệ",
+        next_en="the sender should upload the attachments again, or sign the package with a valid "
+        "certificate, and then resend the document",
+        next_vi="nơi gửi cần tải lại tệp đính kèm hoặc ký lại bằng chứng thư số còn hiệu lực, sau "
+        "đó gửi lại văn bản",
+    ),
     "redirected": DeliveryCause(
         owner=ResponsibleParty.NOBODY,
         en="redirected to another office",
@@ -165,6 +181,11 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         next_vi="không cần xử lý; theo dõi tiếp ở lượt chuyển phát mới",
     ),
 }
+
+#: Causes of deliveries that have ended without reaching their office, although they should have.
+FAILURE_CAUSES: Final = frozenset(
+    {"expired", "unconfirmed", "given-up", "refused-by-system", "resubmission-refused"}
+)
 
 #: The cause of deliveries whose system's queue rejects notices.
 QUEUE_REJECTS_CAUSE: Final = "queue-takes-nothing"

@@ -1,65 +1,60 @@
-"""Apply a recall, update or replacement to a delivery.
-
-The delivery is stopped if no office has the document yet. Otherwise the office receives a change
-request.
-"""
+"""Ask the offices that have a document to accept a change, and stop it for those that do not."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from datetime import datetime
+from typing import NamedTuple
 from uuid import UUID
 
-from axis.delivery.admission.admit import NO_SYSTEM, AdmissionResult, DeliveryRoute
-from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.ids import derive_delivery_id
+from axis.delivery.admission.admit import DeliveryRoute
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.reconciliation import build_route_to_holder
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import (
-    STOPPING_CHANGE_KINDS,
     ChangeKind,
     ChangeOutcome,
     ChangeRequestRecord,
     get_initial_outcome,
 )
+from axis.delivery.submission import PackageSubmission
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery
-from axis.envelope.values import OrganId
-from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
-from axis.ledger.events import RECEIVER_ADDED, RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
+from axis.ledger.entry import LedgerEntry
+from axis.ledger.events import LedgerEvent
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ChangeResult:
-    """A delivery affected by a document change, with its change request and ledger entry."""
+class RequestedChange(NamedTuple):
+    """A recall, update or replacement of one delivery."""
 
-    delivery: Delivery
-    request: ChangeRequestRecord
-    entry: SealedLedgerEntry
+    kind: ChangeKind
+    target: Delivery
 
-    def add_to(self, changes: DeliveryChanges) -> None:
-        """Record this result as a new change request."""
-        changes.update(self.delivery, self.entry)
-        changes.new_requests.append(self.request)
-        if self.delivery.state is DeliveryState.RECALLED:
-            changes.stopped.append(self.delivery)
+
+class RequestRoutes(NamedTuple):
+    """The routes of a package that makes change requests."""
+
+    routes: tuple[DeliveryRoute, ...]
+    #: by the office that received the document, the office that receives and answers the request
+    answering_offices: Mapping[str, str]
 
 
 def request_change(
-    delivery: Delivery,
+    documents: DocumentSet,
+    delivery_id: UUID,
     *,
     kind: ChangeKind,
     by_package: UUID,
-    sealer: EntrySealer,
     now: datetime,
     office_id: str | None = None,
-) -> ChangeResult:
-    """Return the effect of a recall, update or replacement on a delivery.
+) -> ChangeRequestRecord:
+    """Apply a recall, update or replacement to a delivery, and return the request.
 
-    The caller must have locked the delivery. ``office_id`` names the office that receives and
-    answers the request, if that is not the office that received the document.
+    ``office_id`` names the office that answers, if that is not the office of the delivery.
     """
-    outcome = _get_initial_outcome(kind, delivery)
+    delivery = documents.get_delivery(delivery_id)
+    outcome = _get_initial_outcome(RequestedChange(kind, delivery))
     request = ChangeRequestRecord(
         package_id=by_package,
         delivery_id=delivery.id,
@@ -69,17 +64,14 @@ def request_change(
         outcome=outcome,
         asked_at=now,
     )
-    if (
-        outcome is ChangeOutcome.STOPPED
-        and kind in STOPPING_CHANGE_KINDS
-        and delivery.state is not DeliveryState.RECALLED
-    ):
-        moved = apply_event(
-            delivery, DeliveryEvent.RECALL, sealer=sealer, now=now, reason="recalled"
+    documents.put_request(request)
+    if outcome is ChangeOutcome.STOPPED and delivery.state is not DeliveryState.RECALLED:
+        stopped = apply_event(
+            delivery, DeliveryEvent.RECALL, sealer=documents.sealer, now=now, reason="recalled"
         )
-        assert moved.entry is not None  # noqa: S101  the delivery was not recalled before
-        return ChangeResult(delivery=moved.delivery, request=request, entry=moved.entry)
-    entry = sealer.seal(
+        documents.changes.record(delivery, stopped)
+        return request
+    entry = documents.sealer.seal(
         LedgerEntry(
             event=LedgerEvent.CHANGE_REQUEST,
             at=now,
@@ -92,147 +84,49 @@ def request_change(
             facts={"kind": kind.value},
         )
     )
-    return ChangeResult(
-        delivery=replace(delivery, last_entry=entry.entry_id), request=request, entry=entry
-    )
+    documents.changes.update(replace(delivery, last_entry=entry.entry_id), entry)
+    return request
 
 
-def add_holder_routes(
-    admission: AdmissionResult,
-    concerned: Iterable[tuple[ChangeKind, Delivery]],
-    offices: Mapping[str, Collection[str]],
-) -> tuple[AdmissionResult, Mapping[str, str]]:
-    """Add routes so that a change request also reaches the offices that now hold the document.
+def route_requests(
+    submission: PackageSubmission, requested: Iterable[RequestedChange]
+) -> RequestRoutes:
+    """Return routes by which a change also reaches the offices that now hold the document.
 
     A document may have gone to another office than the one addressed: an operator redirected it, or
     the rule of a divided office chose another successor. The request then follows the document.
-
-    Args:
-        admission: the admission of the requesting package, with the routes to its addresses.
-        concerned: the affected deliveries, each with the kind of change requested.
-        offices: the offices that each address resolves to.
-
-    Returns:
-        the admission with all routes, and a mapping from each office that received the document to
-        the office that receives the request.
     """
-    routes = {route.address: route for route in admission.routes}
-    request_offices = {
+    addressed = submission.admission.routes
+    routes: dict[str, DeliveryRoute] = {route.address: route for route in addressed}
+    answering = {
         office: route.office_id
-        for route in admission.routes
-        for office in offices.get(route.address, ())
+        for route in addressed
+        for office in submission.offices.get(route.address, ())
     }
-    request_offices |= {route.office_id: route.office_id for route in admission.routes}
-    for kind, delivery in concerned:
+    answering |= {route.office_id: route.office_id for route in addressed}
+    for change in requested:
+        target = change.target
         if (
-            delivery.office_id in request_offices
-            or _get_initial_outcome(kind, delivery) is not ChangeOutcome.PENDING
+            target.office_id not in answering
+            and _get_initial_outcome(change) is ChangeOutcome.PENDING
         ):
-            continue
-        routes[OrganId(delivery.address)] = build_route_to_holder(delivery)
-        request_offices[delivery.office_id] = delivery.office_id
+            routes[target.address] = build_route_to_holder(target)
+            answering[target.office_id] = target.office_id
     # Each address has one delivery. If that delivery follows a document, the office that holds the
     # document answers instead of the office that the address resolves to.
     reached = {route.office_id for route in routes.values()}
     substitutes = {
         route.office_id: routes[route.address].office_id
-        for route in admission.routes
+        for route in addressed
         if route.office_id not in reached
     }
-    request_offices = {
-        office: substitutes.get(target, target) for office, target in request_offices.items()
-    }
-    return replace(admission, routes=tuple(routes.values())), request_offices
+    answering = {office: substitutes.get(other, other) for office, other in answering.items()}
+    return RequestRoutes(tuple(routes.values()), answering)
 
 
-def build_routes_to_removed_receivers(
-    admission: AdmissionResult,
-    concerned: Iterable[tuple[ChangeKind, Delivery]],
-    reached: Collection[str],
-) -> dict[str, DeliveryRoute]:
-    """Return the missing routes to the receivers that an update removes from a document.
-
-    ``admission`` and the offices in ``reached`` are the results of :func:`add_holder_routes`.
-    """
-    routed = {route.address for route in admission.routes}
-    return {
-        delivery.address: build_route_to_holder(delivery)
-        for kind, delivery in concerned
-        if kind is ChangeKind.REMOVAL
-        and delivery.office_id not in reached
-        and delivery.address not in routed
-    }
-
-
-def build_route_to_holder(delivery: Delivery) -> DeliveryRoute:
-    """Return the route that takes a change request to the office holding the document."""
-    return DeliveryRoute(
-        address=OrganId(delivery.address),
-        office_id=delivery.office_id,
-        served=None,
-        system_id=delivery.system_id,
-        held_reason=None if delivery.system_id else NO_SYSTEM,
-        is_holder=True,
-    )
-
-
-def add_delivery(
-    changes: DeliveryChanges,
-    siblings: Sequence[Delivery],
-    route: DeliveryRoute,
-    sealer: EntrySealer,
-    *,
-    now: datetime,
-    is_addressed: bool = False,
-) -> Delivery:
-    """Add a further delivery to a package, given the stored deliveries of that package.
-
-    Unless the package itself addresses the office, the ledger entry says why the office gets it.
-    """
-    sibling = siblings[0]
-    unsaved = [other for other in changes.added.values() if other.package_id == sibling.package_id]
-    position = max(other.position for other in (*siblings, *unsaved)) + 1
-    held = route.held_reason is not None
-    role = RECEIVER_HOLDER if route.is_holder else RECEIVER_ADDED
-    group = {"group": route.group} if route.group else None
-    delivery_id = derive_delivery_id(sibling.package_id, route.address)
-    entry = sealer.seal(
-        LedgerEntry(
-            event=LedgerEvent.CONSIGNMENT_HELD if held else LedgerEvent.CONTENT_CONSIGNMENT,
-            at=now,
-            package_id=sibling.package_id,
-            delivery_id=delivery_id,
-            prev=sealer.entry_id(LedgerEvent.SUBMISSION_ACCEPTANCE, sibling.package_id),
-            recipient=route.address,
-            served=route.served,
-            system=route.system_id,
-            reason=route.held_reason,
-            facts=group if is_addressed else {RECEIVER_FACT: role},
-        )
-    )
-    delivery = replace(
-        sibling,
-        id=delivery_id,
-        position=position,
-        address=route.address,
-        office_id=route.office_id,
-        system_id=route.system_id,
-        state=DeliveryState.HELD if held else DeliveryState.ROUTED,
-        held_reason=route.held_reason,
-        routed_at=now,
-        last_entry=entry.entry_id,
-        offered_at=None,
-        fetched_at=None,
-        confirmed_at=None,
-        ended_at=None,
-        status_code=None,
-        tries=0,
-        redirect_of=None,
-    )
-    changes.add(delivery, entry)
-    return delivery
-
-
-def _get_initial_outcome(kind: ChangeKind, delivery: Delivery) -> ChangeOutcome:
+def _get_initial_outcome(change: RequestedChange) -> ChangeOutcome:
+    delivery = change.target
+    # A carried delivery is a target only while its carrier is unfetched or has just been stopped.
+    state = DeliveryState.ROUTED if delivery.carried_by else delivery.state
     fetched = delivery.fetched_at is not None
-    return get_initial_outcome(kind, delivery.state, delivery.status_code, fetched=fetched)
+    return get_initial_outcome(change.kind, state, delivery.status_code, fetched=fetched)

@@ -1,4 +1,4 @@
-"""Collect the effects of an event on deliveries, so that the store can save them together."""
+"""Collect the effects of an event, so that the store can save them together."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 from uuid import UUID
 
+from axis.delivery.document import Document, Recipient
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.status_rules import ChangeRequestRecord
 from axis.delivery.transitions import DeliveryTransition
@@ -18,35 +19,36 @@ _RESTARTING_EVENTS: Final = frozenset(
 )
 
 
-class RequestTransfer(NamedTuple):
-    """A move of a package's pending change requests to the office that now receives it."""
+class DocumentLink(NamedTuple):
+    """The relation of a package to a document that it did not start."""
 
+    document_id: UUID
     package_id: UUID
-    from_office: str
-    to_office: str
+    is_part: bool  #: see ``Document.package_ids``; otherwise it is in ``Document.change_ids``
 
 
 @dataclass(slots=True, kw_only=True)
 class DeliveryChanges:
-    """The new and changed deliveries, ledger entries and change requests of one transaction."""
+    """The new and changed documents, deliveries, requests and ledger entries of an event."""
 
     added: dict[UUID, Delivery] = field(default_factory=dict)
     updated: dict[UUID, Delivery] = field(default_factory=dict)
     entries: list[SealedLedgerEntry] = field(default_factory=list)
     restarted: set[UUID] = field(default_factory=set)  #: deliveries to notify from the beginning
-    new_requests: list[ChangeRequestRecord] = field(default_factory=list)
-    updated_requests: list[ChangeRequestRecord] = field(default_factory=list)
-    stopped: list[Delivery] = field(default_factory=list)  #: their other requests become moot
-    transfers: list[RequestTransfer] = field(default_factory=list)
+    #: pairs of a delivery and the same or another delivery that takes over at another office
+    moves: list[tuple[Delivery, Delivery]] = field(default_factory=list)
+    #: by requesting package and target delivery
+    requests: dict[tuple[UUID, UUID], ChangeRequestRecord] = field(default_factory=dict)
+    new_documents: dict[UUID, Document] = field(default_factory=dict)  #: with their recipients
+    filled_stubs: dict[UUID, Document] = field(default_factory=dict)
+    links: list[DocumentLink] = field(default_factory=list)
+    #: by document and office; a recipient without addresses is deleted
+    recipients: dict[tuple[UUID, str], Recipient] = field(default_factory=dict)
+    restored: set[UUID] = field(default_factory=set)  #: purged packages that are stored again
 
     def get_current(self, delivery: Delivery) -> Delivery:
         """Return a delivery with the changes that have been collected so far."""
         return self.updated.get(delivery.id, delivery)
-
-    def add(self, delivery: Delivery, entry: SealedLedgerEntry) -> None:
-        """Add a new delivery with its first ledger entry."""
-        self.added[delivery.id] = delivery
-        self.entries.append(entry)
 
     def update(self, delivery: Delivery, entry: SealedLedgerEntry | None = None) -> None:
         """Replace a delivery that the caller has locked."""
@@ -55,10 +57,7 @@ class DeliveryChanges:
             self.entries.append(entry)
 
     def record(self, before: Delivery, *transitions: DeliveryTransition) -> Delivery:
-        """Record consecutive transitions of a delivery, and return the resulting delivery.
-
-        If the delivery moves to another office, its change requests move with it.
-        """
+        """Record consecutive transitions of a delivery, and return the resulting delivery."""
         after = before
         for transition in transitions:
             if transition.delivery != after:
@@ -66,12 +65,15 @@ class DeliveryChanges:
                 self.update(after, transition.entry)
             if transition.entry is not None and transition.event in _RESTARTING_EVENTS:
                 self.restarted.add(after.id)
-        self.transfer_requests(before, after)
+        if after.office_id != before.office_id:
+            self.moves.append((before, after))
         return after
 
-    def transfer_requests(self, source: Delivery, target: Delivery) -> None:
-        """Let the office of ``target`` answer the requests that ``source`` was carrying."""
-        if source.office_id != target.office_id:
-            self.transfers.append(
-                RequestTransfer(source.package_id, source.office_id, target.office_id)
-            )
+    def take_entries(self) -> list[SealedLedgerEntry]:
+        """Remove and return the ledger entries, for a caller that saves them with a package."""
+        entries, self.entries = self.entries, []
+        return entries
+
+    def list_opened(self) -> list[UUID]:
+        """Return the ids of the deliveries that are new or have started again."""
+        return [*self.added, *sorted(self.restarted - self.added.keys())]

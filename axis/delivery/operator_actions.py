@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final
 
 from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.quarantine import QUARANTINED_CAUSE, is_quarantine_selected
 from axis.delivery.rerouting import release_delivery
@@ -101,45 +102,24 @@ def apply_action(
 
 
 def redirect_delivery(
-    changes: DeliveryChanges, delivery: Delivery, stored: Sequence[Delivery], context: ActionContext
+    documents: DocumentSet, delivery: Delivery, context: ActionContext
 ) -> Delivery:
     """End a delivery, and return the delivery to the other office that replaces it.
 
-    ``stored`` must contain all stored deliveries of the same package.
+    ``documents`` must contain all deliveries of the same package.
 
     Raises:
         AxisError: the package cannot be sent to that office; nothing is changed.
     """
-    address, now = context.request.to or "", context.now
-    siblings = [
-        changes.get_current(other)
-        for other in (*stored, *changes.added.values())
-        if other.package_id == delivery.package_id
-    ]
-    existing = next((sibling for sibling in siblings if sibling.address == address), None)
-    replacement = existing or replace(
-        delivery,
-        id=derive_delivery_id(delivery.package_id, address),
-        position=max(sibling.position for sibling in siblings) + 1,
-        address=address,
-        redirect_of=delivery.id,
-        state=DeliveryState.ROUTED,
-        held_reason=None,
-        routed_at=now,
-        offered_at=None,
-        fetched_at=None,
-        status_code=None,
-        tries=0,
-    )
-    # The operator means the office that has the code now, whichever office had the delivery.
-    route = context.find_route(replace(replacement, office_id=""))
-    _check_redirection(delivery, route, existing, siblings, context.directory)
+    address, now, changes = context.request.to or "", context.now, documents.changes
+    route = check_redirection(documents, delivery, context)
+    existing = documents.find_delivery_to(delivery.package_id, address)
     ended = context.apply_event(
         delivery, DeliveryEvent.REDIRECT, reason="redirected", served=address
     )
     changes.record(delivery, ended)
     target = route.delivery
-    changes.transfer_requests(delivery, target)
+    changes.moves.append((delivery, target))
     if existing is not None:
         reopened = apply_event(
             target,
@@ -163,17 +143,37 @@ def redirect_delivery(
         )
     )
     target = replace(target, last_entry=entry.entry_id)
-    changes.add(target, entry)
+    documents.add_delivery(target, entry)
     return target
 
 
-def _check_redirection(
-    delivery: Delivery,
-    route: RoutingResult,
-    existing: Delivery | None,
-    siblings: Sequence[Delivery],
-    directory: Directory,
-) -> None:
+def check_redirection(
+    documents: DocumentSet, delivery: Delivery, context: ActionContext
+) -> RoutingResult:
+    """Return the route of the delivery that would replace a redirected one.
+
+    Raises:
+        AxisError: the package cannot be sent to that office.
+    """
+    address = context.request.to or ""
+    siblings = documents.list_deliveries([documents.packages[delivery.package_id]])
+    existing = documents.find_delivery_to(delivery.package_id, address)
+    replacement = existing or Delivery(
+        id=derive_delivery_id(delivery.package_id, address),
+        package_id=delivery.package_id,
+        position=documents.get_next_position(delivery.package_id),
+        address=address,
+        office_id="",
+        system_id=delivery.system_id,
+        lane=delivery.lane,
+        state=DeliveryState.ROUTED,
+        held_reason=None,
+        routed_at=context.now,
+        last_entry=delivery.last_entry,
+        redirect_of=delivery.id,
+    )
+    # The operator means the office that has the code now, whichever office had the delivery.
+    route = context.find_route(replace(replacement, office_id=""))
     target = route.delivery
     if route.held_reason is not None:
         raise AxisError("dispatch.no-way", address=target.address)
@@ -185,7 +185,8 @@ def _check_redirection(
         raise AxisError("dispatch.already-addressed", address=target.address)
     # A peer routes by the signed addresses, so only its own operator can redirect to its offices.
     can_route_to_peer = existing is not None or delivery.system_id in {None, target.system_id}
-    if directory.is_peer(target.system_id) and not can_route_to_peer:
+    if context.directory.is_peer(target.system_id) and not can_route_to_peer:
         raise AxisError(
             "dispatch.other-axis", address=target.address, system_id=target.system_id or ""
         )
+    return route

@@ -6,6 +6,8 @@ from dataclasses import replace
 from datetime import datetime
 
 from axis.delivery.admission.admit import NO_SYSTEM
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.reconciliation import reopen_delivery
 from axis.delivery.routing import (
     RoutingFacts,
     RoutingResult,
@@ -104,6 +106,24 @@ def release_delivery(
     return [released, held]
 
 
+def release_held_delivery(
+    delivery: Delivery,
+    directory: Directory,
+    sealer: EntrySealer,
+    now: datetime,
+    facts: RoutingFacts,
+) -> list[DeliveryTransition]:
+    """Return the transitions that release a held delivery, or that update why it is held."""
+    route = route_delivery(delivery, directory, now, facts)
+    if route.held_reason is None:
+        return release_delivery(route, sealer, now)
+    if route.held_reason == delivery.held_reason:
+        return []
+    # Operators rely on the reason, which changes when an office closes.
+    held = replace(route.delivery, held_reason=route.held_reason)
+    return [apply_event(held, DeliveryEvent.HOLD, sealer=sealer, now=now)]
+
+
 def reroute_delivery(
     delivery: Delivery,
     route: RoutingResult,
@@ -147,3 +167,24 @@ def reroute_delivery(
         served=route.served,
     )
     return [*first, released]
+
+
+def is_still_carried(
+    delivery: Delivery, directory: Directory, now: datetime, facts: RoutingFacts
+) -> bool:
+    """Return whether the address of a carried delivery still leads through the same office."""
+    resolution = resolve_delivery_address(delivery, directory, now, facts)
+    if resolution is None:
+        return True
+    offices = {resolution.written_office_id, *(step.to_office_id for step in resolution.via)}
+    return delivery.office_id in offices
+
+
+def separate_delivery(documents: DocumentSet, delivery: Delivery, now: datetime) -> None:
+    """Reopen a carried delivery whose address no longer leads to the office of its carrier.
+
+    This happens if a merger is revoked. The sender must still want the document delivered.
+    """
+    is_available = delivery.package_id not in documents.purged
+    if is_available and documents.get_address(delivery).is_wanted:
+        reopen_delivery(documents, delivery, None, now)

@@ -1,4 +1,4 @@
-"""Decide which deliveries start again when a sender submits an accepted package again.
+"""Apply the resubmission of an accepted package.
 
 The same bytes from one system are the same package, so a system can safely repeat a request whose
 response was lost. A later submission reaches the offices that lack the package and that the sender
@@ -7,122 +7,208 @@ still wants.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
-from uuid import UUID
 
-from axis.delivery.admission.admit import DeliveryRoute
-from axis.delivery.states import ENDED_STATES, DeliveryEvent, DeliveryState
-from axis.delivery.status_rules import (
-    REFUSED_STATUS,
-    STOPPING_CHANGE_KINDS,
-    ChangeKind,
-    ChangeOutcome,
-    ChangeRequestRecord,
-)
-from axis.delivery.transitions import DeliveryTransition, apply_event
-from axis.delivery.values import Delivery
-from axis.ledger.entry import EntrySealer
+from axis.delivery.admission.admit import AdmissionResult
+from axis.delivery.change_requests import request_change
+from axis.delivery.changes import add_recipient
+from axis.delivery.document import Document, is_recall, is_update
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.originals import list_awaiting_routes
+from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
+from axis.delivery.references import list_request_targets
+from axis.delivery.states import ENDED_STATES, DeliveryState
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome, ChangeRequestRecord
+from axis.delivery.transitions import TIMESTAMP_STEP
+from axis.delivery.values import Delivery, Package
 
 #: Maximum tolerated difference between the clocks of two machines.
 MAX_CLOCK_SKEW: Final = timedelta(minutes=1)
 
-#: Hold reason of a reopened delivery whose address is not in the package. The scheduler routes it.
-SENT_AGAIN_REASON: Final = "sent-again"
+#: The cause of a failed delivery whose package was submitted again but is no longer valid.
+REFUSED_AGAIN_REASON: Final = "resubmission-refused"
 
-_FAILED_STATES: Final = ENDED_STATES - {DeliveryState.REDIRECTED}
 _SETTLED_OUTCOMES: Final = {ChangeOutcome.STOPPED, ChangeOutcome.AGREED, ChangeOutcome.MOOT}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class DeliveryHistory:
-    """A delivery with the requests and statuses that concern it."""
+class Resubmission:
+    """A further submission of an accepted package."""
 
-    delivery: Delivery
-    requests: Sequence[ChangeRequestRecord]
-    received_at: Mapping[UUID, datetime]  #: of the packages that made or answered the requests
-    refused_at: datetime | None  #: when the axis last received a status 02 for the delivery
-    updates: Collection[UUID] = ()  #: the updates of the document that were sent to the same office
+    package: Package
+    admission: AdmissionResult | None  #: None if the package no longer passes validation
+    received_at: datetime
+    #: the addresses for which a peer forwards the package; None means all
+    forwarded_to: tuple[str, ...] | None = None
+    routed_at: datetime | None = None  #: when the peer last routed the package to these addresses
 
-    @property
-    def is_wanted(self) -> bool:
-        """Whether the office is still a recipient: it was never removed, or was added again."""
-        removals = [request for request in self.requests if request.kind is ChangeKind.REMOVAL]
-        if not removals:
-            return True
-        removed_at = max(request.asked_at for request in removals)
-        others = set(self.updates) - {request.package_id for request in removals}
-        return any(self.received_at[update] > removed_at for update in others)
-
-    @property
-    def is_missing(self) -> bool:
-        """Whether the delivery has failed, or its office has returned the document."""
-        delivery = self.delivery
-        if delivery.state not in {DeliveryState.FETCHED, DeliveryState.CONFIRMED}:
-            return delivery.state in _FAILED_STATES
-        return delivery.status_code == REFUSED_STATUS or any(
-            request.kind in STOPPING_CHANGE_KINDS
-            and request.outcome is ChangeOutcome.AGREED
-            and request.answered_at is not None
-            and request.answered_at >= delivery.routed_at
-            for request in self.requests
-        )
-
-    def is_reopened_by(self, submitted_at: datetime) -> bool:
-        """Return whether a submission at the given time reopens the delivery.
-
-        A submission from before the failure is a retry, or a message that a crash left behind.
-        """
-        return self.is_missing and self.is_wanted and submitted_at > self._get_failure_time()
-
-    def _get_failure_time(self) -> datetime:
-        delivery = self.delivery
-        times = [
-            self.received_at[request.answer_package_id or request.package_id]
-            for request in self.requests
-            if request.kind in STOPPING_CHANGE_KINDS and request.outcome in _SETTLED_OUTCOMES
-        ]
-        if self.refused_at is not None:
-            times.append(self.refused_at)
-        if not times or delivery.state in ENDED_STATES - {DeliveryState.RECALLED}:
-            ended_at = delivery.ended_at or delivery.confirmed_at or delivery.routed_at
-            times.append(ended_at - MAX_CLOCK_SKEW)
-        return max(times)
+    def is_meant_for(self, address: str) -> bool:
+        """Return whether the submission says anything about an address."""
+        return self.forwarded_to is None or address in self.forwarded_to
 
 
-def reopen_delivery(
-    delivery: Delivery, route: DeliveryRoute | None, sealer: EntrySealer, now: datetime
-) -> list[DeliveryTransition]:
-    """Return the state transitions that reopen a delivery.
+def apply_resubmissions(
+    documents: DocumentSet, resubmissions: Iterable[Resubmission], now: datetime
+) -> list[Resubmission]:
+    """Deliver packages to the offices that lack them, and return the refused resubmissions.
 
-    A delivery that has no route is put on hold.
+    A package that no longer passes validation is refused if it would be delivered again.
     """
-    if route is not None and route.system_id is not None:
-        rerouted = replace(delivery, office_id=route.office_id, system_id=route.system_id)
-        system, served = route.system_id, route.served
-        transition = apply_event(
-            rerouted, DeliveryEvent.SEND_AGAIN, sealer=sealer, now=now, system=system, served=served
+    refused = []
+    for resent in sorted(resubmissions, key=lambda item: item.package.decided_at):
+        due = _list_due_deliveries(documents, resent)
+        if resent.admission is None:
+            for delivery in due:
+                if delivery.state in ENDED_STATES and delivery.carried_by is None:
+                    documents.changes.update(replace(delivery, held_reason=REFUSED_AGAIN_REASON))
+            refused += [resent] if due else []
+            continue
+        opened = len(documents.changes.list_opened())
+        routes = {str(r.address): r for r in (*resent.admission.routes, *resent.admission.unnamed)}
+        for delivery in sorted(due, key=lambda item: item.carried_by is not None):
+            documents.update_address(delivery, recalled_by=None)
+            if documents.is_missing(delivery):  # its carrier may just have been reopened
+                reopen_delivery(documents, delivery, routes.get(delivery.address), now)
+        _add_new_routes(documents, resent, resent.admission, now)
+        if len(documents.changes.list_opened()) > opened:
+            documents.changes.restored.add(resent.package.id)
+            now += TIMESTAMP_STEP  # mailboxes sort by time, and a document precedes its update
+    return refused
+
+
+def _list_due_deliveries(documents: DocumentSet, resent: Resubmission) -> list[Delivery]:
+    """Return the deliveries that a submission reopens.
+
+    A submission from before the failure is a retry, or a message that a crash left behind. A peer's
+    submission is a retry unless the peer has routed the delivery again.
+    """
+    return [
+        delivery
+        for delivery in documents.list_deliveries([resent.package])
+        if resent.is_meant_for(delivery.address)
+        and documents.is_missing(delivery)
+        and _is_wanted(documents, delivery)
+        and resent.received_at > _get_failure_time(documents, documents.get_carrier(delivery))
+        and (resent.routed_at is None or resent.routed_at > delivery.routed_at)
+    ]
+
+
+def _is_wanted(documents: DocumentSet, delivery: Delivery) -> bool:
+    """Return whether an office has not been removed, or needs the package to learn of that."""
+    removed_by = documents.get_address(delivery).removed_by
+    if removed_by != delivery.package_id:
+        return removed_by is None or is_recall(documents.packages[delivery.package_id])
+    return delivery.state is not DeliveryState.RECALLED
+
+
+def _get_failure_time(documents: DocumentSet, delivery: Delivery) -> datetime:
+    times = [
+        documents.packages[request.answer_package_id or request.package_id].received_at
+        for request in documents.list_withdrawals(delivery)
+        if request.outcome in _SETTLED_OUTCOMES
+    ]
+    if delivery.id in documents.refused_at:
+        times.append(documents.refused_at[delivery.id])
+    if not times or delivery.state in ENDED_STATES - {DeliveryState.RECALLED}:
+        ended_at = delivery.ended_at or delivery.confirmed_at or delivery.routed_at
+        times.append(ended_at - MAX_CLOCK_SKEW)
+    return max(times)
+
+
+def _add_new_routes(
+    documents: DocumentSet, resent: Resubmission, admission: AdmissionResult, now: datetime
+) -> None:
+    """Deliver a package to addresses that it had no route to, such as new members of a group."""
+    package, document = resent.package, documents.get_owner(resent.package.id)
+    if document is None or _is_withdrawn_after(documents, document, resent.received_at):
+        return
+    addresses = [address for item in document.recipients.values() for address in item.addresses]
+    known = {address.code for address in addresses}
+    removed = {key for a in addresses if a.removed_by for key in (a.code, a.group) if key}
+    for route in admission.routes:
+        is_wanted = is_recall(package) or removed.isdisjoint({route.address, route.group})
+        if is_wanted and _lacks_delivery(documents, resent, route.address):
+            ensure_delivery(documents, package, route, now, is_addressed=True)
+    earlier = [v for v in documents.list_versions(document) if v.received_at < package.received_at]
+    version = earlier[-1] if earlier and earlier[-1].id not in documents.purged else None
+    for route in admission.added if is_update(package) else ():
+        is_new = route.address not in known and route.group not in removed
+        if is_new and resent.is_meant_for(route.address):
+            add_recipient(documents, document, package, route, version, now)
+            ensure_delivery(documents, package, route, now)
+    for route in list_awaiting_routes(document, admission.unnamed):
+        if _lacks_delivery(documents, resent, route.address):
+            ensure_delivery(documents, package, route, now)
+
+
+def _lacks_delivery(documents: DocumentSet, resent: Resubmission, address: str) -> bool:
+    return resent.is_meant_for(address) and not documents.find_delivery_to(
+        resent.package.id, address
+    )
+
+
+def _is_withdrawn_after(documents: DocumentSet, document: Document, at: datetime) -> bool:
+    return any(
+        documents.packages[address.recalled_by].received_at >= at
+        for recipient in document.recipients.values()
+        for address in recipient.addresses
+        if address.recalled_by in documents.packages
+    )
+
+
+def repeat_withdrawals(
+    documents: DocumentSet, resubmissions: Sequence[Resubmission], now: datetime
+) -> None:
+    """Apply resubmitted recalls and removals to documents that were resubmitted after them."""
+    resent = {item.package.id: item for item in resubmissions}
+    for request in list(documents.iter_requests()):
+        change, document = resent.get(request.package_id), resent.get(request.target_package_id)
+        if change is None or change.admission is None or change is document:
+            continue
+        target = documents.get_delivery(request.delivery_id)
+        if (
+            request.kind not in STOPPING_CHANGE_KINDS
+            or target.state is DeliveryState.RECALLED
+            or target.routed_at <= request.asked_at
+            or (change.routed_at is not None and change.routed_at <= request.asked_at)
+            or (document is not None and document.received_at > change.received_at)
+        ):
+            continue
+        decision = "removed_by" if is_update(change.package) else "recalled_by"
+        documents.update_address(target, **{decision: change.package.id})
+        (target,) = list_request_targets(documents, [target], is_stopping=True)
+        repeated = request_change(
+            documents,
+            target.id,
+            kind=request.kind,
+            by_package=request.package_id,
+            now=now,
+            office_id=request.office_id,
         )
-        return [transition]
-    transition = apply_event(delivery, DeliveryEvent.SEND_AGAIN, sealer=sealer, now=now)
-    reason = route.held_reason if route is not None else SENT_AGAIN_REASON
-    waiting = replace(transition.delivery, system_id=None)
-    return [
-        transition,
-        apply_event(waiting, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=reason),
-    ]
+        if repeated.outcome is ChangeOutcome.PENDING:
+            _deliver_request(documents, change.package, repeated, target, now)
 
 
-def list_new_routes(
-    routes: Sequence[DeliveryRoute], deliveries: Sequence[Delivery]
-) -> list[DeliveryRoute]:
-    """Return the routes of a resubmitted package to offices that had no delivery of it."""
-    addresses = {delivery.address for delivery in deliveries}
-    offices = {delivery.office_id for delivery in deliveries}
-    return [
-        route
-        for route in routes
-        if route.address not in addresses and route.office_id not in offices
+def _deliver_request(
+    documents: DocumentSet,
+    change: Package,
+    request: ChangeRequestRecord,
+    target: Delivery,
+    now: datetime,
+) -> None:
+    """Deliver a change again to the office that must answer it, or for the first time."""
+    deliveries = documents.list_deliveries([change])
+    own = [d for d in deliveries if d.office_id == request.office_id] or [
+        d for d in deliveries if d.address == target.address
     ]
+    if own:
+        delivery = documents.get_carrier(own[0])
+    else:
+        delivery = ensure_delivery(documents, change, build_route_to_holder(target), now)
+    if delivery.state in {DeliveryState.CONFIRMED, DeliveryState.RECALLED}:
+        reopen_delivery(documents, delivery, build_route_to_holder(delivery), now)
+    documents.put_request(replace(request, office_id=delivery.office_id))
+    documents.changes.restored.add(change.id)

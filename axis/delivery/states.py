@@ -126,6 +126,7 @@ TRANSITIONS: Final[Mapping[DeliveryState, Mapping[DeliveryEvent, DeliveryState]]
     DeliveryState.REDIRECTED: {
         DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
         DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,  # an operator redirected it back
+        DeliveryEvent.RECALL: DeliveryState.RECALLED,  # only if another delivery carries it
     },
     DeliveryState.PARKED: {
         DeliveryEvent.RELEASE: DeliveryState.ROUTED,

@@ -99,6 +99,9 @@ REFUSED_STATUS: Final = "02"  #: the receiving office refuses a document
 #: Statuses of an office that has entered the document into its register.
 REGISTERED_STATUSES: Final = frozenset({"03", "04", "05", "06"})
 
+#: Statuses that the document's sender reports; all others come from receivers.
+SENDER_STATUSES: Final = frozenset({"13"})
+
 #: The receiver's answers to a recall, an update or a replacement.
 ANSWER_STATUSES: Final = frozenset({"15", "16"})
 
@@ -152,25 +155,6 @@ NOT_HANDED_OVER_STATES: Final = frozenset(
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ChangeRequest:
-    """A request to one receiver to accept a document's recall, update or replacement."""
-
-    package_id: UUID  #: the package that requests the change
-    target_package_id: UUID
-    delivery_id: UUID  #: the delivery of the target package
-    kind: ChangeKind
-    outcome: ChangeOutcome
-
-    def is_answered_with(self, other: ChangeRequest) -> bool:
-        """Return whether a single response answers both this change request and another.
-
-        This is the case if both recall the document, or if both come from the same package.
-        """
-        both_stop = self.kind in STOPPING_CHANGE_KINDS and other.kind in STOPPING_CHANGE_KINDS
-        return both_stop or self.package_id == other.package_id
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class ChangeRequestRecord:
     """A recall, update or replacement request for one delivery, with its outcome."""
 
@@ -184,16 +168,13 @@ class ChangeRequestRecord:
     answered_at: datetime | None = None
     answer_package_id: UUID | None = None
 
-    @property
-    def request(self) -> ChangeRequest:
-        """This record converted to a :class:`ChangeRequest`."""
-        return ChangeRequest(
-            package_id=self.package_id,
-            target_package_id=self.target_package_id,
-            delivery_id=self.delivery_id,
-            kind=self.kind,
-            outcome=self.outcome,
-        )
+    def is_answered_with(self, other: ChangeRequestRecord) -> bool:
+        """Return whether one answer settles both requests, if they concern the same document.
+
+        This is the case if both recall the document, or if both come from the same package.
+        """
+        both_stop = self.kind in STOPPING_CHANGE_KINDS and other.kind in STOPPING_CHANGE_KINDS
+        return both_stop or self.package_id == other.package_id
 
 
 def evaluate_status(
@@ -232,8 +213,8 @@ def evaluate_status(
 
 
 def evaluate_change_answer(
-    requests: Sequence[ChangeRequest], *, comes: str, document_id: str, reporter: str
-) -> tuple[StatusEffect, ChangeRequest]:
+    requests: Sequence[ChangeRequestRecord], *, comes: str, document_id: str, reporter: str
+) -> tuple[StatusEffect, ChangeRequestRecord]:
     """Determine the effect of a receiver's response to a change request.
 
     The response is status 15 (agree) or 16 (refuse). Return its effect and the request that it

@@ -1,262 +1,290 @@
-"""Find the delivery that a business status refers to, and the effect of the status.
+"""Find the delivery that a business status refers to, and apply the status to it.
 
-A status package names its document by DocumentId (QCVN 102, ResponseFor). Several packages may
-share one DocumentId: the document, its update, its replacement, or an unrelated document
-(:mod:`axis.delivery.documents`). The status applies to the latest package of the document that it
-advances, or else to the latest package that it repeats. If it fits none, the latest package
-determines the error.
+Several packages may share one DocumentId. A status applies to the latest package that it advances,
+or else to the latest package that it repeats. If it fits none, the latest determines the error.
 
-An office reports on its own deliveries and on the deliveries of closed offices whose documents it
-now receives. Only the sender can ask for a document back (status 13).
+An office reports on its own deliveries and on those of the closed offices that it succeeds. Only
+the sender can ask for a document back (status 13).
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.documents import (
-    BUSINESS_TYPE_RECALL,
-    DocumentDelivery,
-    filter_by_receivers,
-    filter_documents,
-    group_by_document,
+from axis.delivery.answers import apply_answer, match_answer
+from axis.delivery.change_requests import RequestedChange, request_change, route_requests
+from axis.delivery.document import is_change, is_real_document_number, is_recall
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.references import (
+    DocumentMatch,
+    DocumentReference,
+    build_ambiguity_error,
+    find_documents,
+    list_request_targets,
+    narrow_matches,
+    select_deliveries,
+    select_recipients,
+    to_number_reference,
+    to_reference,
 )
 from axis.delivery.status_rules import (
     ANSWER_STATUSES,
     REFUSED_STATUS,
-    ChangeOutcome,
-    ChangeRequest,
+    SENDER_STATUSES,
+    ChangeKind,
+    ChangeRequestRecord,
     StatusEffect,
-    evaluate_change_answer,
     evaluate_status,
 )
+from axis.delivery.submission import PackageSubmission
+from axis.delivery.values import Delivery, Package
+from axis.envelope.values import StatusEnvelope
 from axis.errors import AxisError
 
-#: Statuses that the document's sender reports; all others come from receivers.
-SENDER_STATUSES: Final = frozenset({"13"})
+#: Errors that mean only that this axis has not carried the document to the office.
+_NO_RECORD_ERRORS: Final = frozenset({"status.unknown-document", "status.not-addressed"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StatusMatch:
-    """The delivery that a status report refers to, and the report's effect on it."""
+    """The delivery that a status refers to, and the effect of the status."""
 
-    package_id: UUID  #: the document package
-    delivery_id: UUID
+    delivery: Delivery
     effect: StatusEffect
-    request: ChangeRequest | None = None  #: for 15 and 16, the request that is answered
-    document: frozenset[UUID] = frozenset()  #: for 15 and 16, the packages of the document
-    #: for 13, the deliveries that this receiver is asked to return
-    asks: tuple[DocumentDelivery, ...] = ()
+    document_id: str  #: the DocumentId under which the status is stored
+    request: ChangeRequestRecord | None = None  #: for 15 and 16, the request that is answered
+    recalled: Sequence[Delivery] = ()  #: for 13, the deliveries to take back
+
+
+def list_status_references(status: StatusEnvelope) -> list[DocumentReference]:
+    """Return the references to try, in order. Some systems rebuild the DocumentId incorrectly."""
+    response = status.response_for
+    has_number = response.document_id and is_real_document_number(response.code)
+    return [to_reference(response), *([to_number_reference(response)] if has_number else [])]
+
+
+def find_status_documents(documents: DocumentSet, status: StatusEnvelope) -> list[DocumentMatch]:
+    """Return the documents that a status can refer to."""
+    found = (find_documents(documents, reference) for reference in list_status_references(status))
+    return next(filter(None, found), [])
 
 
 def match_status(
-    *,
-    status_code: str,
-    document_id: str,
-    reporter: str,
-    reporter_office: str,
-    target: Mapping[str, Collection[str]],
-    deliveries: Sequence[DocumentDelivery],
-    requests: Sequence[ChangeRequest],
-    inherited: Collection[str] = (),
-    sign: str | None = None,
-    received_at: datetime | None = None,
-) -> StatusMatch:
-    """Find the delivery that a status report refers to, and determine the report's effect.
+    documents: DocumentSet, submission: PackageSubmission, status: StatusEnvelope
+) -> StatusMatch | None:
+    """Return the delivery that a status refers to, and the effect of the status.
 
-    Args:
-        status_code: two digits.
-        document_id: the DocumentId in ResponseFor.
-        reporter: OrganId in From.
-        reporter_office: the office that ``reporter`` identifies. For a closed office, the successor
-            that receives its documents.
-        target: ResponseFor/OrganId with its office, if the directory knows it, and the closed
-            offices whose documents that office receives.
-        deliveries: all deliveries of accepted document packages with this DocumentId, oldest first.
-        requests: the change requests to the reporter about these documents, oldest first.
-        inherited: closed offices whose documents the reporter receives.
-        sign: number and notation in ResponseFor.
-        received_at: when the axis received the status.
+    The result is None if only a peer has a record of the delivery, because the sender or the
+    recipient has moved from one axis to the other. The status is then relayed without any effect.
 
     Raises:
         AxisError: ``status.unknown-document``: no such document was accepted.
         AxisError: ``status.not-addressed``: the document was never addressed to the office.
-        AxisError: ``status.not-sender``: a recall that does not come from the sender.
+        AxisError: ``status.not-sender``: a status 13 does not come from the sender.
         AxisError: ``status.ambiguous``: several different documents match.
         AxisError: the status contradicts an earlier one; the error code identifies the conflict.
     """
-    if not deliveries:
-        raise AxisError("status.unknown-document", document_id=document_id)
-    if status_code in SENDER_STATUSES:
-        senders = {reporter_office, *inherited}
-        before = [
-            d
-            for d in deliveries
-            if received_at is None or d.received_at is None or d.received_at <= received_at
+    matches = find_status_documents(documents, status)
+    try:
+        return _StatusMatcher(documents, submission, status).match(matches)
+    except AxisError as error:
+        if error.code in _NO_RECORD_ERRORS and _is_judged_by_peer(submission, matches):
+            return None
+        raise
+
+
+def _is_judged_by_peer(submission: PackageSubmission, matches: Sequence[DocumentMatch]) -> bool:
+    """Return whether a peer has checked the status or will, and the document is not from here."""
+    admission = submission.admission
+    peers = {route.system_id for route in admission.routes if route.to_peer}
+    if admission.from_peer and submission.reports_for is not None:
+        peers.add(submission.system_id)
+    originals = [p for match in matches for p in match.packages if not is_change(p)]
+    return bool(peers) and all(package.system_id in peers for package in originals)
+
+
+def route_status(
+    documents: DocumentSet, submission: PackageSubmission, match: StatusMatch | None
+) -> PackageSubmission:
+    """Return a status's submission with routes to all offices that it asks for a document."""
+    if match is None or not match.recalled:
+        return submission
+    routes = route_requests(submission, _list_take_backs(documents, match)).routes
+    return replace(submission, admission=replace(submission.admission, routes=routes))
+
+
+def apply_status(
+    documents: DocumentSet,
+    match: StatusMatch,
+    submission: PackageSubmission,
+    package: Package,
+    *,
+    entry_id: UUID,
+    now: datetime,
+) -> None:
+    """Apply an accepted status, whose ledger entry is ``entry_id``, to its delivery."""
+    delivery, advances = match.delivery, match.effect is StatusEffect.ADVANCE
+    is_progress = advances and match.request is None and not match.recalled
+    status_code = package.status_code if is_progress else delivery.status_code
+    documents.changes.update(replace(delivery, last_entry=entry_id, status_code=status_code))
+    if match.request is not None and advances:
+        apply_answer(documents, match.request, package, submission.senders, now)
+    take_backs = _list_take_backs(documents, match)
+    answering = route_requests(submission, take_backs).answering_offices if take_backs else {}
+    for recalled in match.recalled:
+        documents.update_address(recalled, recalled_by=package.id)
+    for kind, target in take_backs:
+        office_id = answering.get(target.office_id)
+        request_change(
+            documents, target.id, kind=kind, by_package=package.id, now=now, office_id=office_id
+        )
+
+
+def _list_take_backs(documents: DocumentSet, match: StatusMatch) -> list[RequestedChange]:
+    targets = list_request_targets(documents, match.recalled, is_stopping=True)
+    return [RequestedChange(ChangeKind.TAKE_BACK, target) for target in targets]
+
+
+@dataclass(frozen=True, slots=True)
+class _StatusMatcher:
+    documents: DocumentSet
+    submission: PackageSubmission
+    status: StatusEnvelope
+
+    def match(self, matches: Sequence[DocumentMatch]) -> StatusMatch:
+        code = self.status.status_code.value
+        if code not in ANSWER_STATUSES:
+            matches = [match for match in matches if match.packages]
+        if not matches:
+            raise AxisError("status.unknown-document", document_id=self.status.response_for.name)
+        if code in SENDER_STATUSES:
+            return self._match_take_back(matches)
+        if code in ANSWER_STATUSES:
+            return self._match_answer(matches)
+        # An update with a DocumentId of its own has statuses of its own. An office that has only
+        # the update may still use the DocumentId of the original.
+        received = self._select_received([(match, match.named) for match in matches])
+        changed = [(m, [p for p in m.packages if not is_recall(p)]) for m in matches]
+        return self._match_progress(received or self._select_received(changed))
+
+    def _select_received(
+        self, candidates: Sequence[tuple[DocumentMatch, Sequence[Package]]]
+    ) -> list[DocumentMatch]:
+        selected = [
+            replace(match, deliveries=self._list_own(self.documents.list_deliveries(packages)))
+            for match, packages in candidates
         ]
-        return _match_take_back_request(document_id, reporter, senders, target, before, sign)
-    # An update with a DocumentId of its own has statuses of its own.
-    named = {d.package_id: d.document_id for d in deliveries}
-    deliveries = [
-        d for d in deliveries if d.changed is None or named.get(d.changed) == d.document_id
-    ]
-    # Later deliveries take precedence. Inherited ones come first, then the office's own, then
-    # deliveries to the exact code that the reporter uses, which may belong to a closed office.
-    received = [
-        d for d in deliveries if d.office_id in inherited and d.office_id != reporter_office
-    ]
-    received += [d for d in deliveries if d.office_id == reporter_office]
-    received.sort(key=lambda delivery: delivery.address == reporter)
-    if not received and not (requests and status_code in ANSWER_STATUSES):
-        raise AxisError("status.not-addressed", document_id=document_id, reporter=reporter)
-    if status_code in ANSWER_STATUSES:
-        return _match_change_answer(status_code, document_id, reporter, deliveries, requests, sign)
-    return _match_receiver_status(status_code, document_id, reporter, received, sign)
+        return [match for match in selected if match.deliveries]
 
+    def _list_own(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
+        """Return the deliveries for which the reporter answers, the most likely one last."""
+        submission, reporter = self.submission, self.status.sender.organ_id
+        own = [d for d in deliveries if d.office_id in submission.senders and not d.carried_by]
+        if not own and submission.reports_for is not None:
+            # The peer knows of a redirection or merger of its offices that this axis does not.
+            vouched = select_deliveries(self.documents, deliveries, {submission.reports_for: ()})
+            carriers = map(self.documents.get_carrier, vouched)
+            own = [d for d in carriers if d.system_id == submission.system_id]
+        office_id = submission.admission.sender_office
+        return sorted(own, key=lambda d: (d.address == reporter, d.office_id == office_id))
 
-def _match_change_answer(
-    status_code: str,
-    document_id: str,
-    reporter: str,
-    deliveries: Sequence[DocumentDelivery],
-    requests: Sequence[ChangeRequest],
-    sign: str | None,
-) -> StatusMatch:
-    """Match an agreement or refusal (status 15 or 16) to the change request it answers.
+    def _match_progress(self, matches: Sequence[DocumentMatch]) -> StatusMatch:
+        """Match a status from 01 to 06.
 
-    The status must identify a single document.
-    """
-    pending = {
-        request.target_package_id
-        for request in requests
-        if request.outcome is ChangeOutcome.PENDING
-    }
-    all_groups = group_by_document(deliveries)
-    groups = [group for group in all_groups if any(d.package_id in pending for d in group)]
-    if len(groups) > 1:
-        groups = filter_documents(groups, signs=(sign,))
-        if len(groups) > 1:
-            raise _build_ambiguous_error(document_id, groups)
-        package_ids = {d.package_id for d in groups[0]}
-        requests = [request for request in requests if request.target_package_id in package_ids]
-    effect, request = evaluate_change_answer(
-        requests, comes=status_code, document_id=document_id, reporter=reporter
-    )
-    packages = [frozenset(d.package_id for d in group) for group in all_groups]
-    return StatusMatch(
-        package_id=request.target_package_id,
-        delivery_id=request.delivery_id,
-        effect=effect,
-        request=request,
-        document=next(
-            (document for document in packages if request.target_package_id in document),
-            frozenset(),
-        ),
-    )
+        Documents that the office's system has not fetched count only if it has fetched none. If the
+        status would advance several, it applies to the latest, but a refusal (02) is ambiguous.
+        """
+        if not matches:
+            raise self._build_error("status.not-addressed")
+        matches = narrow_matches(matches, signs=(self.status.response_for.code,))
+        matches = [m for m in matches if any(d.fetched_at for d in m.deliveries)] or matches
+        results = [
+            (match, self._evaluate(delivery))
+            for match in reversed(matches)
+            for delivery in reversed(match.deliveries)
+        ]
+        accepted = [(match, found) for match, found in results if isinstance(found, StatusMatch)]
+        advanced = [pair for pair in accepted if pair[1].effect is StatusEffect.ADVANCE]
+        is_refusal = self.status.status_code.value == REFUSED_STATUS
+        if is_refusal and len({match.document.id for match, _ in advanced}) > 1:
+            raise self._build_ambiguity_error(matches)
+        result = (advanced or accepted or results)[0][1]
+        if isinstance(result, AxisError):
+            raise result
+        return result
 
-
-def _build_ambiguous_error(
-    document_id: str, groups: Sequence[Sequence[DocumentDelivery]]
-) -> AxisError:
-    return AxisError(
-        "status.ambiguous",
-        document_id=document_id,
-        count=len(groups),
-        candidates=", ".join(str(group[0].package_id) for group in groups),
-    )
-
-
-def _match_receiver_status(
-    status_code: str,
-    document_id: str,
-    reporter: str,
-    received: Sequence[DocumentDelivery],
-    sign: str | None,
-) -> StatusMatch:
-    """Match a receiver's status report to a document, and determine the report's effect.
-
-    Documents that the receiver's system has not fetched count only if it has fetched none. If the
-    status would advance several documents, it applies to the latest, but a refusal (02) is then
-    ambiguous.
-    """
-    groups = filter_documents(group_by_document(received), signs=(sign,))
-    groups = [group for group in groups if any(d.fetched for d in group)] or groups
-    matches: list[StatusMatch] = []
-    refusal: AxisError | None = None
-    for document in reversed(groups):
-        try:
-            matches.append(_match_within_document(status_code, document_id, reporter, document))
-        except AxisError as error:
-            refusal = refusal or error
-    advanced = [found for found in matches if found.effect is StatusEffect.ADVANCE]
-    if len(advanced) > 1 and status_code == REFUSED_STATUS:
-        raise _build_ambiguous_error(document_id, groups)
-    if matches:
-        return (advanced or matches)[0]
-    assert refusal is not None  # noqa: S101  each of them was refused
-    raise refusal
-
-
-def _match_within_document(
-    status_code: str, document_id: str, reporter: str, document: Sequence[DocumentDelivery]
-) -> StatusMatch:
-    repeats: StatusMatch | None = None
-    refusal: AxisError | None = None
-    for delivery in reversed(document):
+    def _evaluate(self, delivery: Delivery) -> StatusMatch | AxisError:
         try:
             effect = evaluate_status(
                 delivery.status_code,
-                comes=status_code,
+                comes=self.status.status_code.value,
                 state=delivery.state,
-                fetched=delivery.fetched,
-                document_id=document_id,
-                reporter=reporter,
+                fetched=delivery.fetched_at is not None,
+                document_id=self.status.response_for.name,
+                reporter=self.status.sender.organ_id,
             )
         except AxisError as error:
-            refusal = refusal or error
-            continue
-        found = StatusMatch(
-            package_id=delivery.package_id, delivery_id=delivery.delivery_id, effect=effect
+            return error
+        return StatusMatch(delivery=delivery, effect=effect, document_id=self._get_name(delivery))
+
+    def _match_answer(self, matches: Sequence[DocumentMatch]) -> StatusMatch:
+        documents, offices, is_recipient = self.documents, set(self.submission.senders), False
+        for match in matches:
+            changes = [documents.packages[key] for key in match.document.change_ids]
+            own = self._list_own(documents.list_deliveries([*match.packages, *changes]))
+            offices |= {delivery.office_id for delivery in own}
+            is_recipient |= bool(own)
+        try:
+            effect, request = match_answer(documents, matches, self.status, offices)
+        except AxisError as error:
+            if error.code == "status.no-request" and not is_recipient:
+                raise self._build_error("status.not-addressed") from None
+            raise
+        delivery = documents.get_delivery(request.delivery_id)
+        named = [p for match in matches for p in match.named if p.id == request.package_id]
+        name = named[0].document_id if named else None
+        return StatusMatch(
+            delivery=delivery,
+            effect=effect,
+            document_id=name or self._get_name(delivery),
+            request=request,
         )
-        if effect is StatusEffect.ADVANCE:
-            return found
-        repeats = repeats or found
-    if repeats is None:
-        assert refusal is not None  # noqa: S101  each of them was refused
-        raise refusal
-    return repeats
 
+    def _match_take_back(self, matches: Sequence[DocumentMatch]) -> StatusMatch:
+        submission, documents = self.submission, self.documents
+        sent = [
+            replace(match, packages=packages)
+            for match in matches
+            if match.document.sender_office in submission.senders
+            if (packages := [p for p in match.packages if p.received_at <= submission.received_at])
+        ]
+        if not sent:
+            raise self._build_error("status.not-sender")
+        selected = select_recipients(documents, sent, submission.resolve(self.status.addresses))
+        if not selected:
+            raise self._build_error("status.not-addressed")
+        left = [m for m in selected if any(map(documents.may_reach_office, m.deliveries))]
+        narrowed = narrow_matches(left or selected[-1:], signs=(self.status.response_for.code,))
+        if len(narrowed) > 1:
+            raise self._build_ambiguity_error(narrowed)
+        recalled = narrowed[0].deliveries
+        return StatusMatch(
+            delivery=recalled[-1],
+            effect=StatusEffect.ADVANCE,
+            document_id=self._get_name(recalled[-1]),
+            recalled=recalled,
+        )
 
-def _match_take_back_request(
-    document_id: str,
-    reporter: str,
-    senders: Collection[str],
-    target: Mapping[str, Collection[str]],
-    deliveries: Sequence[DocumentDelivery],
-    sign: str | None,
-) -> StatusMatch:
-    sent = [d for d in deliveries if d.sender_office in senders]
-    if not sent:
-        raise AxisError("status.not-sender", document_id=document_id, reporter=reporter)
-    targets = filter_by_receivers(sent, addresses=target)
-    if not targets:
-        raise AxisError("status.not-addressed", document_id=document_id, reporter=reporter)
-    groups = group_by_document([d for d in targets if d.business_type != BUSINESS_TYPE_RECALL]) or [
-        targets[-1:]
-    ]
-    # Documents that nobody has or will receive need no request, unless there is no other.
-    left = [group for group in groups if any(d.may_reach_receiver for d in group)]
-    groups = filter_documents(left or groups[-1:], signs=(sign,))
-    if len(groups) > 1:
-        raise _build_ambiguous_error(document_id, groups)
-    (document,) = groups
-    return StatusMatch(
-        package_id=document[-1].package_id,
-        delivery_id=document[-1].delivery_id,
-        effect=StatusEffect.ADVANCE,
-        asks=tuple(document),
-    )
+    def _get_name(self, delivery: Delivery) -> str:
+        return self.documents.packages[delivery.package_id].document_id or ""
+
+    def _build_error(self, code: str) -> AxisError:
+        name, reporter = self.status.response_for.name, self.status.sender.organ_id
+        return AxisError(code, document_id=name, reporter=reporter)
+
+    def _build_ambiguity_error(self, matches: Sequence[DocumentMatch]) -> AxisError:
+        return build_ambiguity_error("status.ambiguous", self.status.response_for.name, matches)

@@ -131,6 +131,7 @@ def apply_event(
         "state": new_state,
         "held_reason": None if new_state in {*OPEN_STATES, DeliveryState.CONFIRMED} else reason,
         "last_entry": entry.entry_id,
+        "carried_by": None,
     }
     if event is DeliveryEvent.RELEASE:
         changes |= {"tries": 0, "offered_at": None}

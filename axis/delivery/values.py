@@ -69,6 +69,8 @@ class Delivery:
     status_code: str | None = None  #: the last business status
     tries: int = 0  #: failed or unanswered notifications of its system
     redirect_of: UUID | None = None
+    #: the delivery that takes the same bytes to the same office, so that this one is not needed
+    carried_by: UUID | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

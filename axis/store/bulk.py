@@ -11,6 +11,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.store.tables.base import METADATA
+
 
 def insert_rows(
     connection: sa.Connection, table: sa.Table, rows: Sequence[Mapping[str, Any]]
@@ -103,6 +105,16 @@ class InsertBatch(NamedTuple):
 #: Up to this many rows are inserted with one statement. That is faster than COPY, which needs two
 #: round trips for each table and pays off only for many rows.
 MAX_ROWS_WITHOUT_COPY: Final = 32
+
+
+def insert_batches(connection: sa.Connection, new: Sequence[InsertBatch]) -> None:
+    """Insert rows into several tables of either database, in order."""
+    if is_postgresql(connection):
+        insert_into_tables(connection, new)
+        return
+    for batch in new:
+        rows = [dict(zip(batch.columns, row, strict=True)) for row in batch.rows]
+        insert_rows(connection, METADATA.tables[batch.table], rows)
 
 
 def insert_into_tables(connection: sa.Connection, new: Sequence[InsertBatch]) -> None:

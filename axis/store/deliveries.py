@@ -117,6 +117,7 @@ _MUTABLE_COLUMNS: Final = {
     "status_code": "text",
     "tries": "int2",
     "last_entry": "uuid",
+    "carried_by": "uuid",
 }
 _BULK_UPDATE_SQL: Final = build_update_by_ids(DELIVERY, _MUTABLE_COLUMNS)
 
@@ -433,15 +434,15 @@ def build_due_filter(at: sa.Column[datetime], now: datetime) -> sa.ColumnElement
     return sa.or_(at <= sa.literal(now, at.type), at > ahead)
 
 
-def lock_held_deliveries(
+def list_held_deliveries(
     connection: sa.Connection, *, after: Delivery | None, limit: int
 ) -> list[Delivery]:
-    """Lock and return a page of held deliveries, oldest first."""
+    """Return a page of held deliveries, oldest first."""
     query = sa.select(DELIVERY).where(DELIVERY.c.state == DeliveryState.HELD.value)
-    return _lock_oldest_deliveries(connection, query, after, limit)
+    return _list_oldest_deliveries(connection, query, after, limit)
 
 
-def _lock_oldest_deliveries(
+def _list_oldest_deliveries(
     connection: sa.Connection, query: sa.Select[Any], after: Delivery | None, limit: int
 ) -> list[Delivery]:
     order = (DELIVERY.c.routed_at, DELIVERY.c.id)
@@ -451,19 +452,40 @@ def _lock_oldest_deliveries(
             sa.literal(after.id, order[1].type),
         )
         query = query.where(sa.tuple_(*order) > sa.tuple_(*bounds))
-    query = query.order_by(*order).limit(limit).with_for_update(skip_locked=True)
+    query = query.order_by(*order).limit(limit)
     return [row_to_delivery(row) for row in connection.execute(query)]
 
 
-def lock_parked_deliveries(
+def list_parked_deliveries(
     connection: sa.Connection, reasons: Collection[str], *, after: Delivery | None, limit: int
 ) -> list[Delivery]:
-    """Lock and return a page of deliveries parked for the given reasons, oldest first."""
+    """Return a page of deliveries parked for the given reasons, oldest first."""
     c = DELIVERY.c
     query = sa.select(DELIVERY).where(
         c.state == DeliveryState.PARKED.value, c.held_reason.in_(list(reasons))
     )
-    return _lock_oldest_deliveries(connection, query, after, limit)
+    return _list_oldest_deliveries(connection, query, after, limit)
+
+
+def list_carried_deliveries(
+    connection: sa.Connection, *, since: datetime, after: Delivery | None, limit: int
+) -> list[Delivery]:
+    """Return a page of the deliveries that others have carried since a time, oldest first."""
+    c = DELIVERY.c
+    query = sa.select(DELIVERY).where(c.carried_by.is_not(None)).order_by(c.ended_at, c.id)
+    query = query.where(c.ended_at >= (after.ended_at if after else since))
+    if after is not None:
+        query = query.where((c.ended_at > after.ended_at) | (c.id > after.id))
+    return [row_to_delivery(row) for row in connection.execute(query.limit(limit))]
+
+
+def list_foreign_carriers(
+    connection: sa.Connection, deliveries: Sequence[Delivery]
+) -> list[Delivery]:
+    """Return the deliveries of other packages that carry some of the given ones."""
+    ids = {d.carried_by for d in deliveries if d.carried_by} - {d.id for d in deliveries}
+    rows = connection.execute(sa.select(DELIVERY).where(DELIVERY.c.id.in_(ids))) if ids else ()
+    return [row_to_delivery(row) for row in rows]
 
 
 def build_registered_filter() -> sa.ColumnElement[bool]:
@@ -498,10 +520,10 @@ def list_open_destinations(connection: sa.Connection) -> Sequence[DeliveryDestin
     return [DeliveryDestination(*row) for row in connection.execute(query.where(waiting))]
 
 
-def lock_open_deliveries(
+def list_deliveries_to(
     connection: sa.Connection, to: DeliveryDestination, *, after: Delivery | None, limit: int
 ) -> list[Delivery]:
-    """Lock and return a page of the open deliveries to a destination, oldest first."""
+    """Return a page of the open deliveries to a destination, oldest first."""
     c = DELIVERY.c
     query = sa.select(DELIVERY).where(
         c.system_id == to.system_id,
@@ -509,7 +531,7 @@ def lock_open_deliveries(
         c.office_id == to.office_id,
         c.state.in_((DeliveryState.ROUTED.value, DeliveryState.FETCHED.value)),
     )
-    return _lock_oldest_deliveries(connection, query, after, limit)
+    return _list_oldest_deliveries(connection, query, after, limit)
 
 
 def find_last_scheduler_run(connection: sa.Connection) -> SchedulerRun | None:
@@ -531,3 +553,26 @@ def save_scheduler_run(connection: sa.Connection, run: SchedulerRun) -> None:
     values = {"at": run.at, "resumes_at": run.resumes_at}
     if not connection.execute(sa.update(SCHEDULER_ROUND).values(values)).rowcount:
         connection.execute(sa.insert(SCHEDULER_ROUND).values(id=1, **values))
+
+
+def find_confirmed_copies(connection: sa.Connection, deliveries: Collection[Delivery]) -> set[UUID]:
+    """Return the IDs of the deliveries whose package the receiving system already has.
+
+    This is the case if the system has confirmed the same package for another office.
+    """
+    packages = {delivery.package_id for delivery in deliveries}
+    if not packages:
+        return set()
+    c = DELIVERY.c
+    query = sa.select(c.id, c.package_id, c.system_id)
+    rows = connection.execute(
+        query.where(c.package_id.in_(packages), c.state == DeliveryState.CONFIRMED.value)
+    )
+    kept = [tuple(row) for row in rows]
+    return {
+        delivery.id
+        for delivery in deliveries
+        for key, package_id, system_id in kept
+        if (package_id, system_id) == (delivery.package_id, delivery.system_id)
+        and key != delivery.id
+    }

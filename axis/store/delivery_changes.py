@@ -1,4 +1,4 @@
-"""Save the effects of an event on deliveries. Services have no other way to change one."""
+"""Save the effects of an event. Services have no other way to change a document or delivery."""
 
 from __future__ import annotations
 
@@ -6,26 +6,25 @@ import sqlalchemy as sa
 
 from axis.delivery.change_set import DeliveryChanges
 from axis.store.deliveries import insert_deliveries, save_deliveries
+from axis.store.documents import save_documents
 from axis.store.ledger import append_ledger_entries
-from axis.store.outcomes import reset_notifications
-from axis.store.requests import (
-    close_obsolete_requests,
-    insert_change_requests,
-    transfer_change_requests,
-    update_change_requests,
-)
+from axis.store.peers import delete_forwarded_deliveries
+from axis.store.requests import save_change_requests
+from axis.store.retention import undo_body_purge
+from axis.store.webhooks import delete_webhook_pushes
 
 
 def save_changes(connection: sa.Connection, changes: DeliveryChanges) -> None:
-    """Save deliveries, their ledger entries and their requests in the caller's transaction."""
+    """Save documents, deliveries, requests and ledger entries in the caller's transaction."""
+    save_documents(connection, changes)
     if changes.added:
         insert_deliveries(connection, list(changes.added.values()))
     save_deliveries(connection, [changes.updated[key] for key in sorted(changes.updated)])
     if changes.entries:
         append_ledger_entries(connection, changes.entries)
-    if changes.restarted:
-        reset_notifications(connection, changes.restarted)
-    insert_change_requests(connection, changes.new_requests)
-    close_obsolete_requests(connection, changes.stopped)
-    update_change_requests(connection, changes.updated_requests)
-    transfer_change_requests(connection, changes.transfers)
+    if changes.restarted:  # they are forwarded to a peer or pushed to a webhook again
+        delete_forwarded_deliveries(connection, changes.restarted)
+        delete_webhook_pushes(connection, changes.restarted)
+    save_change_requests(connection, changes.requests.values())
+    if changes.restored:
+        undo_body_purge(connection, changes.restored)

@@ -50,7 +50,7 @@ INVARIANT_QUERIES: Final[Mapping[str, str]] = {
     "recalled-and-given-out": """
         select d.id from delivery d where d.state = 'recalled' and d.confirmed_at is not null""",
     "redirected-without-another": """
-        select d.id from delivery d where d.state = 'redirected'
+        select d.id from delivery d where d.state = 'redirected' and d.carried_by is null
         and not exists (select 1 from delivery o where o.redirect_of = d.id)""",
     # I7: every refusal has a reason
     "refused-without-reason": """

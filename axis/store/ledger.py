@@ -7,6 +7,7 @@ one. Appending is idempotent, before and after an entry was sequenced.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime
 from operator import attrgetter
@@ -421,3 +422,19 @@ def _row_to_entry(row: sa.Row[Any]) -> StoredLedgerEntry:
         salt=bytes(row.salt),
         opening=bytes(row.opening),
     )
+
+
+def find_attachment_digests(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> dict[UUID, str]:
+    """Return the attachment digests of each package that has attachments, as one string."""
+    found: dict[UUID, str] = {}
+    for table in (LEDGER_INBOX, LEDGER_ENTRY):
+        query = sa.select(table.c.package_id, table.c.opening).where(
+            table.c.package_id.in_(package_ids), table.c.delivery_id.is_(None)
+        )
+        for row in connection.execute(query):
+            digests = json.loads(row.opening).get("parts")
+            if digests is not None:
+                found[row.package_id] = digests
+    return found

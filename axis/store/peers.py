@@ -9,16 +9,15 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import NamedTuple
 from uuid import UUID
 
 import sqlalchemy as sa
 
 from axis.delivery.states import OPEN_STATES, DeliveryState
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
 from axis.delivery.values import Delivery
 from axis.store.deliveries import OPEN_STATE_VALUES, build_due_filter, row_to_delivery
-from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY
 
@@ -50,6 +49,14 @@ class ForwardingBundle:
     deliveries: tuple[Delivery, ...]
     #: recalled deliveries that the peer is known not to have
     withdrawn: frozenset[UUID] = frozenset()
+
+
+class PendingForward(NamedTuple):
+    """A delivery that a peer has not accepted yet."""
+
+    delivery: Delivery
+    is_due: bool  #: it has not been tried, or its next attempt is due
+    is_absent: bool  #: the peer is known not to have the package
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -126,63 +133,43 @@ def save_peer_failure(
     )
 
 
-def list_bundles_to_forward(
-    connection: sa.Connection, system_id: str, *, now: datetime, limit: int
-) -> list[ForwardingBundle]:
-    """Return the packages to forward to a peer, ordered by urgency and then by age.
+def list_pending_forwards(
+    connection: sa.Connection, system_id: str, *, now: datetime, skip: int, limit: int
+) -> list[PendingForward]:
+    """Return a page of the deliveries that wait for a peer, ordered by urgency and then by age.
 
-    Packages that the peer did not accept wait for their retry time, unless the sender recalls them.
-    A change or recall waits until the peer has accepted the document that it refers to.
-
-    Args:
-        connection: the transaction.
-        system_id: the id of the other axis.
-        now: the current time.
-        limit: maximum number of deliveries.
+    A delivery whose retry is not due is included only if the peer lacks its package and a change
+    concerns it.
     """
-    refusal = PEER_REFUSAL.c
-    is_recalled = sa.exists().where(
-        CHANGE_REQUEST.c.delivery_id == DELIVERY.c.id,
-        CHANGE_REQUEST.c.outcome == ChangeOutcome.PENDING.value,
-        CHANGE_REQUEST.c.kind.in_(sorted(STOPPING_CHANGE_KINDS)),
-    )
-    withdrawn = sa.and_(refusal.absent, is_recalled)
-    target, accepted = DELIVERY.alias(), PEER_RELAY.alias()
-    follows = sa.exists().where(
-        CHANGE_REQUEST.c.package_id == DELIVERY.c.package_id,
-        target.c.id == CHANGE_REQUEST.c.delivery_id,
-        target.c.system_id == system_id,
-        target.c.state.in_(OPEN_STATE_VALUES),
-        ~sa.exists().where(accepted.c.delivery_id == target.c.id),
+    refusal, request = PEER_REFUSAL.c, CHANGE_REQUEST.c
+    is_due = sa.or_(refusal.again_at.is_(None), build_due_filter(refusal.again_at, now))
+    is_changed = sa.exists().where(
+        request.target_package_id == DELIVERY.c.package_id, request.delivery_id == DELIVERY.c.id
     )
     query = (
-        sa.select(
-            DELIVERY,
-            PACKAGE.c.digest,
-            PACKAGE.c.size_bytes,
-            withdrawn.label("withdrawn"),
-        )
-        .select_from(_join_peer_records(system_id, DELIVERY.join(PACKAGE)))
-        .where(*_build_pending_conditions(system_id), ~follows)
-        .where(
-            sa.or_(refusal.again_at.is_(None), build_due_filter(refusal.again_at, now), withdrawn)
-        )
+        sa.select(DELIVERY, is_due.label("is_due"), refusal.absent)
+        .select_from(_join_peer_records(system_id, DELIVERY))
+        .where(*_build_pending_conditions(system_id), is_due | (refusal.absent & is_changed))
         .order_by(DELIVERY.c.lane, DELIVERY.c.routed_at, DELIVERY.c.id)
+        .offset(skip)
         .limit(limit)
     )
-    found: dict[UUID, list[Any]] = {}
-    for row in connection.execute(query):
-        found.setdefault(row.package_id, []).append(row)
     return [
-        ForwardingBundle(
-            package_id=package_id,
-            digest=rows[0].digest,
-            size_bytes=rows[0].size_bytes,
-            deliveries=tuple(row_to_delivery(row) for row in rows),
-            withdrawn=frozenset(row.id for row in rows if row.withdrawn),
-        )
-        for package_id, rows in found.items()
+        PendingForward(row_to_delivery(row), bool(row.is_due), bool(row.absent))
+        for row in connection.execute(query)
     ]
+
+
+def list_unaccepted_deliveries(
+    connection: sa.Connection, system_id: str, package_ids: Collection[UUID]
+) -> list[Delivery]:
+    """Return the open deliveries of some packages that a peer has not accepted yet."""
+    query = (
+        sa.select(DELIVERY)
+        .select_from(_join_peer_records(system_id, DELIVERY))
+        .where(*_build_pending_conditions(system_id), DELIVERY.c.package_id.in_(package_ids))
+    )
+    return [row_to_delivery(row) for row in connection.execute(query)]
 
 
 def save_forwarded_deliveries(

@@ -8,14 +8,16 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.document import Document
 from axis.delivery.values import Delivery, Package
 from axis.envelope.screening import ScreenedAttachment
 from axis.envelope.values import BusinessType
 from axis.ledger.entry import SealedLedgerEntry
 from axis.store.attachments import build_attachment_rows, insert_archive_members, insert_attachments
-from axis.store.bulk import insert_into_tables, is_postgresql
+from axis.store.bulk import insert_batches, insert_into_tables, is_postgresql
 from axis.store.deliveries import build_delivery_rows, insert_deliveries
 from axis.store.detached_attachments import PackageAttachmentRecord, insert_package_attachments
+from axis.store.documents import build_document_rows
 from axis.store.ledger import append_ledger_entries, build_ledger_rows
 from axis.store.messages import MessageRecord, insert_messages, insert_package_cases
 from axis.store.packages import (
@@ -33,7 +35,7 @@ class PackageRecords:
     package: Package
     deliveries: tuple[Delivery, ...]
     entries: tuple[SealedLedgerEntry, ...]
-    about: tuple[UUID, UUID] | None  #: for a status, its delivery and its new ledger entry
+    document: Document | None = None  #: the document that the package starts
     parts: tuple[PackageAttachmentRecord, ...] = ()  #: attachments that were uploaded separately
     attachments: tuple[ScreenedAttachment, ...] = ()  #: inline and detached attachments
     answers: frozenset[str] = frozenset()  #: the DocumentIds that the document replies to
@@ -73,12 +75,14 @@ def save_package_batch(
     attachments = build_attachment_rows(
         (records.package.id, records.package.decided_at, records.attachments) for records in batch
     )
+    documents = build_document_rows([records.document for records in batch if records.document])
     if is_postgresql(connection):
         new = [
             build_package_rows(first),
             build_delivery_rows(deliveries),
             build_ledger_rows(entries),
             attachments,
+            *documents,
         ]
         insert_into_tables(connection, new)
     else:
@@ -86,6 +90,7 @@ def save_package_batch(
         insert_deliveries(connection, deliveries)
         append_ledger_entries(connection, entries)
         insert_attachments(connection, attachments)
+        insert_batches(connection, documents)
     insert_archive_members(connection, (item for records in batch for item in records.attachments))
     replace_verdicts(connection, again)
     insert_package_attachments(

@@ -6,7 +6,7 @@ everything is checked as of the time of acceptance. R5: only signed data determi
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from types import MappingProxyType
@@ -15,7 +15,7 @@ from typing import Final
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy, enforce_policy
 from axis.delivery.admission.types import enforce_type_rules
 from axis.delivery.lanes import PriorityLane, get_priority_lane
-from axis.delivery.statuses import SENDER_STATUSES
+from axis.delivery.status_rules import SENDER_STATUSES
 from axis.directory.errors import (
     GroupUnknownError,
     OfficeUnknownError,
@@ -101,6 +101,8 @@ class AdmissionResult:
     lists: tuple[str, ...]  #: SHA-256 (hex) of the CRLs and OCSP responses that the check used
     parts: tuple[AdmittedAttachment, ...] = ()  #: attachments that were uploaded separately
     added: tuple[DeliveryRoute, ...] = ()  #: for an update, the routes to the added receivers
+    #: routes to the other offices for which a peer forwards it; an update must have added them
+    unnamed: tuple[DeliveryRoute, ...] = ()
     from_peer: bool = False  #: whether another axis forwarded it
     attachments: tuple[ScreenedAttachment, ...] = ()  #: with the results of their screening
 
@@ -117,11 +119,13 @@ def admit_package(
     grace: timedelta = timedelta(0),
     groups: OfficeGroups = NO_GROUPS,
     parts: UploadIndex = NO_UPLOADS,
+    forwarded_to: Sequence[str] = (),
 ) -> AdmissionResult:
     """Decide whether to accept an inspected package, and return its delivery routes.
 
     ``parts`` are the attachments that this system uploaded separately. They are indexed by the
     digest computed on upload, so a successful look-up also proves that the content matches.
+    ``forwarded_to`` has the addresses for which a peer forwards the package.
 
     Raises:
         AxisError: the signature, certificate, sender or an addressee is not accepted; see the code.
@@ -152,23 +156,27 @@ def admit_package(
         sender_office=sender_office,
     )
     from_peer = directory.is_peer(system_id)
+    unnamed: tuple[DeliveryRoute, ...] = ()
     if from_peer:
-        routes, added = _build_peer_routes(envelope, way=router, groups=groups, system_id=system_id)
+        routes, added, unnamed = _build_peer_routes(
+            envelope, forwarded_to, way=router, groups=groups, system_id=system_id
+        )
     else:
         routes = _build_routes(envelope.addresses, way=router, groups=groups)
         added = _build_routes(envelope.added, way=router, groups=groups) if envelope.added else ()
+    all_routes = (*routes, *added, *unnamed)
     # 5. The message type: this office may send it, and each addressee accepts it.
     enforce_type_rules(
         types,
         envelope,
         sender_office,
-        [(route.address, route.office_id, route.system_id) for route in (*routes, *added)],
+        [(route.address, route.office_id, route.system_id) for route in all_routes],
         directory=directory,
         at=now,
     )
     # 6. The policy: this office may send such a message to each addressee.
     if policy.rules:
-        for route in (*routes, *added):
+        for route in all_routes:
             enforce_policy(
                 policy,
                 sender_office,
@@ -188,6 +196,7 @@ def admit_package(
         certificate=signature.certificate_sha256 or None,
         weak=signature.weak or (SignatureWeakness.AUTHORITY if path and path.weak else None),
         added=added,
+        unnamed=unnamed,
         attachments=inspection.attachments,
     )
 
@@ -387,8 +396,13 @@ def _build_routes(
 
 
 def _build_peer_routes(
-    envelope: Envelope, *, way: _AddressRouter, groups: OfficeGroups, system_id: str
-) -> tuple[tuple[DeliveryRoute, ...], tuple[DeliveryRoute, ...]]:
+    envelope: Envelope,
+    forwarded_to: Sequence[str],
+    *,
+    way: _AddressRouter,
+    groups: OfficeGroups,
+    system_id: str,
+) -> tuple[tuple[DeliveryRoute, ...], ...]:
     """Return the routes to local offices for a package that was forwarded by a peer.
 
     Packages from another axis are never forwarded to a third one, nor back: the sender's axis sends
@@ -396,18 +410,21 @@ def _build_peer_routes(
     the other axis knows are ignored here.
 
     Returns:
-        the routes to the addressees, and to the receivers that an update adds. If this axis serves
-        no addressee, the added receivers replace the addressees. A change may have no route at all,
-        and still concern a local office that has the document.
+        the routes to the addressees, to the receivers that an update adds, and to the other
+        addresses in ``forwarded_to``. A change may have no route at all, and still concern a local
+        office that has the document.
 
     Raises:
         AxisError: ``recipient.not-here``: this axis serves none of them.
     """
     routes = _build_local_routes(envelope.addresses, way=way, groups=groups)
     added = _build_local_routes(envelope.added, way=way, groups=groups)
-    if not routes and not envelope.is_change:
+    named = {route.address for route in (*routes, *added)}
+    others = [OrganId(code) for code in forwarded_to if code not in named]
+    unnamed = () if envelope.is_status else _build_local_routes(others, way=way, groups=NO_GROUPS)
+    if not (routes or unnamed or envelope.is_change):
         raise build_no_local_recipient_error(envelope, system_id)
-    return (routes, added) if routes else (added, ())
+    return routes, added, unnamed
 
 
 def build_no_local_recipient_error(envelope: Envelope, system_id: str) -> AxisError:

@@ -65,3 +65,15 @@ def enforce_type_rules(
                 type=rules.id,
                 expected=", ".join(rules.receive.levels),
             )
+
+
+def require_status_used(types: TypeRegistry, type_name: str, status_code: str) -> None:
+    """Check that a status code is valid for a message type.
+
+    Raises:
+        AxisError: ``type.status-not-used``: the type does not use this status.
+    """
+    used = sorted({code for rule in types.named(type_name) for code in rule.statuses})
+    if status_code not in used:
+        expected = ", ".join(used) or "–"
+        raise AxisError("type.status-not-used", got=status_code, type=type_name, expected=expected)

@@ -15,7 +15,6 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
@@ -23,15 +22,13 @@ from axis.delivery.operator_actions import (
     apply_action,
     redirect_delivery,
 )
-from axis.delivery.transitions import assign_ordered_times
+from axis.delivery.transitions import TIMESTAMP_STEP, assign_ordered_times
 from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer
-from axis.services.attachments.inspection.quarantine import quarantine_deliveries
+from axis.services.documents.events import load_documents, save_event
 from axis.store.deliveries import (
-    list_package_deliveries,
-    lock_deliveries,
+    find_deliveries_with_bodies,
 )
-from axis.store.delivery_changes import save_changes
 from axis.store.delivery_search import insert_operator_action
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
@@ -83,13 +80,15 @@ def apply_operator_action(
         )
     for start in range(0, len(ids), BATCH_SIZE):
         with transaction(engine) as connection:
-            locked = lock_deliveries(connection, ids[start : start + BATCH_SIZE])
-            packages = {delivery.package_id for delivery in locked.values()}
-            facts = load_routing_facts(connection, locked.values())
-            is_redirect = order.act is OperatorAction.REDIRECT
-            siblings = list_package_deliveries(connection, packages) if is_redirect else []
-            changes, targets = DeliveryChanges(), []
-            for stored, at in assign_ordered_times(locked.values(), now, first=start):
+            batch = ids[start : start + BATCH_SIZE]
+            packages = {
+                found.delivery.package_id
+                for found in find_deliveries_with_bodies(connection, batch).values()
+            }
+            documents = load_documents(connection, sealer, packages)
+            locked = list(filter(None, map(documents.find_delivery, batch)))
+            facts, changes = load_routing_facts(connection, locked), documents.changes
+            for stored, at in assign_ordered_times(locked, now, first=start):
                 delivery, entries = changes.get_current(stored), len(changes.entries)
                 context = ActionContext(
                     request=order,
@@ -99,8 +98,8 @@ def apply_operator_action(
                     facts=facts[delivery.package_id],
                 )
                 try:
-                    if is_redirect:
-                        targets.append(redirect_delivery(changes, delivery, siblings, context).id)
+                    if order.act is OperatorAction.REDIRECT:
+                        redirect_delivery(documents, delivery, context)
                     else:
                         apply_action(changes, delivery, context, chosen)
                 except AxisError as error:
@@ -108,6 +107,5 @@ def apply_operator_action(
                     continue
                 is_changed = len(changes.entries) > entries
                 (result.moved if is_changed else result.unchanged).append(delivery.id)
-            save_changes(connection, changes)
-            quarantine_deliveries(connection, targets, sealer, now=now)
+            save_event(connection, documents, now + TIMESTAMP_STEP * len(ids), screened=batch)
     return result

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from functools import partial
 
 import sqlalchemy as sa
 
@@ -15,11 +16,16 @@ from axis.delivery.rerouting import (
     end_overdue_delivery,
     find_current_route,
     is_notified_through,
+    is_still_carried,
     release_delivery,
+    release_held_delivery,
     reroute_delivery,
+    separate_delivery,
 )
-from axis.delivery.routing import route_delivery
-from axis.delivery.transitions import assign_ordered_times
+from axis.delivery.routing import RoutingFacts
+from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.transitions import TIMESTAMP_STEP, DeliveryTransition, assign_ordered_times
+from axis.delivery.values import Delivery
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeState
@@ -29,21 +35,25 @@ from axis.ledger.entry import EntrySealer
 from axis.services.deliveries.downtime import compute_next_round
 from axis.services.deliveries.notification import AUTO_RELEASE_REASONS
 from axis.services.deliveries.reminders import ReminderSender
+from axis.services.documents.events import load_documents_for_offices, save_event
+from axis.services.documents.migration import migrate_next_batch
 from axis.settings import SchedulerSettings
 from axis.store.alarms import mark_alarms_ended, save_alarm
 from axis.store.deliveries import (
     DeliveryDestination,
     SchedulerRun,
     find_last_scheduler_run,
+    list_carried_deliveries,
+    list_deliveries_to,
+    list_held_deliveries,
     list_open_destinations,
-    lock_held_deliveries,
-    lock_open_deliveries,
+    list_parked_deliveries,
     lock_overdue_deliveries,
-    lock_parked_deliveries,
     save_scheduler_run,
 )
 from axis.store.delivery_changes import save_changes
 from axis.store.directory import load_directory, refresh_directory
+from axis.store.documents import LoadDepth
 from axis.store.engine import transaction
 from axis.store.routing import load_routing_facts
 from axis.store.types import load_type_registry, select_types_version
@@ -57,6 +67,8 @@ MAX_CLOCK_SKEW = timedelta(minutes=1)
 #: How often to check for expired and late deliveries, whose limits are in hours and days.
 EXPIRY_CHECK_INTERVAL = timedelta(minutes=1)
 _ALARM_SUBJECT = "scheduler"  #: subject of the scheduler's own alarms
+
+_Transitions = list[DeliveryTransition]
 
 
 @dataclass(slots=True, kw_only=True)
@@ -72,6 +84,7 @@ class DeliveryScheduler:
     _period: tuple[int, int] | None = None  #: directory version and period of the last reassignment
     _types: tuple[int, TypeRegistry] | None = None  #: version and message types
     _aged_at: datetime | None = None  #: the last check for expired and late deliveries
+    _is_migrated: bool = False  #: whether all packages of earlier releases have their documents
 
     def run_round(self) -> None:
         """Release held deliveries and, once a minute, expire deliveries and send reminders.
@@ -83,6 +96,8 @@ class DeliveryScheduler:
         if current_round.is_unsure:
             return
         self.release_deliveries()
+        if not self._is_migrated:  # one batch in each round, so that deliveries are not delayed
+            self._is_migrated = migrate_next_batch(self.engine) is None
         if (
             self._aged_at is not None
             and abs(current_round.at - self._aged_at) < EXPIRY_CHECK_INTERVAL
@@ -109,29 +124,17 @@ class DeliveryScheduler:
 
         Return the number of deliveries that changed.
         """
-        return self._release_held() + self._reassign()
+        return self._reassign() + self._release_held()
 
     def _release_held(self) -> int:
-        count, last = 0, None
         directory = self._load_directory()
-        while True:
-            with transaction(self.engine) as connection:
-                held = lock_held_deliveries(connection, after=last, limit=BATCH_SIZE)
-                if not held:
-                    return count
-                last = held[-1]
-                now = self.clock()
-                facts = load_routing_facts(connection, held)
-                changes = DeliveryChanges()
-                for delivery, at in assign_ordered_times(held, now, first=count):
-                    route = route_delivery(delivery, directory, at, facts[delivery.package_id])
-                    if route.held_reason is None:
-                        changes.record(delivery, *release_delivery(route, self.sealer, at))
-                        count += 1
-                    elif route.held_reason != delivery.held_reason:
-                        # Operators rely on the reason, which changes when an office closes.
-                        changes.update(replace(delivery, held_reason=route.held_reason))
-                save_changes(connection, changes)
+
+        def release(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
+            if delivery.state is not DeliveryState.HELD:
+                return []
+            return release_held_delivery(delivery, directory, self.sealer, at, facts)
+
+        return self._apply_to_pages(list_held_deliveries, release)
 
     def _reassign(self) -> int:
         """Reassign unfetched deliveries according to the current office directory.
@@ -143,54 +146,86 @@ class DeliveryScheduler:
         period = directory.version, directory.get_period_index(now)
         if period == self._period:
             return 0
+
+        def reassign(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
+            if delivery.state not in OPEN_STATES:
+                return []
+            route = find_current_route(delivery, directory, at, facts)
+            return reroute_delivery(delivery, route, directory, self.sealer, at)
+
+        def unpark(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
+            """Release a delivery that is parked because of a queue its office no longer uses."""
+            if delivery.held_reason not in AUTO_RELEASE_REASONS:
+                return []
+            route = find_current_route(delivery, directory, at, facts)
+            is_stuck = is_notified_through(delivery.system_id, route, directory)
+            return [] if is_stuck else release_delivery(route, self.sealer, at)
+
+        self._separate_carried(directory)
         with transaction(self.engine) as connection:
             addresses = list_open_destinations(connection)
         count = sum(
-            self._reassign_all(to, directory)
+            self._apply_to_pages(partial(list_deliveries_to, to=to), reassign)
             for to in addresses
             if _may_need_rerouting(to, directory, now)
         )
-        count += self._release_parked(directory)
+        parked = partial(list_parked_deliveries, reasons=AUTO_RELEASE_REASONS)
+        count += self._apply_to_pages(parked, unpark)
         self._period = period
         return count
 
-    def _reassign_all(self, to: DeliveryDestination, directory: Directory) -> int:
-        count, last = 0, None
-        while True:
-            with transaction(self.engine) as connection:
-                deliveries = lock_open_deliveries(connection, to, after=last, limit=BATCH_SIZE)
-                if not deliveries:
-                    return count
-                last, now = deliveries[-1], self.clock()
-                facts = load_routing_facts(connection, deliveries)
-                changes = DeliveryChanges()
-                for delivery, at in assign_ordered_times(deliveries, now, first=count):
-                    route = find_current_route(delivery, directory, at, facts[delivery.package_id])
-                    changes.record(
-                        delivery, *reroute_delivery(delivery, route, directory, self.sealer, at)
-                    )
-                save_changes(connection, changes)
-                count += len(changes.updated)
+    def _apply_to_pages(
+        self,
+        list_page: Callable[..., list[Delivery]],
+        rule: Callable[[Delivery, RoutingFacts, datetime], _Transitions],
+    ) -> int:
+        """Apply a rule to deliveries, one page per transaction, and count the recorded changes.
 
-    def _release_parked(self, directory: Directory) -> int:
-        """Release deliveries that are parked because of a queue their office no longer uses."""
+        Only the documents of deliveries that the rule would change are locked. The rule is then
+        applied again, because a delivery may have changed before it was locked.
+        """
         count, last = 0, None
         while True:
             with transaction(self.engine) as connection:
-                parked = lock_parked_deliveries(
-                    connection, AUTO_RELEASE_REASONS, after=last, limit=BATCH_SIZE
-                )
-                if not parked:
+                page = list_page(connection, after=last, limit=BATCH_SIZE)
+                if not page:
                     return count
-                last, now = parked[-1], self.clock()
-                facts = load_routing_facts(connection, parked)
-                changes = DeliveryChanges()
-                for delivery, at in assign_ordered_times(parked, now, first=count):
-                    route = find_current_route(delivery, directory, at, facts[delivery.package_id])
-                    if not is_notified_through(delivery.system_id, route, directory):
-                        changes.record(delivery, *release_delivery(route, self.sealer, at))
-                save_changes(connection, changes)
-                count += len(changes.updated)
+                last, now = page[-1], self.clock()
+                facts = load_routing_facts(connection, page)
+                planned = [(d, rule(d, facts[d.package_id], now)) for d in page]
+                due = [delivery for delivery, transitions in planned if transitions]
+                results = [transitions[-1].delivery for _, transitions in planned if transitions]
+                documents = load_documents_for_offices(connection, self.sealer, [*due, *results])
+                locked = filter(None, (documents.find_delivery(delivery.id) for delivery in due))
+                for delivery, at in assign_ordered_times(locked, now, first=count):
+                    transitions = rule(delivery, facts[delivery.package_id], at)
+                    documents.changes.record(delivery, *transitions)
+                    count += any(transition.entry for transition in transitions)
+                at = now + TIMESTAMP_STEP * count
+                save_event(connection, documents, at, screened=documents.changes.updated.copy())
+
+    def _separate_carried(self, directory: Directory) -> None:
+        """Reopen the carried deliveries whose addresses now lead to other offices."""
+        last, now = None, self.clock()
+        since = now - timedelta(days=self.settings.expire_normal_days)
+        while True:
+            with transaction(self.engine) as connection:
+                page = list_carried_deliveries(
+                    connection, since=since, after=last, limit=BATCH_SIZE
+                )
+                if not page:
+                    return
+                last, facts = page[-1], load_routing_facts(connection, page)
+                due = [
+                    d for d in page if not is_still_carried(d, directory, now, facts[d.package_id])
+                ]
+                documents = load_documents_for_offices(
+                    connection, self.sealer, due, depth=LoadDepth.HISTORY
+                )
+                for delivery in due:
+                    if documents.find_delivery(delivery.id) == delivery:
+                        separate_delivery(documents, delivery, now)
+                save_event(connection, documents, now)
 
     def _begin_round(self) -> SchedulerRun:
         """Record the start of a scheduler run.

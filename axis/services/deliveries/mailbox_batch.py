@@ -24,13 +24,13 @@ from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.metrics import increment_counter, observe_histogram
 from axis.store.deliveries import (
+    find_confirmed_copies,
     find_deliveries_with_bodies,
     lock_deliveries_with_bodies,
 )
 from axis.store.delivery_changes import save_changes
 from axis.store.engine import open_read_connection, transaction
 from axis.store.notifications import find_newest_open_times, select_mailboxes
-from axis.store.outcomes import find_confirmed_copies
 from axis.tracing import is_tracing, record_span
 
 

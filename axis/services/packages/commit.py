@@ -19,7 +19,10 @@ from sqlalchemy.exc import IntegrityError
 
 from axis.broker.notices import DeliveryNotice, VerdictResult
 from axis.delivery.admission.admit import EDXML_TYPES
-from axis.delivery.changes import list_referenced_documents
+from axis.delivery.change_targets import list_referenced_documents
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.ids import derive_delivery_id
+from axis.delivery.resubmission import Resubmission, apply_resubmissions, repeat_withdrawals
 from axis.delivery.states import OPEN_STATES
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery
@@ -28,11 +31,12 @@ from axis.envelope.values import DocumentEnvelope
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.quarantine import quarantine_deliveries
-from axis.services.packages.changes import apply_early_recalls, build_change_records
+from axis.services.documents.events import load_documents, save_event
+from axis.services.packages.changes import prepare_change
+from axis.services.packages.originals import prepare_originals
 from axis.services.packages.records import build_accepted_records, build_refused_records
-from axis.services.packages.resubmission import reapply_resent_recalls, reopen_resent_deliveries
 from axis.services.packages.revision_order import check_revision_order
-from axis.services.packages.statuses import build_status_batch
+from axis.services.packages.statuses import prepare_statuses
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.alarms import save_alarm
 from axis.store.engine import transaction
@@ -114,35 +118,87 @@ def commit_batch(
 class _BatchProgress:
     """The packages and deliveries that a batch transaction has recorded so far."""
 
+    validated: Mapping[UUID, ValidatedPackage]
     judged_again: Collection[UUID] = ()  #: packages that were refused before and sent again
     saved: dict[UUID, VerdictResult] = field(default_factory=dict)
     deliveries: list[Delivery] = field(default_factory=list)
-    stopped: set[UUID] = field(default_factory=set)  #: recalled or quarantined by this batch
-    reopened: list[UUID] = field(default_factory=list)  #: deliveries of earlier packages
-    suspect: list[UUID] = field(default_factory=list)  #: new deliveries with harmful attachments
+    changed: set[UUID] = field(default_factory=set)  #: deliveries that differ from their records
+    changed_packages: set[UUID] = field(default_factory=set)
+    opened: list[UUID] = field(default_factory=list)  #: deliveries added or reopened by the rules
+    #: accepted packages that were submitted again and are no longer valid
+    refused_again: dict[UUID, VerdictResult] = field(default_factory=dict)
 
-    def save(self, connection: sa.Connection, batch: Sequence[PackageRecords]) -> None:
-        save_package_batch(connection, batch, judged_again=self.judged_again)
-        self.saved |= {
-            records.package.id: (records.package, records.deliveries) for records in batch
-        }
-        self.deliveries += [delivery for records in batch for delivery in records.deliveries]
+    def save(
+        self,
+        connection: sa.Connection,
+        batch: Sequence[PackageRecords],
+        documents: DocumentSet,
+        now: datetime,
+    ) -> None:
+        """Save new packages, and then their effects on documents."""
+        if batch:
+            save_package_batch(connection, batch, judged_again=self.judged_again)
+        suspect: list[UUID] = []
         for records in batch:
+            self.saved[records.package.id] = (records.package, records.deliveries)
+            self.deliveries += records.deliveries
             if any(attachment.quarantined for attachment in records.attachments):
-                self.suspect += [delivery.id for delivery in records.deliveries]
+                suspect += [delivery.id for delivery in records.deliveries]
+                self.changed_packages.add(records.package.id)
             else:
                 _raise_executable_alarms(connection, records)
+        if documents.packages:
+            indirect = {
+                derive_delivery_id(key, route.address)
+                for key in (records.package.id for records in batch)
+                if key in documents.packages and (admission := self.validated[key].admission)
+                for route in admission.routes
+                if route.served is not None
+            }
+            save_event(connection, documents, now, indirect=indirect)
+            changed = documents.changes.updated | documents.changes.added
+            self.changed |= {key for key, d in changed.items() if d.state not in OPEN_STATES}
+            self.changed_packages |= {delivery.package_id for delivery in changed.values()}
+            self.opened += documents.changes.list_opened()
+        # Deliveries with harmful attachments are parked before any receiver can see them.
+        self.changed |= quarantine_deliveries(connection, suspect, documents.sealer, now=now)
+
+    def save_resubmissions(
+        self,
+        connection: sa.Connection,
+        resent: Sequence[ValidatedPackage],
+        sealer: EntrySealer,
+        now: datetime,
+        *,
+        with_withdrawals: bool,
+    ) -> None:
+        """Deliver accepted packages that were submitted again to the offices that lack them."""
+        documents = load_documents(connection, sealer, [item.notice.package_id for item in resent])
+        resubmissions = [
+            Resubmission(
+                package=documents.packages[item.notice.package_id],
+                admission=item.admission,
+                received_at=item.notice.received_at,
+                forwarded_to=item.notice.forwarded_to,
+                routed_at=item.notice.routed_at,
+            )
+            for item in resent
+        ]
+        for refused in apply_resubmissions(documents, resubmissions, now):
+            refusal = self.validated[refused.package.id].refusal
+            package = replace(refused.package, accepted=False, refusal=refusal, decided_at=now)
+            self.refused_again[package.id] = (package, ())
+        if with_withdrawals:
+            repeat_withdrawals(documents, resubmissions, now + TIMESTAMP_STEP * len(resent))
+        self.save(connection, (), documents, now)
 
     def get_results(self) -> dict[UUID, VerdictResult]:
         """Return the verdicts that can be sent to senders without another database query."""
-        changed = {
-            delivery.package_id for delivery in self.deliveries if delivery.id in self.stopped
-        }
         return {
             package_id: result
             for package_id, result in self.saved.items()
-            if len(result[1]) <= MAX_CACHED_DELIVERIES and package_id not in changed
-        }
+            if len(result[1]) <= MAX_CACHED_DELIVERIES and package_id not in self.changed_packages
+        } | self.refused_again
 
 
 def _commit_once(
@@ -164,7 +220,7 @@ def _commit_once(
     ordered = check_revision_order(connection, list(fresh.values()), types)
     validated |= ordered.batch
     new = [validated[key] for key in validated if key in fresh]
-    progress = _BatchProgress(judged_again=revalidated.keys())
+    progress = _BatchProgress(validated, judged_again=revalidated.keys())
 
     # 1. Documents and refusals, in bulk. Mailboxes sort by time, so each package gets a distinct
     #    timestamp. An update thus never precedes its document, and statuses keep their order.
@@ -179,40 +235,37 @@ def _commit_once(
         )
         for index, package in enumerate(documents_and_refusals)
     ]
-    plain = _link_earlier_packages(earlier, plain)
-    progress.save(connection, plain)
-    progress.stopped |= apply_early_recalls(connection, plain, sealer, now=now)
+    pairs = list(zip(documents_and_refusals, _link_earlier_packages(earlier, plain), strict=True))
+    at = now + TIMESTAMP_STEP * len(plain)
+    progress.save(connection, *prepare_originals(connection, pairs, sealer, now=at), at)
 
     # 2. Document changes, one by one. Each sees the effects of the previous change and of the
     #    documents that were resent before it.
     document_types = (types or EDXML_TYPES).roles.papers
     changes = list(filter(_is_change, new))
     accepted = {key for key, verdict in old.items() if verdict.accepted}
-    resent = {
-        key: validated[key]
-        for key in accepted
-        if validated[key].notice.received_at != old[key].received_at
-    }
-    at = now + TIMESTAMP_STEP * len(plain)
+    resent = [
+        package
+        for key, package in validated.items()
+        if key in accepted and package.notice.received_at != old[key].received_at
+    ]
     if changes:
         first = min(package.notice.received_at for package in changes)
-        before = {key: p for key, p in resent.items() if p.notice.received_at < first}
-        progress.reopened += reopen_resent_deliveries(connection, before, sealer, now=at)
-        at += TIMESTAMP_STEP * len(progress.reopened)
+        before = [package for package in resent if package.notice.received_at < first]
+        progress.save_resubmissions(connection, before, sealer, at, with_withdrawals=False)
+        at += TIMESTAMP_STEP * len(before)
     for package in changes:
-        change = build_change_records(connection, package, sealer, papers=document_types, now=at)
-        progress.save(connection, [change.records])
-        change.apply(connection)
-        progress.stopped |= {delivery.id for delivery in change.changes.stopped}
-        progress.reopened += change.changes.added
+        records, affected = prepare_change(
+            connection, package, sealer, types=document_types, now=at
+        )
+        progress.save(connection, [records], affected, at)
         at += TIMESTAMP_STEP
 
     # 3. Statuses, in bulk again.
-    reports = list(filter(_is_status, new))
-    statuses = build_status_batch(connection, reports, sealer, types=types, now=at)
-    progress.save(connection, statuses.records)
-    statuses.apply(connection)
-    progress.stopped |= statuses.stopped
+    if reports := list(filter(_is_status, new)):
+        statuses, reported = prepare_statuses(connection, reports, sealer, types=types, now=at)
+        at += TIMESTAMP_STEP * len(reports)
+        progress.save(connection, statuses, reported, at)
 
     # 4. Alarms for the operator, in the same transaction as the verdict.
     _raise_alarms(connection, new, now=now)
@@ -220,20 +273,15 @@ def _commit_once(
     # 5. An accepted package that is resent goes to the receivers that do not have it. A resent
     #    recall applies to the documents that were resent before it.
     if resent:
-        at += TIMESTAMP_STEP * len(reports)
-        progress.reopened += reopen_resent_deliveries(connection, resent, sealer, now=at)
-        progress.reopened += reapply_resent_recalls(connection, resent, sealer, now=at)
+        progress.save_resubmissions(connection, resent, sealer, at, with_withdrawals=True)
 
-    # 6. Deliveries with harmful attachments are parked before any receiver can see them.
-    if candidates := [*progress.suspect, *progress.reopened]:
-        progress.stopped |= quarantine_deliveries(connection, candidates, sealer, now=now)
-
-    # 7. Redelivered packages: a crash may have come after the commit and before the queues were
+    # 6. Redelivered packages: a crash may have come after the commit and before the queues were
     #    notified, so they are notified again.
     interrupted = [package_id for package_id in redelivered if package_id in accepted]
     return RecordedBatch(
         verdicts={key: verdict.accepted for key, verdict in old.items()}
-        | {key: package.accepted for key, (package, _) in progress.saved.items()},
+        | {key: package.accepted for key, (package, _) in progress.saved.items()}
+        | dict.fromkeys(progress.refused_again, False),
         results=progress.get_results(),
         deliveries=[
             (notification.delivery.system_id, build_delivery_notice(notification))
@@ -241,7 +289,7 @@ def _commit_once(
                 *(
                     _build_pending_notification(delivery, validated[delivery.package_id])
                     for delivery in progress.deliveries
-                    if delivery.state in OPEN_STATES and delivery.id not in progress.stopped
+                    if delivery.state in OPEN_STATES and delivery.id not in progress.changed
                 ),
                 *(
                     list_pending_notifications(connection, packages=interrupted)
@@ -249,8 +297,8 @@ def _commit_once(
                     else ()
                 ),
                 *(
-                    list_pending_notifications(connection, deliveries=progress.reopened)
-                    if progress.reopened
+                    list_pending_notifications(connection, deliveries=progress.opened)
+                    if progress.opened
                     else ()
                 ),
             ]
@@ -354,9 +402,7 @@ def _build_plain_records(
     if validated.refusal is not None:
         return build_refused_records(validated, validated.refusal, sealer, now=now)
     assert validated.admission is not None  # noqa: S101  a package is refused or admitted
-    return build_accepted_records(
-        validated, validated.admission, sealer, about=None, follows=None, now=now
-    )
+    return build_accepted_records(validated, validated.admission, sealer, now=now)
 
 
 def _is_change(validated: ValidatedPackage) -> bool:

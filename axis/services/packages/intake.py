@@ -16,6 +16,7 @@ from axis.broker.topology import get_intake_queue
 from axis.delivery.ids import derive_package_id
 from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.urgency import SCANNED_BYTES, PriorityScanner
+from axis.services.peers.headers import NO_PEER_HEADERS, PeerHeaders
 from axis.store.bodies import BodyStore, StoredBody
 
 #: Bodies up to this size (the majority) are assembled in memory and stored in one call. It must be
@@ -46,14 +47,14 @@ async def submit_package(
     backpressure: IntakeBackpressure | None = None,
     admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
     relayed: str | None = None,
-    forwarded_to: tuple[str, ...] | None = None,
+    peer: PeerHeaders = NO_PEER_HEADERS,
 ) -> SubmissionTicket:
     """Store a package from an authenticated system and queue it for validation.
 
     A package over ``max_bytes`` is hashed completely but not kept; the relay records its refusal
     like any other. ``admit`` may refuse a package by its digest and size before it is kept.
     ``relayed`` is the ledger entry under which another axis forwarded the package, and
-    ``forwarded_to`` has the addresses for which it did so.
+    ``peer`` says why it did so.
 
     Raises:
         IntakeBusyError: ``backpressure`` refuses more packages now; nothing was read or accepted.
@@ -83,7 +84,9 @@ async def submit_package(
         received_at=now,
         reply_to=reply_to,
         relayed=relayed,
-        forwarded_to=forwarded_to,
+        forwarded_to=peer.forwarded_to,
+        routed_at=peer.routed_at,
+        reports_for=peer.reports_for,
         stored=stored,
     )
     await publisher.publish(encode_notice(notice), routing_key=get_intake_queue(scanner.lane))

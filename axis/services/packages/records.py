@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+import json
+from collections.abc import Sequence
 from datetime import datetime
-from typing import Final
 from uuid import UUID
 
 from axis.delivery.admission.admit import AdmissionResult, DeliveryRoute, get_document_type
+from axis.delivery.document import (
+    MAX_NAME_LENGTH,
+    Document,
+    build_document,
+    is_real_document_number,
+)
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.delivery.statuses import StatusMatch
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import CustomMessage, DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import Refusal
@@ -21,24 +27,19 @@ from axis.store.detached_attachments import PackageAttachmentRecord
 from axis.store.messages import MessageRecord
 from axis.store.recording import PackageRecords
 
-#: Longest DocumentId of an accepted document; longer references cannot match anything.
-_MAX_DOCUMENT_ID_LENGTH: Final = 255
-
 
 def build_accepted_records(
     judged: ValidatedPackage,
     admission: AdmissionResult,
     sealer: EntrySealer,
     *,
-    about: StatusMatch | None,
-    follows: UUID | None,
     now: datetime,
+    about: Delivery | None = None,
 ) -> PackageRecords:
     """Return the database records of an accepted package.
 
-    Args:
-        about: for a status, the delivery that it refers to.
-        follows: for a status, the last ledger entry of that delivery.
+    For a status, ``about`` is the delivery that it refers to, and the last ledger entry is the
+    one for that delivery.
     """
     notice, envelope = judged.notice, admission.envelope
     digest = bytes.fromhex(notice.digest)
@@ -73,16 +74,15 @@ def build_accepted_records(
                 route, delivery_id, position, admission.lane, entry.entry_id, judged, now
             )
         )
-    status_link: tuple[UUID, UUID] | None = None
     if about is not None and isinstance(envelope, StatusEnvelope):
         status = sealer.seal(
             LedgerEntry(
                 event=get_event_for_status(envelope.status_code.value),
                 at=now,
                 package_id=about.package_id,
-                delivery_id=about.delivery_id,
+                delivery_id=about.id,
                 occurrence=str(notice.package_id),
-                prev=follows,
+                prev=about.last_entry,
                 status=envelope.status_code.value,
                 body_sha256=digest,
                 sender=envelope.sender.organ_id,
@@ -90,12 +90,12 @@ def build_accepted_records(
             )
         )
         entries.append(status)
-        status_link = (about.delivery_id, status.entry_id)
+    package = _build_accepted_package(judged, admission, document_id, about, now)
     return PackageRecords(
-        package=_build_accepted_package(judged, admission, document_id, about, now),
+        package=package,
         deliveries=tuple(deliveries),
         entries=tuple(entries),
-        about=status_link,
+        document=_build_document(package, deliveries, admission, acceptance),
         parts=tuple(
             PackageAttachmentRecord(
                 package_id=notice.package_id,
@@ -110,14 +110,27 @@ def build_accepted_records(
         ),
         attachments=admission.attachments,
         answers=frozenset(
-            answered_id
-            for answered_id in envelope.answers
-            if len(answered_id) <= _MAX_DOCUMENT_ID_LENGTH
+            answered_id for answered_id in envelope.answers if len(answered_id) <= MAX_NAME_LENGTH
         ),
         message=_build_message_record(judged, admission),
-        stories=frozenset(
-            case for case in envelope.stories if len(case[1]) <= _MAX_DOCUMENT_ID_LENGTH
-        ),
+        stories=frozenset(case for case in envelope.stories if len(case[1]) <= MAX_NAME_LENGTH),
+    )
+
+
+def _build_document(
+    package: Package,
+    deliveries: Sequence[Delivery],
+    admission: AdmissionResult,
+    acceptance: SealedLedgerEntry,
+) -> Document | None:
+    if admission.envelope.is_status:
+        return None
+    is_numbered = is_real_document_number(package.sign)
+    return build_document(
+        package,
+        deliveries,
+        groups={route.address: route.group for route in admission.routes if route.group},
+        contents=None if is_numbered else json.loads(acceptance.opening).get("parts"),
     )
 
 
@@ -176,7 +189,7 @@ def build_refused_records(
         sender=envelope.sender.organ_id if envelope else None,
     )
     entries = () if refusal.code == judged.refused_before else (entry,)
-    return PackageRecords(package=package, deliveries=(), entries=entries, about=None)
+    return PackageRecords(package=package, deliveries=(), entries=entries)
 
 
 def _seal_consignment_entry(
@@ -233,7 +246,7 @@ def _build_accepted_package(
     validated: ValidatedPackage,
     admission: AdmissionResult,
     document_id: str,
-    about: StatusMatch | None,
+    about: Delivery | None,
     now: datetime,
 ) -> Package:
     notice, envelope = validated.notice, admission.envelope
@@ -255,7 +268,7 @@ def _build_accepted_package(
         sender=envelope.sender.organ_id,
         sender_office=admission.sender_office,
         about_package_id=about.package_id if about else None,
-        about_delivery_id=about.delivery_id if about else None,
+        about_delivery_id=about.id if about else None,
         business_type=document.business.doc_type.value if document else None,
         status_code=status.status_code.value if status else None,
         priority=None if status else _get_priority(envelope),

@@ -9,8 +9,9 @@ from datetime import datetime, timedelta
 from axis.broker.notices import IntakeNotice
 from axis.delivery.admission.admit import NO_UPLOADS, AdmissionResult, UploadIndex, admit_package
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
-from axis.delivery.changes import list_referenced_receivers
+from axis.delivery.change_targets import list_referenced_receivers
 from axis.delivery.status_rules import list_receiver_statuses
+from axis.delivery.submission import PackageSubmission
 from axis.directory.groups import NO_GROUPS, OfficeGroups
 from axis.directory.inheritance import find_inherited_offices, find_offices_for_code
 from axis.directory.snapshot import Directory
@@ -51,6 +52,20 @@ class ValidatedPackage:
     inherited: frozenset[str] = frozenset()
     #: For changes and statuses, the offices that each address in the package resolves to.
     offices: Mapping[str, frozenset[str]] = field(default_factory=dict)
+
+    def to_submission(self) -> PackageSubmission:
+        """Return the facts that the rules for documents need. The package must be admitted."""
+        assert self.admission is not None  # noqa: S101
+        notice, from_peer = self.notice, self.admission.from_peer
+        return PackageSubmission(
+            admission=self.admission,
+            system_id=notice.system_id,
+            received_at=notice.received_at,
+            inherited=self.inherited,
+            offices=self.offices,
+            forwarded_to=notice.forwarded_to if from_peer else None,
+            reports_for=notice.reports_for if from_peer else None,
+        )
 
 
 def validate_package(
@@ -96,6 +111,7 @@ def validate_package(
             grace=reference.grace,
             groups=reference.groups,
             parts=parts,
+            forwarded_to=notice.forwarded_to or (),
         )
     except AxisError as error:
         return ValidatedPackage(

@@ -6,6 +6,7 @@ raise DatabaseUnavailableError if the database cannot be reached.
 
 from __future__ import annotations
 
+import itertools
 import logging
 import random
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -19,36 +20,49 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.backoff import RetryPolicy, compute_backoff
-from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.errors import DeliveryEndedError, DeliveryUnknownError, TransitionRefusedError
-from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState, get_next_state
-from axis.delivery.values import Delivery
+from axis.delivery.forwarding import (
+    PeerDeliveryReport,
+    apply_peer_outcome,
+    fetch_for_peer,
+    follow_peer_redirection,
+    is_being_withdrawn,
+    list_blocked_deliveries,
+    recall_forwarded_delivery,
+)
+from axis.delivery.states import OPEN_STATES, DeliveryEvent
+from axis.delivery.values import Delivery, Package
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
+from axis.services.documents.events import load_documents, load_documents_for_offices, save_event
+from axis.services.peers.headers import PeerHeaders
 from axis.store.bodies import BodyStore
 from axis.store.bodies.threads import enter_in_thread
-from axis.store.deliveries import lock_delivery_with_digest
+from axis.store.deliveries import find_deliveries_with_bodies, lock_delivery_with_digest
 from axis.store.delivery_changes import save_changes
 from axis.store.detached_attachments import select_detached_attachments
+from axis.store.directory import load_directory
+from axis.store.documents import DocumentScope, LoadDepth
 from axis.store.engine import transaction
 from axis.store.ledger import find_entry_by_id
 from axis.store.peers import (
     ForwardedDelivery,
     ForwardingBundle,
     PeerRefusalRecord,
+    PendingForward,
     count_peer_refusals,
     delete_forwarded_deliveries,
-    list_bundles_to_forward,
     list_deliveries_to_poll,
+    list_pending_forwards,
+    list_unaccepted_deliveries,
     mark_delivery_polled,
     mark_package_resent,
     save_forwarded_deliveries,
     save_peer_refusal,
 )
-from axis.store.requests import mark_requests_stopped
 
 log = logging.getLogger(__name__)
 
@@ -60,17 +74,10 @@ FORWARD_RETRY_POLICY: Final = RetryPolicy(first=timedelta(seconds=30), most=time
 FIRST_POLL_DELAY: Final = timedelta(seconds=2)
 MAX_POLL_INTERVAL: Final = timedelta(minutes=5)
 
+_POLL_SCOPE: Final = DocumentScope(depth=LoadDepth.RECIPIENTS)
+
 #: Errors that mean that the delivery has meanwhile ended here or was redirected.
 _STALE_DELIVERY_ERRORS: Final = (DeliveryEndedError, DeliveryUnknownError, TransitionRefusedError)
-
-#: The local step and the default cause for each final state at the peer.
-_FINAL_STATE_STEPS: Final[Mapping[str, tuple[DeliveryEvent, str | None]]] = {
-    DeliveryState.CONFIRMED: (DeliveryEvent.CONFIRM, None),
-    DeliveryState.REFUSED: (DeliveryEvent.REFUSE, "refused-by-system"),
-    DeliveryState.EXPIRED: (DeliveryEvent.EXPIRE, "expired"),
-    DeliveryState.UNDELIVERABLE: (DeliveryEvent.GIVE_UP, "given-up"),
-    DeliveryState.RECALLED: (DeliveryEvent.RECALL, "recalled"),
-}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -82,6 +89,7 @@ class OutgoingPeerPackage:
     parts: Sequence[bytes]  #: digests of the separately uploaded attachments
     acceptance: UUID  #: our ledger entry for the acceptance of the package
     log: int  #: the year of the log that contains this entry
+    headers: PeerHeaders
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -100,11 +108,49 @@ def open_body_as_file(bodies: BodyStore, digest: bytes) -> AbstractAsyncContextM
 
 
 def list_packages_to_forward(
-    engine: sa.Engine, system_id: str, *, now: datetime
+    engine: sa.Engine, sealer: EntrySealer, system_id: str, *, now: datetime
 ) -> Sequence[ForwardingBundle]:
-    """Return the packages to forward to a peer, ordered by urgency and then by age."""
+    """Return the packages to forward to a peer, ordered by urgency and then by age.
+
+    A package that the peer did not accept waits for its retry time, unless the sender recalls it.
+    """
     with transaction(engine) as connection:
-        return list_bundles_to_forward(connection, system_id, now=now, limit=BATCH_SIZE)
+        for skip in itertools.count(0, BATCH_SIZE):
+            page = list_pending_forwards(
+                connection, system_id, now=now, skip=skip, limit=BATCH_SIZE
+            )
+            bundles = _build_bundles(connection, sealer, system_id, page) if page else []
+            if bundles or len(page) < BATCH_SIZE:
+                break
+    return bundles
+
+
+def _build_bundles(
+    connection: sa.Connection, sealer: EntrySealer, system_id: str, page: Sequence[PendingForward]
+) -> list[ForwardingBundle]:
+    scope = DocumentScope(depth=LoadDepth.RECIPIENTS, is_locked=False)
+    documents = load_documents(connection, sealer, {p.delivery.package_id for p in page}, scope)
+    unaccepted = list_unaccepted_deliveries(connection, system_id, list(documents.packages))
+    blocked = list_blocked_deliveries(
+        documents, {delivery.id for delivery in unaccepted if documents.find_delivery(delivery.id)}
+    )
+    ready: dict[UUID, list[Delivery]] = {}
+    withdrawn = set()
+    for delivery, is_due, is_absent in page:
+        if is_absent and is_being_withdrawn(documents, delivery):
+            withdrawn.add(delivery.id)
+        if delivery.id in withdrawn or (is_due and delivery.id not in blocked):
+            ready.setdefault(delivery.package_id, []).append(delivery)
+    return [
+        ForwardingBundle(
+            package_id=package_id,
+            digest=documents.packages[package_id].digest,
+            size_bytes=documents.packages[package_id].size_bytes,
+            deliveries=tuple(deliveries),
+            withdrawn=frozenset(withdrawn.intersection(d.id for d in deliveries)),
+        )
+        for package_id, deliveries in ready.items()
+    ]
 
 
 def begin_forwarding(
@@ -122,20 +168,17 @@ def begin_forwarding(
     """
     fetched = []
     with transaction(engine) as connection:
+        documents = load_documents_for_offices(connection, sealer, bundle.deliveries)
         for pending in bundle.deliveries:
-            try:
-                delivery, digest = lock_system_delivery(connection, pending.id, system_id)
-                get_next_state(delivery.state, DeliveryEvent.FETCH)
-            except _STALE_DELIVERY_ERRORS:
+            delivery = documents.find_delivery(pending.id)
+            if delivery is None or delivery.system_id != system_id:
                 continue
-            if delivery.id in bundle.withdrawn:
-                _recall_forwarded_delivery(connection, delivery, sealer, now=now)
-                continue
-            fetched.append(
-                apply_delivery_step(
-                    connection, delivery, DeliveryEvent.FETCH, sealer, now=now, digest=digest
-                )
-            )
+            with suppress(*_STALE_DELIVERY_ERRORS):
+                if delivery.id in bundle.withdrawn:
+                    recall_forwarded_delivery(documents, delivery, now)
+                else:
+                    fetched.append(fetch_for_peer(documents, delivery, now))
+        save_event(connection, documents, now)
         if not fetched:
             return None
         mark_package_resent(connection, bundle.package_id, system_id)
@@ -144,6 +187,11 @@ def begin_forwarding(
         )
         acceptance = sealer.entry_id(LedgerEvent.SUBMISSION_ACCEPTANCE, bundle.package_id)
         logged = find_entry_by_id(connection, acceptance)
+        headers = PeerHeaders(
+            forwarded_to=tuple(delivery.address for delivery in fetched),
+            routed_at=max(delivery.routed_at for delivery in fetched),
+            reports_for=_find_reported_address(connection, documents.packages[bundle.package_id]),
+        )
     return OutgoingPeerPackage(
         system_id=system_id,
         bundle=replace(bundle, deliveries=tuple(fetched)),
@@ -151,7 +199,17 @@ def begin_forwarding(
         acceptance=acceptance,
         # An entry that has no index yet will be added to the current year's log.
         log=(logged.log if logged else None) or now.year,
+        headers=headers,
     )
+
+
+def _find_reported_address(connection: sa.Connection, status: Package) -> str | None:
+    """Return the address that the sender wrote for the delivery that a status refers to."""
+    key, address = status.about_delivery_id, None
+    while key is not None:
+        delivery = find_deliveries_with_bodies(connection, [key])[key].delivery
+        key, address = delivery.redirect_of, delivery.address
+    return address
 
 
 def record_peer_acceptance(
@@ -301,85 +359,53 @@ def schedule_reforwarding(
 def record_peer_progress(
     engine: sa.Engine,
     sealer: EntrySealer,
-    deliveries: Iterable[ForwardedDelivery],
-    there: Mapping[str, tuple[str, str | None]],
+    deliveries: Sequence[ForwardedDelivery],
+    there: Mapping[str, PeerDeliveryReport],
     *,
     now: datetime,
 ) -> int:
     """Record the delivery states reported by a peer, and return how many deliveries ended.
 
-    ``there`` maps each address to its state at the peer and the cause. Open deliveries to an
+    ``there`` maps each address to the peer's report about it. Open deliveries to an
     address that is missing from it are forwarded again later.
     """
     ended, absent = 0, dict[ForwardedDelivery, str]()
     with transaction(engine) as connection:
+        stored = find_deliveries_with_bodies(connection, [item.delivery_id for item in deliveries])
+        packages = {found.delivery.package_id for found in stored.values()}
+        documents = load_documents(connection, sealer, packages, _POLL_SCOPE)
+        redirected = []
         for relayed in deliveries:
-            found = lock_delivery_with_digest(connection, relayed.delivery_id, relayed.system_id)
-            if found is None:  # it was redirected meanwhile
-                mark_delivery_polled(connection, relayed.delivery_id, at=now, again=None)
-                continue
-            delivery, digest = found
-            state, cause = there.get(delivery.address, (None, None))
-            if state is None and delivery.state in OPEN_STATES:
+            delivery = documents.get_delivery(relayed.delivery_id)
+            report = there.get(delivery.address)
+            if delivery.system_id != relayed.system_id:  # it was rerouted meanwhile
+                report = None
+            elif report is None and delivery.state in OPEN_STATES:
                 absent[relayed] = delivery.address
                 continue
+            if report is not None and report.holder != delivery.address:
+                directory = load_directory(connection)
+                delivery = follow_peer_redirection(
+                    documents, delivery, report.holder, directory, now
+                )
             # Deliveries that ended here are queried too: the office may still confirm them.
-            is_over = state is None or state in _FINAL_STATE_STEPS
-            if state is not None and is_over:
-                _apply_peer_final_state(connection, sealer, delivery, digest, state, cause, now)
+            is_over = report is None or report.is_final
+            if report is not None and is_over:
+                apply_peer_outcome(documents, delivery, report, now)
             again = None if is_over else _compute_next_poll_time(relayed, now)
+            if delivery.id != relayed.delivery_id:
+                redirected.append(replace(relayed, delivery_id=delivery.id, ask_at=again))
+                again = None
             mark_delivery_polled(connection, relayed.delivery_id, at=now, again=again)
             ended += is_over
+        save_event(connection, documents, now, screened=[item.delivery_id for item in redirected])
+        if redirected:
+            save_forwarded_deliveries(connection, redirected)
     if absent:
         why = AxisError("peer.not-delivered-there", address=", ".join(absent.values())).refusal
         refusal = PeerRefusal(code=why.code, title=why.text(), hint=why.hint(), absent=True)
         schedule_reforwarding(engine, absent, refusal, now=now)
     return ended
-
-
-def _apply_peer_final_state(
-    connection: sa.Connection,
-    sealer: EntrySealer,
-    delivery: Delivery,
-    digest: bytes,
-    state: str,
-    cause: str | None,
-    now: datetime,
-) -> None:
-    """End a local delivery with the final state that the peer reported."""
-    step, reason = _FINAL_STATE_STEPS[state]
-    why = f"{state} there: {cause or '–'}" if reason else None
-    if reason and cause in DELIVERY_CAUSES:
-        reason = cause
-    body = digest if step is DeliveryEvent.CONFIRM else None
-    # If it has ended here meanwhile (given up or expired), both final states stay recorded.
-    with suppress(DeliveryEndedError, TransitionRefusedError):
-        if step is DeliveryEvent.RECALL:
-            _recall_forwarded_delivery(connection, delivery, sealer, now=now)
-        else:
-            apply_delivery_step(
-                connection, delivery, step, sealer, now=now, digest=body, reason=reason, why=why
-            )
-
-
-def _recall_forwarded_delivery(
-    connection: sa.Connection, delivery: Delivery, sealer: EntrySealer, *, now: datetime
-) -> None:
-    """Recall a delivery that was fetched for forwarding but has not reached an office.
-
-    The state table leads from fetched to recalled through the parked state.
-
-    Raises:
-        DeliveryEndedError, TransitionRefusedError: it has already ended in another way.
-    """
-    parked = apply_delivery_step(
-        connection, delivery, DeliveryEvent.PARK, sealer, now=now, reason="recalled"
-    )
-    parked = replace(parked, fetched_at=None)
-    apply_delivery_step(
-        connection, parked, DeliveryEvent.RECALL, sealer, now=now, reason="recalled"
-    )
-    mark_requests_stopped(connection, delivery.id)
 
 
 def _compute_next_poll_time(relayed: ForwardedDelivery, now: datetime) -> datetime:

@@ -104,8 +104,11 @@ DELIVERY = sa.Table(
     sa.Column("tries", sa.SmallInteger, nullable=False, server_default="0"),
     sa.Column("redirect_of", sa.Uuid),  # the delivery that this one replaces
     sa.Column("last_entry", sa.Uuid, nullable=False),  # the ledger entry that the next one follows
+    sa.Column("carried_by", sa.Uuid),  # the delivery that takes the same bytes to the same office
     sa.UniqueConstraint("package_id", "address"),
 )
+add_index(DELIVERY, "ix_delivery_carried", "ended_at", where="carried_by is not null")
+add_index(DELIVERY, "ix_delivery_failed", "ended_at", where="state in ('refused', 'expired')")
 # Rows are stored in the order of arrival, so a small BRIN index is enough to find a period.
 add_index(
     DELIVERY,

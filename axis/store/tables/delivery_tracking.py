@@ -6,7 +6,7 @@ import sqlalchemy as sa
 
 from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp, add_index
 
-#: One row for each recall that arrived before the document that it recalls.
+#: Recalls of unknown documents, as earlier releases record them. Only the migration reads this.
 EARLY_RECALL = sa.Table(
     "early_recall",
     METADATA,
@@ -17,8 +17,7 @@ EARLY_RECALL = sa.Table(
     sa.Index("ix_early_recall_document_id", "document_id"),
 )
 
-#: One row for each update from another axis whose document this axis never had. Later changes
-#: of that document apply to the update.
+#: The same for updates from a peer.
 UPDATE_WITHOUT_ORIGINAL = sa.Table(
     "update_without_original",
     METADATA,

@@ -42,7 +42,7 @@ from axis.store.ledger import append_ledger_entries, claim_notary_role, sequence
 from axis.store.messages import insert_package_cases
 from axis.store.migrate import upgrade_schema
 from axis.store.packages import find_packages_by_reference, insert_packages
-from axis.store.requests import insert_change_requests
+from axis.store.requests import save_change_requests
 from axis.store.tables.administrators import ADMIN_REQUEST, READING
 from axis.store.tables.delivery_tracking import LEGAL_HOLD
 from axis.trust.roles import AdminRole
@@ -181,7 +181,7 @@ def test_a_look_is_found_by_every_document_that_it_showed(with_reader: CommandLi
     )
     with transaction(with_reader.engine) as connection:
         insert_deliveries(connection, [delivery])
-        insert_change_requests(connection, [request])
+        save_change_requests(connection, [request])
 
     def actions(document: UUID) -> list[str]:
         return [

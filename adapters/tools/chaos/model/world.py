@@ -39,7 +39,7 @@ from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError, Refusal
 from axis.services.packages.urgency import PriorityScanner
 from axis.services.packages.validation import ReferenceData
-from axis.services.peers.addresses import parse_forwarded_addresses
+from axis.services.peers.headers import parse_peer_headers
 from axis.trust.inspection.inspect import PackageInspection
 
 T = TypeVar("T")
@@ -286,7 +286,7 @@ class ModelSimulation:
             notice = structs.replace(
                 _build_intake_notice(here, digest, len(body), arrived),
                 relayed=headers.get("Axis-Relayed"),
-                forwarded_to=parse_forwarded_addresses(headers.get("Axis-Recipients")),
+                **parse_peer_headers({k.lower(): v for k, v in headers.items()}.get)._asdict(),
             )
             try:
                 self.validate_batch(there, [notice])

@@ -1,0 +1,141 @@
+"""Match an office's agreement or refusal (status 15 or 16) to the request that it answers."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.references import DocumentMatch, build_ambiguity_error, narrow_matches
+from axis.delivery.status_rules import (
+    NOT_HANDED_OVER_STATES,
+    ChangeKind,
+    ChangeOutcome,
+    ChangeRequestRecord,
+    StatusEffect,
+    evaluate_change_answer,
+)
+from axis.delivery.values import Package
+from axis.envelope.values import BusinessType, StatusCode, StatusEnvelope
+
+_KIND_BY_BUSINESS_TYPE: Final[dict[int | None, ChangeKind]] = {
+    BusinessType.RECALL: ChangeKind.RECALL,
+    BusinessType.UPDATE: ChangeKind.UPDATE,
+    BusinessType.REPLACE: ChangeKind.REPLACE,
+}
+
+
+def match_answer(
+    documents: DocumentSet,
+    matches: Sequence[DocumentMatch],
+    status: StatusEnvelope,
+    offices: Collection[str],
+) -> tuple[StatusEffect, ChangeRequestRecord]:
+    """Return the effect of an answer by the given offices, and the request that it answers.
+
+    Raises:
+        AxisError: ``status.ambiguous``: requests about several documents are pending.
+        AxisError: see :func:`evaluate_change_answer`.
+    """
+    name = status.response_for.name
+    requests = {m.document.id: _list_requests(documents, m, offices) for m in matches}
+    pending = [m for m in matches if any(map(_is_pending, requests[m.document.id]))]
+    candidates = narrow_matches(pending, signs=(status.response_for.code,))
+    if len(candidates) > 1:
+        raise build_ambiguity_error("status.ambiguous", name, candidates)
+    known = [request for m in candidates or matches for request in requests[m.document.id]]
+    known.sort(key=lambda request: (request.asked_at, request.package_id, request.delivery_id))
+    if not candidates:
+        known += _list_implied_requests(documents, matches, offices, known)
+    return evaluate_change_answer(
+        known, comes=status.status_code.value, document_id=name, reporter=status.sender.organ_id
+    )
+
+
+def apply_answer(
+    documents: DocumentSet,
+    request: ChangeRequestRecord,
+    answer: Package,
+    offices: Collection[str],
+    now: datetime,
+) -> None:
+    """Settle a request, and the other requests to the offices that the same answer covers."""
+    is_agreed = answer.status_code == StatusCode.CHANGE_AGREED
+    outcome = ChangeOutcome.AGREED if is_agreed else ChangeOutcome.REFUSED
+    document = documents.get_owner(request.target_package_id)
+    others = [
+        other
+        for other in documents.iter_requests()
+        if _is_pending(other)
+        and (other.office_id in offices or other.office_id == request.office_id)
+        and other.is_answered_with(request)
+        and (
+            other.package_id == request.package_id
+            or documents.get_owner(other.target_package_id) is document
+        )
+    ]
+    for settled in (request, *others):
+        documents.put_request(
+            replace(settled, outcome=outcome, answered_at=now, answer_package_id=answer.id)
+        )
+
+
+def _is_pending(request: ChangeRequestRecord) -> bool:
+    return request.outcome is ChangeOutcome.PENDING
+
+
+def _list_requests(
+    documents: DocumentSet, match: DocumentMatch, offices: Collection[str]
+) -> list[ChangeRequestRecord]:
+    """Return the requests to some offices that a document makes or that concern it."""
+    ids = {package.id for package in match.packages}
+    changes = set(match.document.change_ids) if match.is_whole else set()
+    return [
+        request
+        for request in documents.iter_requests()
+        if request.office_id in offices
+        and (
+            not ids.isdisjoint({request.package_id, request.target_package_id})
+            or (request.target_package_id == request.package_id and request.package_id in changes)
+        )
+    ]
+
+
+def _list_implied_requests(
+    documents: DocumentSet,
+    matches: Sequence[DocumentMatch],
+    offices: Collection[str],
+    known: Sequence[ChangeRequestRecord],
+) -> list[ChangeRequestRecord]:
+    """Return a request for each later change that the offices have received without one.
+
+    The axis records no request if it has not carried the document to the office. The office can
+    still answer, and the request then refers to the delivery of the change itself.
+    """
+    changes = [
+        package
+        for match in matches
+        for package in (
+            *match.packages,
+            *(documents.packages[key] for key in match.document.change_ids if match.is_whole),
+        )
+        if package.business_type in _KIND_BY_BUSINESS_TYPE
+        and all(request.asked_at < package.decided_at for request in known)
+    ]
+    return [
+        ChangeRequestRecord(
+            package_id=change.id,
+            delivery_id=delivery.id,
+            target_package_id=change.id,
+            office_id=delivery.office_id,
+            kind=_KIND_BY_BUSINESS_TYPE[change.business_type],
+            outcome=ChangeOutcome.PENDING,
+            asked_at=change.decided_at,
+        )
+        for change in sorted(changes, key=lambda package: package.decided_at)
+        for delivery in documents.list_deliveries([change])
+        if delivery.office_id in offices
+        and (delivery.fetched_at is not None or delivery.state not in NOT_HANDED_OVER_STATES)
+    ]

@@ -1,0 +1,235 @@
+"""Hold the documents that an event concerns, and record every change that is made to them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
+from datetime import datetime
+from typing import Any
+from uuid import UUID
+
+from msgspec import structs
+
+from axis.delivery.change_set import DeliveryChanges, DocumentLink
+from axis.delivery.document import Document, Recipient, RecipientAddress, is_recall, is_update
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import ENDED_STATES, FINAL_STATES, DeliveryState
+from axis.delivery.status_rules import (
+    REFUSED_STATUS,
+    STOPPING_CHANGE_KINDS,
+    ChangeOutcome,
+    ChangeRequestRecord,
+    may_have_document,
+)
+from axis.delivery.values import Delivery, Package
+from axis.ledger.entry import EntrySealer, SealedLedgerEntry
+
+
+class DocumentSet:
+    """Documents with their packages, deliveries and change requests, in memory.
+
+    The store fills the set through the ``load_*`` methods. The rules then read and change it
+    without any I/O, and the store saves :attr:`changes`. For an event that concerns only some
+    offices, the set may lack the deliveries and recipients of the others.
+    """
+
+    def __init__(self, sealer: EntrySealer) -> None:
+        self.sealer = sealer
+        self.changes = DeliveryChanges()
+        self.documents: dict[UUID, Document] = {}
+        self.packages: dict[UUID, Package] = {}
+        self.references: dict[str, list[UUID]] = {}  #: the packages that each name can refer to
+        self.with_attachments: set[UUID] = set()  #: the updates that have attachments
+        self.purged: set[UUID] = set()  #: the packages whose content has been deleted
+        self.refused_at: dict[UUID, datetime] = {}  #: by delivery, the arrival of its last 02
+        self._owners: dict[UUID, Document] = {}
+        self._by_fingerprint: dict[bytes | None, Document] = {}
+        self._deliveries: dict[UUID, Delivery] = {}
+        self._by_address: dict[UUID, dict[str, UUID]] = defaultdict(dict)
+        self._next_position: dict[UUID, int] = defaultdict(int)
+        self._requests: dict[UUID, dict[UUID, ChangeRequestRecord]] = defaultdict(dict)
+
+    # --- filling ---
+
+    def load_document(self, document: Document) -> None:
+        """Add a stored document."""
+        self.documents[document.id] = document
+        self._owners |= dict.fromkeys(document.package_ids, document)
+        self._by_fingerprint[document.fingerprint] = document
+
+    def load_package(self, package: Package, deliveries: Iterable[Delivery] = ()) -> None:
+        """Add a package and its deliveries, which are stored or will be before the changes."""
+        self.packages[package.id] = package
+        self.load_deliveries(deliveries)
+
+    def load_deliveries(self, deliveries: Iterable[Delivery]) -> None:
+        """Add stored deliveries, in the order of their positions."""
+        for delivery in deliveries:
+            self._deliveries[delivery.id] = delivery
+            self._by_address[delivery.package_id][delivery.address] = delivery.id
+            self._next_position[delivery.package_id] = delivery.position + 1
+
+    def load_requests(self, requests: Iterable[ChangeRequestRecord]) -> None:
+        """Add stored change requests."""
+        for request in requests:
+            self._requests[request.delivery_id][request.package_id] = request
+
+    # --- documents and recipients ---
+
+    def get_owner(self, package_id: UUID) -> Document | None:
+        """Return the document that a package is part of. A status is not part of any."""
+        return self._owners.get(package_id)
+
+    def find_same_document(self, new: Document) -> Document | None:
+        """Return the document that has the identity of a new one, if there is one."""
+        return self._by_fingerprint.get(new.fingerprint)
+
+    def list_packages(self, document: Document) -> list[Package]:
+        """Return the packages that are part of a document, in the order of their arrival."""
+        packages = [self.packages[key] for key in document.package_ids]
+        return sorted(packages, key=lambda package: (package.received_at, package.decided_at))
+
+    def list_versions(self, document: Document) -> list[Package]:
+        """Return the packages that have a document's content, oldest first.
+
+        An update without attachments only changes recipients or metadata, and is not a version.
+        """
+        return [
+            package
+            for package in self.list_packages(document)
+            if not is_recall(package)
+            and (not is_update(package) or package.id in self.with_attachments)
+        ]
+
+    def add_document(self, document: Document) -> None:
+        """Add a new document."""
+        self.load_document(document)
+        self.changes.new_documents[document.id] = document
+
+    def link(self, document: Document, package_id: UUID, *, is_part: bool) -> None:
+        """Record that a package is part of a document, or that it changes the document."""
+        if package_id in document.package_ids or package_id in document.change_ids:
+            return
+        (document.package_ids if is_part else document.change_ids).append(package_id)
+        if is_part:
+            self._owners[package_id] = document
+        self.changes.links.append(DocumentLink(document.id, package_id, is_part))
+
+    def get_address(self, delivery: Delivery) -> RecipientAddress:
+        """Return the sender's decisions about the address of a delivery."""
+        document = self.get_owner(delivery.package_id)
+        if document is None:
+            return RecipientAddress(delivery.address)
+        return document.get_address(delivery.office_id, delivery.address)
+
+    def update_address(self, delivery: Delivery, **decisions: Any) -> None:
+        """Record a decision of the sender about the address of a delivery."""
+        if document := self.get_owner(delivery.package_id):
+            address = structs.replace(self.get_address(delivery), **decisions)
+            self.put_address(document, delivery.office_id, address)
+
+    def put_address(self, document: Document, office_id: str, address: RecipientAddress) -> None:
+        """Add an address to a recipient, or replace the one with the same code."""
+        recipient = document.recipients.get(office_id)
+        addresses = {item.code: item for item in (recipient.addresses if recipient else ())}
+        self._put_recipient(document, office_id, (addresses | {address.code: address}).values())
+
+    def remove_address(self, document: Document, office_id: str, code: str) -> None:
+        """Remove an address that no longer leads to a recipient."""
+        if recipient := document.recipients.get(office_id):
+            others = [item for item in recipient.addresses if item.code != code]
+            self._put_recipient(document, office_id, others)
+
+    def _put_recipient(
+        self, document: Document, office_id: str, addresses: Iterable[RecipientAddress]
+    ) -> None:
+        recipient = Recipient(office_id, tuple(addresses))
+        if recipient != document.recipients.get(office_id):
+            document.recipients[office_id] = recipient
+            self.changes.recipients[document.id, office_id] = recipient
+
+    # --- deliveries ---
+
+    def find_delivery(self, delivery_id: UUID | None) -> Delivery | None:
+        """Return the current state of a delivery, or None if it is not in the set."""
+        return self.get_delivery(delivery_id) if delivery_id in self._deliveries else None
+
+    def get_delivery(self, delivery_id: UUID) -> Delivery:
+        """Return the current state of a delivery."""
+        return self.changes.get_current(self._deliveries[delivery_id])
+
+    def find_delivery_to(self, package_id: UUID, address: str) -> Delivery | None:
+        """Return the delivery of a package to an address, if there is one."""
+        return self.find_delivery(self._by_address[package_id].get(address))
+
+    def list_deliveries(self, packages: Iterable[Package]) -> list[Delivery]:
+        """Return the deliveries of packages, by package and then by position."""
+        return [
+            self.get_delivery(key)
+            for package in packages
+            for key in self._by_address[package.id].values()
+        ]
+
+    def get_carrier(self, delivery: Delivery) -> Delivery:
+        """Return the delivery that takes a package to the office: this one, or its carrier."""
+        return self.find_delivery(delivery.carried_by) or delivery
+
+    def get_next_position(self, package_id: UUID) -> int:
+        """Return the position for a further delivery of a package."""
+        return self._next_position[package_id]
+
+    def get_lane(self, package_id: UUID) -> PriorityLane | None:
+        """Return the lane of a package's deliveries, or None if it has none."""
+        first = self.find_delivery(next(iter(self._by_address[package_id].values()), None))
+        return first.lane if first else None
+
+    def add_delivery(self, delivery: Delivery, entry: SealedLedgerEntry) -> None:
+        """Add a new delivery of a stored package, with its first ledger entry."""
+        self.load_deliveries([delivery])
+        self.changes.added[delivery.id] = delivery
+        self.changes.entries.append(entry)
+
+    def may_reach_office(self, delivery: Delivery) -> bool:
+        """Return whether an office may have received a delivery, or may still receive it."""
+        carrier = self.get_carrier(delivery)
+        fetched = carrier.fetched_at is not None
+        return carrier.state not in FINAL_STATES or (
+            carrier.state is not DeliveryState.RECALLED
+            and may_have_document(carrier.state, carrier.status_code, fetched=fetched)
+        )
+
+    def is_missing(self, delivery: Delivery) -> bool:
+        """Return whether a delivery has failed, or its office has returned the document."""
+        carrier = self.get_carrier(delivery)
+        if carrier.state not in {DeliveryState.FETCHED, DeliveryState.CONFIRMED}:
+            return carrier.state in ENDED_STATES - {DeliveryState.REDIRECTED}
+        return carrier.status_code == REFUSED_STATUS or any(
+            request.outcome is ChangeOutcome.AGREED
+            and request.answered_at is not None
+            and request.answered_at >= carrier.routed_at
+            for request in self.list_withdrawals(carrier)
+        )
+
+    # --- change requests ---
+
+    def list_requests_about(self, delivery: Delivery) -> Collection[ChangeRequestRecord]:
+        """Return the change requests that concern a delivery."""
+        return list(self._requests.get(delivery.id, {}).values())
+
+    def list_withdrawals(self, delivery: Delivery) -> list[ChangeRequestRecord]:
+        """Return the requests by which other packages have withdrawn a delivery."""
+        return [
+            request
+            for request in self.list_requests_about(delivery)
+            if request.kind in STOPPING_CHANGE_KINDS and request.package_id != delivery.package_id
+        ]
+
+    def iter_requests(self) -> Iterator[ChangeRequestRecord]:
+        """Yield all change requests."""
+        for requests in self._requests.values():
+            yield from requests.values()
+
+    def put_request(self, request: ChangeRequestRecord) -> None:
+        """Add a change request, or replace the one of the same package and delivery."""
+        self.load_requests([request])
+        self.changes.requests[request.package_id, request.delivery_id] = request

@@ -1,0 +1,172 @@
+"""Decide when deliveries are forwarded to a peer, and apply what the peer reports about them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any, Final
+from uuid import UUID
+
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
+from axis.delivery.operator_actions import (
+    ActionContext,
+    ActionRequest,
+    OperatorAction,
+    check_redirection,
+    redirect_delivery,
+)
+from axis.delivery.routing import NO_ROUTING_FACTS
+from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.status_rules import ChangeOutcome
+from axis.delivery.transitions import apply_event
+from axis.delivery.values import Delivery
+from axis.directory.snapshot import Directory
+from axis.errors import AxisError
+
+#: The local event and the default cause for each final state at the peer.
+_FINAL_STATE_EVENTS: Final[Mapping[str, tuple[DeliveryEvent, str | None]]] = {
+    DeliveryState.CONFIRMED: (DeliveryEvent.CONFIRM, None),
+    DeliveryState.REFUSED: (DeliveryEvent.REFUSE, "refused-by-system"),
+    DeliveryState.EXPIRED: (DeliveryEvent.EXPIRE, "expired"),
+    DeliveryState.UNDELIVERABLE: (DeliveryEvent.GIVE_UP, "given-up"),
+    DeliveryState.RECALLED: (DeliveryEvent.RECALL, "recalled"),
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PeerDeliveryReport:
+    """What a peer reports about the delivery to one address."""
+
+    state: str
+    cause: str | None
+    holder: str  #: the address to which the peer delivers; it differs after a redirection
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the delivery has ended at the peer."""
+        return self.state in _FINAL_STATE_EVENTS
+
+
+def list_blocked_deliveries(documents: DocumentSet, unaccepted: Collection[UUID]) -> set[UUID]:
+    """Return those of the deliveries that a peer has not accepted that must wait for another.
+
+    A change waits for the document that it changes. A document for an added office waits for the
+    update, which proves to the peer that the sender has added the office.
+    """
+    requests = [
+        request
+        for request in documents.iter_requests()
+        if request.outcome is ChangeOutcome.PENDING
+        and request.delivery_id in unaccepted
+        and request.package_id != request.target_package_id
+    ]
+    changes = {request.package_id for request in requests}
+    changed = {(request.package_id, request.delivery_id) for request in requests}
+    blocked = set()
+    for delivery in map(documents.get_delivery, unaccepted):
+        added_by = documents.get_address(delivery).added_by
+        update = documents.find_delivery_to(added_by, delivery.address) if added_by else None
+        awaits_update = (
+            update is not None
+            and update.id in unaccepted
+            and documents.packages[delivery.package_id].received_at
+            < documents.packages[update.package_id].received_at
+            and (update.package_id, delivery.id) not in changed
+        )
+        if awaits_update or delivery.package_id in changes:
+            blocked.add(delivery.id)
+    return blocked
+
+
+def is_being_withdrawn(documents: DocumentSet, delivery: Delivery) -> bool:
+    """Return whether the sender is waiting for the withdrawal of a delivery."""
+    return any(r.outcome is ChangeOutcome.PENDING for r in documents.list_withdrawals(delivery))
+
+
+def fetch_for_peer(documents: DocumentSet, delivery: Delivery, now: datetime) -> Delivery:
+    """Record that the link takes a delivery. From now on, only the peer can stop it.
+
+    Raises:
+        DeliveryEndedError, TransitionRefusedError: it is no longer open.
+    """
+    digest = documents.packages[delivery.package_id].digest
+    return _apply(documents, delivery, DeliveryEvent.FETCH, now, body=digest)
+
+
+def recall_forwarded_delivery(documents: DocumentSet, delivery: Delivery, now: datetime) -> None:
+    """Recall a delivery that was fetched for forwarding but has not reached an office.
+
+    Raises:
+        DeliveryEndedError, TransitionRefusedError: it has already ended in another way.
+    """
+    taken_back = _take_back(documents, delivery, "recalled", now)
+    _apply(documents, taken_back, DeliveryEvent.RECALL, now, reason="recalled")
+    for request in documents.list_withdrawals(delivery):
+        if request.outcome is ChangeOutcome.PENDING:
+            documents.put_request(replace(request, outcome=ChangeOutcome.STOPPED))
+
+
+def follow_peer_redirection(
+    documents: DocumentSet, delivery: Delivery, holder: str, directory: Directory, now: datetime
+) -> Delivery:
+    """Repeat a redirection that a peer's operator has made, and return the new delivery.
+
+    If this axis cannot route the new address to the peer, the delivery stays as it is.
+    """
+    who, why = delivery.system_id or "", "redirected by the operator of the recipient's axis"
+    context = ActionContext(
+        request=ActionRequest(act=OperatorAction.REDIRECT, who=who, why=why, to=holder),
+        directory=directory,
+        sealer=documents.sealer,
+        now=now,
+        facts=NO_ROUTING_FACTS,
+    )
+    try:
+        route = check_redirection(documents, delivery, context)
+    except AxisError:
+        return delivery
+    if delivery.state is not DeliveryState.FETCHED or route.delivery.system_id != who:
+        return delivery
+    taken_back = _take_back(documents, replace(delivery, status_code=None), "redirected", now)
+    target = redirect_delivery(documents, taken_back, context)
+    for request in documents.list_requests_about(delivery):
+        if request.outcome is ChangeOutcome.PENDING:
+            documents.put_request(replace(request, outcome=ChangeOutcome.MOOT))
+            documents.put_request(replace(request, delivery_id=target.id))
+    return fetch_for_peer(documents, replace(target, status_code=delivery.status_code), now)
+
+
+def apply_peer_outcome(
+    documents: DocumentSet, delivery: Delivery, report: PeerDeliveryReport, now: datetime
+) -> None:
+    """End a delivery in the final state that the peer reports."""
+    event, reason = _FINAL_STATE_EVENTS[report.state]
+    why = f"{report.state} there: {report.cause or '–'}" if reason else None
+    if reason and report.cause in DELIVERY_CAUSES:
+        reason = report.cause
+    body = None if reason else documents.packages[delivery.package_id].digest
+    # If it has ended here meanwhile (given up or expired), both final states stay recorded.
+    with suppress(DeliveryEndedError, TransitionRefusedError):
+        if event is DeliveryEvent.RECALL:
+            recall_forwarded_delivery(documents, delivery, now)
+        else:
+            _apply(documents, delivery, event, now, body=body, reason=reason, why=why)
+
+
+def _take_back(documents: DocumentSet, delivery: Delivery, reason: str, now: datetime) -> Delivery:
+    """Undo the link's fetch. The state table leaves the fetched state through the parked state."""
+    parked = _apply(documents, delivery, DeliveryEvent.PARK, now, reason=reason)
+    return replace(parked, fetched_at=None)
+
+
+def _apply(
+    documents: DocumentSet, delivery: Delivery, event: DeliveryEvent, now: datetime, **details: Any
+) -> Delivery:
+    transition = apply_event(
+        delivery, event, sealer=documents.sealer, now=now, system=delivery.system_id, **details
+    )
+    return documents.changes.record(delivery, transition)

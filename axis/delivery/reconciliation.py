@@ -1,0 +1,264 @@
+"""Compare what the sender intends with the actual deliveries, and correct the difference.
+
+Every event that can change a document's recipients ends with :func:`reconcile`.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+from uuid import UUID
+
+from msgspec import structs
+
+from axis.delivery.admission.admit import NO_SYSTEM, DeliveryRoute
+from axis.delivery.document import is_change
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.ids import derive_delivery_id
+from axis.delivery.lanes import get_priority_lane
+from axis.delivery.states import UNDELIVERED_STATES, DeliveryEvent, DeliveryState
+from axis.delivery.status_rules import ChangeOutcome
+from axis.delivery.transitions import apply_event
+from axis.delivery.values import Delivery, Package
+from axis.envelope.values import OrganId
+from axis.ledger.entry import LedgerEntry
+from axis.ledger.events import RECEIVER_ADDED, RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
+
+#: Hold reason of a reopened delivery that has no route yet. The scheduler routes it.
+SENT_AGAIN_REASON: Final = "sent-again"
+#: Cause of a delivery that another one carries, because both go to the same office.
+SAME_OFFICE_REASON: Final = "same-office"
+
+
+def reconcile(documents: DocumentSet, now: datetime, *, indirect: Collection[UUID] = ()) -> None:
+    """Give each office one copy of each package, and keep recipients and requests in step.
+
+    Args:
+        documents: the documents after an event.
+        now: the time of the event.
+        indirect: new deliveries whose office is the successor of the addressed one.
+    """
+    moved = {after.id for _, after in documents.changes.moves}
+    _close_obsolete_requests(documents)
+    _separate_addresses(documents, now)
+    _follow_moves(documents)
+    for deliveries in _group_copies(documents):
+        _combine_copies(documents, deliveries, {*moved, *indirect}, now)
+    for delivery in documents.list_deliveries(documents.packages.values()):
+        carrier = documents.get_carrier(delivery)
+        if carrier.carried_by not in {None, delivery.carried_by}:  # it is now carried itself
+            documents.changes.update(replace(delivery, carried_by=carrier.carried_by))
+
+
+def ensure_delivery(
+    documents: DocumentSet,
+    package: Package,
+    route: DeliveryRoute,
+    now: datetime,
+    *,
+    is_addressed: bool = False,
+) -> Delivery:
+    """Deliver a stored package by a route, unless the office has it or is about to get it.
+
+    Unless the package itself addresses the office, the ledger entry says why the office gets it.
+    """
+    delivery = documents.find_delivery_to(package.id, route.address)
+    if delivery is None:
+        return _add_delivery(documents, package, route, now, is_addressed=is_addressed)
+    is_replaced = delivery.state is DeliveryState.REDIRECTED and delivery.carried_by is None
+    if is_replaced or documents.is_missing(delivery):
+        return reopen_delivery(documents, delivery, route, now)
+    return delivery
+
+
+def reopen_delivery(
+    documents: DocumentSet, delivery: Delivery, route: DeliveryRoute | None, now: datetime
+) -> Delivery:
+    """Start a delivery again. If it has no route to a system, it is held."""
+    sealer, event = documents.sealer, DeliveryEvent.SEND_AGAIN
+    if route is not None and route.system_id is not None:
+        rerouted = replace(delivery, office_id=route.office_id, system_id=route.system_id)
+        system, served = route.system_id, route.served
+        reopened = apply_event(
+            rerouted, event, sealer=sealer, now=now, system=system, served=served
+        )
+        return documents.changes.record(delivery, reopened)
+    reopened = apply_event(delivery, event, sealer=sealer, now=now)
+    reason = route.held_reason if route is not None else SENT_AGAIN_REASON
+    waiting = replace(reopened.delivery, system_id=None)
+    held = apply_event(waiting, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=reason)
+    return documents.changes.record(delivery, reopened, held)
+
+
+def _add_delivery(
+    documents: DocumentSet,
+    package: Package,
+    route: DeliveryRoute,
+    now: datetime,
+    *,
+    is_addressed: bool,
+) -> Delivery:
+    sealer, is_held = documents.sealer, route.held_reason is not None
+    role = RECEIVER_HOLDER if route.is_holder else RECEIVER_ADDED
+    group = {"group": route.group} if route.group else None
+    delivery_id = derive_delivery_id(package.id, route.address)
+    entry = sealer.seal(
+        LedgerEntry(
+            event=LedgerEvent.CONSIGNMENT_HELD if is_held else LedgerEvent.CONTENT_CONSIGNMENT,
+            at=now,
+            package_id=package.id,
+            delivery_id=delivery_id,
+            prev=sealer.entry_id(LedgerEvent.SUBMISSION_ACCEPTANCE, package.id),
+            recipient=route.address,
+            served=route.served,
+            system=route.system_id,
+            reason=route.held_reason,
+            facts=group if is_addressed else {RECEIVER_FACT: role},
+        )
+    )
+    delivery = Delivery(
+        id=delivery_id,
+        package_id=package.id,
+        position=documents.get_next_position(package.id),
+        address=route.address,
+        office_id=route.office_id,
+        system_id=route.system_id,
+        lane=documents.get_lane(package.id) or get_priority_lane(package.priority or 0),
+        state=DeliveryState.HELD if is_held else DeliveryState.ROUTED,
+        held_reason=route.held_reason,
+        routed_at=now,
+        last_entry=entry.entry_id,
+    )
+    documents.add_delivery(delivery, entry)
+    documents.update_address(delivery, group=documents.get_address(delivery).group or route.group)
+    return delivery
+
+
+def _close_obsolete_requests(documents: DocumentSet) -> None:
+    """Close the requests about a stopped delivery, and the requests of a stopped change."""
+    stopped = [d for d in documents.changes.updated.values() if d.state is DeliveryState.RECALLED]
+    targets = {delivery.id for delivery in stopped}
+    changes = {(delivery.package_id, delivery.office_id) for delivery in stopped}
+    for request in list(documents.iter_requests()):
+        is_obsolete = (
+            request.delivery_id in targets or (request.package_id, request.office_id) in changes
+        )
+        if is_obsolete and request.outcome is ChangeOutcome.PENDING:
+            documents.put_request(replace(request, outcome=ChangeOutcome.MOOT))
+
+
+def _separate_addresses(documents: DocumentSet, now: datetime) -> None:
+    """Give an address its own delivery again if its carrier was recalled or went elsewhere."""
+    for delivery in documents.list_deliveries(documents.packages.values()):
+        carrier = documents.get_carrier(delivery)
+        if carrier.id == delivery.id or carrier.id not in documents.changes.updated:
+            continue
+        if carrier.office_id != delivery.office_id:
+            reopen_delivery(documents, delivery, None, now)
+        elif carrier.state is DeliveryState.RECALLED:
+            reopen_delivery(documents, delivery, build_route_to_holder(carrier), now)
+
+
+def build_route_to_holder(delivery: Delivery) -> DeliveryRoute:
+    """Return the route to the office and system that a delivery went to."""
+    return DeliveryRoute(
+        address=OrganId(delivery.address),
+        office_id=delivery.office_id,
+        served=None,
+        system_id=delivery.system_id,
+        held_reason=None if delivery.system_id else NO_SYSTEM,
+        is_holder=True,
+    )
+
+
+def _follow_moves(documents: DocumentSet) -> None:
+    """Move the sender's decisions and the open requests to the offices that now get deliveries."""
+    moves, documents.changes.moves = documents.changes.moves, []
+    new_offices = {
+        (before.package_id, before.office_id): after.office_id for before, after in moves
+    }
+    for request in list(documents.iter_requests()):
+        office_id = new_offices.get((request.package_id, request.office_id))
+        if office_id is not None and request.outcome is ChangeOutcome.PENDING:
+            documents.put_request(replace(request, office_id=office_id))
+    owned = [(move, owner) for move in moves if (owner := documents.get_owner(move[0].package_id))]
+    for (before, after), document in owned:
+        address = structs.replace(documents.get_address(before), code=after.address)
+        documents.put_address(document, after.office_id, address)
+    for (before, _), document in owned:
+        left = (documents.find_delivery_to(key, before.address) for key in document.package_ids)
+        if all(delivery is None or delivery.office_id != before.office_id for delivery in left):
+            documents.remove_address(document, before.office_id, before.address)
+
+
+def _group_copies(documents: DocumentSet) -> Iterable[list[Delivery]]:
+    """Group the deliveries that take the same bytes to the same office.
+
+    The bytes of a document can be in two packages, if the office's next system submitted them too.
+    """
+    copies: dict[tuple[object, str], list[Delivery]] = defaultdict(list)
+    for document in documents.documents.values():
+        for package in documents.list_packages(document):
+            content = package.id if is_change(package) else (document.id, package.digest)
+            for delivery in documents.list_deliveries([package]):
+                if delivery.carried_by is None:
+                    copies[content, delivery.office_id].append(delivery)
+    return [deliveries for deliveries in copies.values() if len(deliveries) > 1]
+
+
+def _combine_copies(
+    documents: DocumentSet,
+    deliveries: Sequence[Delivery],
+    indirect: Collection[UUID],
+    now: datetime,
+) -> None:
+    """Let one delivery carry the others that the office's system has not fetched."""
+    live = [
+        delivery
+        for delivery in deliveries
+        if documents.may_reach_office(delivery)
+        and not documents.is_missing(delivery)
+        and delivery.state is not DeliveryState.PARKED
+        and delivery.held_reason != SENT_AGAIN_REASON
+    ]
+    live.sort(key=lambda d: (d.fetched_at is None, d.state is DeliveryState.HELD, d.id in indirect))
+    carried = [d for d in live[1:] if d.state in UNDELIVERED_STATES and d.fetched_at is None]
+    for delivery in carried:
+        ended = apply_event(
+            delivery,
+            DeliveryEvent.REDIRECT,
+            sealer=documents.sealer,
+            now=now,
+            reason=SAME_OFFICE_REASON,
+            served=live[0].address,
+        )
+        documents.changes.update(replace(ended.delivery, carried_by=live[0].id), ended.entry)
+
+
+def show_carried_deliveries(
+    deliveries: Sequence[Delivery], others: Iterable[Delivery] = ()
+) -> list[Delivery]:
+    """Return deliveries as their sender sees them: a carried one has the state of its carrier.
+
+    ``others`` are the deliveries of other packages that the carriers may be among.
+    """
+    known = {delivery.id: delivery for delivery in (*others, *deliveries)}
+    replacements = {d.redirect_of: d for d in known.values() if d.redirect_of is not None}
+    shown = []
+    for delivery in deliveries:
+        final = known.get(delivery.carried_by or delivery.id, delivery)
+        while (
+            delivery.carried_by
+            and final.state is DeliveryState.REDIRECTED
+            and final.id in replacements
+        ):
+            final = replacements[final.id]
+        identity = {name: getattr(delivery, name) for name in _IDENTITY_FIELDS}
+        shown.append(delivery if final is delivery else replace(final, **identity))
+    return shown
+
+
+_IDENTITY_FIELDS: Final = ("id", "package_id", "position", "address", "redirect_of", "carried_by")

@@ -1,0 +1,1 @@
+"""Load documents for an event, and save its effects."""

@@ -1,0 +1,52 @@
+"""Encode and parse the HTTP headers in which a peer says why it forwards a package."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import datetime
+from typing import Final, NamedTuple
+from urllib.parse import quote, unquote
+
+#: Reverse proxies commonly refuse header lines of more than 8 KiB.
+MAX_HEADER_LENGTH: Final = 7500
+
+
+class PeerHeaders(NamedTuple):
+    """The details of a forwarded submission. See ``IntakeNotice`` for their meaning."""
+
+    forwarded_to: tuple[str, ...] | None = None
+    routed_at: datetime | None = None
+    reports_for: str | None = None
+
+
+NO_PEER_HEADERS: Final = PeerHeaders()
+
+
+def format_peer_headers(details: PeerHeaders) -> dict[str, str]:
+    """Return the headers. A list of recipients that is too long is omitted, and then means all."""
+    recipients = ",".join(quote(address, safe="") for address in details.forwarded_to or ())
+    headers = {
+        "Axis-Recipients": recipients if len(recipients) <= MAX_HEADER_LENGTH else "",
+        "Axis-Routed-At": details.routed_at.isoformat() if details.routed_at else "",
+        "Axis-Reports-For": quote(details.reports_for or "", safe=""),
+    }
+    return {name: value for name, value in headers.items() if value}
+
+
+def parse_peer_headers(get_header: Callable[[str], str | None]) -> PeerHeaders:
+    """Parse the headers, which are looked up by lower-case name. An invalid time is ignored."""
+    recipients, reports_for = get_header("axis-recipients"), get_header("axis-reports-for")
+    addresses = [unquote(part.strip()) for part in recipients.split(",")] if recipients else []
+    return PeerHeaders(
+        forwarded_to=tuple(addresses) or None,
+        routed_at=_parse_time(get_header("axis-routed-at")),
+        reports_for=unquote(reports_for) if reports_for else None,
+    )
+
+
+def _parse_time(text: str | None) -> datetime | None:
+    try:
+        at = datetime.fromisoformat(text) if text else None
+    except ValueError:
+        return None
+    return at if at is not None and at.tzinfo is not None else None

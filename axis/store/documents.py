@@ -1,0 +1,252 @@
+"""Load documents with their recipients, deliveries and requests, and write their rows."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from enum import IntEnum
+from typing import Any, Final
+from uuid import UUID
+
+import msgspec
+import sqlalchemy as sa
+
+from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.document import Document, Recipient, RecipientAddress, is_update
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.status_rules import REFUSED_STATUS
+from axis.delivery.values import Delivery
+from axis.store.bulk import InsertBatch, build_upsert, insert_batches, insert_rows
+from axis.store.deliveries import row_to_delivery
+from axis.store.ledger import find_attachment_digests
+from axis.store.packages import find_packages
+from axis.store.requests import row_to_request
+from axis.store.retention import filter_purged_packages
+from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.delivery_tracking import CHANGE_REQUEST
+from axis.store.tables.documents import DOCUMENT, DOCUMENT_LINK, RECIPIENT
+
+_DOCUMENT_COLUMNS: Final = {
+    "id": "uuid",
+    "sender_office": "varchar",
+    "name": "varchar",
+    "sign": "varchar",
+    "issued_on": "date",
+    "fingerprint": "bytea",
+}
+_RECIPIENT_COLUMNS: Final = {"document_id": "uuid", "office_id": "varchar", "addresses": "text"}
+_ENCODER: Final = msgspec.json.Encoder()
+_ADDRESS_DECODER: Final = msgspec.json.Decoder(tuple[RecipientAddress, ...])
+
+_IDS: Final[Any] = sa.bindparam("ids", expanding=True)
+#: Selects the documents that packages or documents with the given ids belong to or change.
+_IS_RELATED: Final = DOCUMENT.c.id.in_(
+    sa.union(
+        sa.select(DOCUMENT.c.id).where(DOCUMENT.c.id.in_(_IDS)).correlate(None),
+        sa.select(DOCUMENT_LINK.c.document_id)
+        .where(DOCUMENT_LINK.c.package_id.in_(_IDS))
+        .correlate(None),
+    )
+)
+_LOCK_DOCUMENTS: Final = (
+    sa.select(DOCUMENT.c.id).where(_IS_RELATED).order_by(DOCUMENT.c.id).with_for_update()
+)
+_SELECT_DOCUMENTS: Final = (
+    sa.select(DOCUMENT, DOCUMENT_LINK.c.package_id, DOCUMENT_LINK.c.is_part)
+    .outerjoin(DOCUMENT_LINK, DOCUMENT_LINK.c.document_id == DOCUMENT.c.id)
+    .where(_IS_RELATED)
+)
+
+
+class LoadDepth(IntEnum):
+    """How much of a document an event needs. Each level includes the previous ones."""
+
+    DELIVERIES = 1  #: packages and deliveries; the documents themselves are not locked
+    RECIPIENTS = 2  #: recipients and change requests
+    HISTORY = 3  #: which packages have attachments or were purged, and when offices refused them
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DocumentScope:
+    """The part of some documents that is loaded."""
+
+    depth: LoadDepth = LoadDepth.HISTORY
+    #: If set, only the deliveries to these offices or addresses, and those related to them.
+    offices: frozenset[str] | None = None
+    addresses: frozenset[str] = frozenset()
+    is_locked: bool = True
+
+
+def load_document_set(
+    connection: sa.Connection, documents: DocumentSet, ids: Collection[UUID], scope: DocumentScope
+) -> None:
+    """Fill a set with packages, and with the documents that they belong to or change.
+
+    ``ids`` are ids of packages or documents. Documents are locked before deliveries, each in the
+    order of their ids, so that processes do not deadlock.
+    """
+    wanted, is_deep = set(ids), scope.depth >= LoadDepth.RECIPIENTS
+    if is_deep:
+        request = CHANGE_REQUEST.c
+        targets = sa.select(request.target_package_id).where(request.package_id.in_(wanted))
+        wanted |= set(connection.scalars(targets.distinct()))
+        if scope.is_locked:
+            connection.execute(_LOCK_DOCUMENTS, {"ids": list(wanted)})
+    found = _select_documents(connection, wanted)
+    wanted.update(*(d.package_ids + d.change_ids for d in found.values()), found)
+    documents.packages |= find_packages(connection, wanted)
+    for document in found.values():
+        if document.id in documents.packages:
+            document.package_ids.insert(0, document.id)
+        documents.load_document(document)
+    package_ids = list(documents.packages)
+    deliveries = _select_deliveries(connection, package_ids, scope)
+    if is_deep:
+        deliveries = _load_requests(connection, documents, deliveries, scope)
+        offices = scope.offices and scope.offices | {d.office_id for d in deliveries}
+        _load_recipients(connection, found, offices)
+        _load_deciding_packages(connection, documents)
+    documents.load_deliveries(sorted(deliveries, key=lambda delivery: delivery.position))
+    if scope.depth >= LoadDepth.HISTORY:
+        _load_history(connection, documents, package_ids)
+
+
+def _select_documents(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, Document]:
+    found: dict[UUID, Document] = {}
+    for row in connection.execute(_SELECT_DOCUMENTS, {"ids": list(ids)}):
+        if row.id not in found:
+            found[row.id] = Document(**{name: getattr(row, name) for name in _DOCUMENT_COLUMNS})
+        if row.package_id is not None:
+            document = found[row.id]
+            (document.package_ids if row.is_part else document.change_ids).append(row.package_id)
+    return found
+
+
+def _select_deliveries(
+    connection: sa.Connection,
+    package_ids: Collection[UUID],
+    scope: DocumentScope,
+    ids: Collection[UUID] = (),
+) -> list[Delivery]:
+    c = DELIVERY.c
+    query = sa.select(DELIVERY).where(c.package_id.in_(package_ids)).order_by(c.id)
+    if scope.offices is not None:
+        conditions = [c.office_id.in_(scope.offices)]
+        if scope.addresses:
+            conditions += [c.address.in_(scope.addresses), c.redirect_of.is_not(None)]
+        query = query.where(sa.or_(*conditions, *([c.id.in_(ids)] if ids else [])))
+    rows = connection.execute(query.with_for_update() if scope.is_locked else query)
+    return [row_to_delivery(row) for row in rows]
+
+
+def _load_requests(
+    connection: sa.Connection,
+    documents: DocumentSet,
+    deliveries: list[Delivery],
+    scope: DocumentScope,
+) -> list[Delivery]:
+    """Load the requests, and return the deliveries with any others that the rules then need."""
+    c, package_ids = CHANGE_REQUEST.c, list(documents.packages)
+    query = sa.select(CHANGE_REQUEST).where(c.target_package_id.in_(package_ids))
+    if scope.offices is None:
+        documents.load_requests(map(row_to_request, connection.execute(query)))
+        return deliveries
+    offices = scope.offices | {delivery.office_id for delivery in deliveries}
+    at_offices = sa.select(DELIVERY.c.id).where(
+        DELIVERY.c.package_id.in_(package_ids), DELIVERY.c.office_id.in_(offices)
+    )
+    query = query.where(c.office_id.in_(offices) | c.delivery_id.in_(at_offices))
+    documents.load_requests(map(row_to_request, connection.execute(query)))
+    needed = {request.delivery_id for request in documents.iter_requests()}
+    if offices == scope.offices and needed <= {delivery.id for delivery in deliveries}:
+        return deliveries
+    return _select_deliveries(connection, package_ids, replace(scope, offices=offices), needed)
+
+
+def _load_recipients(
+    connection: sa.Connection, found: dict[UUID, Document], offices: Collection[str] | None
+) -> None:
+    query = sa.select(RECIPIENT).where(RECIPIENT.c.document_id.in_(found))
+    if offices is not None:
+        query = query.where(RECIPIENT.c.office_id.in_(offices))
+    for document_id, office_id, addresses in connection.execute(query):
+        recipient = Recipient(office_id, _ADDRESS_DECODER.decode(addresses))
+        found[document_id].recipients[office_id] = recipient
+
+
+def _load_deciding_packages(connection: sa.Connection, documents: DocumentSet) -> None:
+    """Load the statuses that have made or answered requests."""
+    ids = {
+        key
+        for request in documents.iter_requests()
+        for key in (request.package_id, request.answer_package_id)
+        if key is not None and key not in documents.packages
+    }
+    if ids:
+        documents.packages |= find_packages(connection, ids)
+
+
+def _load_history(
+    connection: sa.Connection, documents: DocumentSet, package_ids: Collection[UUID]
+) -> None:
+    updates = [key for key in package_ids if is_update(documents.packages[key])]
+    if updates:
+        documents.with_attachments |= find_attachment_digests(connection, updates).keys()
+    documents.purged |= filter_purged_packages(connection, package_ids)
+    c = PACKAGE.c
+    refusals = (
+        sa.select(c.about_delivery_id, sa.func.max(c.received_at, type_=c.received_at.type))
+        .where(c.about_package_id.in_(package_ids), c.status_code == REFUSED_STATUS)
+        .group_by(c.about_delivery_id)
+    )
+    documents.refused_at |= {row[0]: row[1] for row in connection.execute(refusals)}
+
+
+def build_document_rows(documents: Sequence[Document]) -> list[InsertBatch]:
+    """Build the rows of new documents and their recipients."""
+    rows = [(d.id, d.sender_office, d.name, d.sign, d.issued_on, d.fingerprint) for d in documents]
+    recipients = [
+        (document.id, office_id, _ENCODER.encode(recipient.addresses).decode())
+        for document in documents
+        for office_id, recipient in document.recipients.items()
+        if recipient.addresses
+    ]
+    return [
+        InsertBatch(DOCUMENT.name, _DOCUMENT_COLUMNS, rows),
+        InsertBatch(RECIPIENT.name, _RECIPIENT_COLUMNS, recipients),
+    ]
+
+
+def save_documents(connection: sa.Connection, changes: DeliveryChanges) -> None:
+    """Write the new and changed documents, links and recipients."""
+    new = changes.new_documents
+    insert_batches(connection, build_document_rows(list(new.values())))
+    for stub in changes.filled_stubs.values():
+        values = {name: getattr(stub, name) for name in _DOCUMENT_COLUMNS}
+        connection.execute(sa.update(DOCUMENT).where(DOCUMENT.c.id == stub.id).values(values))
+    insert_rows(connection, DOCUMENT_LINK, [link._asdict() for link in changes.links])
+    _save_recipients(
+        connection, ((key, item) for (key, _), item in changes.recipients.items() if key not in new)
+    )
+
+
+def _save_recipients(
+    connection: sa.Connection, recipients: Iterable[tuple[UUID, Recipient]]
+) -> None:
+    c, rows = RECIPIENT.c, []
+    for document_id, recipient in recipients:
+        if recipient.addresses:
+            values = document_id, recipient.office_id, _ENCODER.encode(recipient.addresses).decode()
+            rows.append(dict(zip(_RECIPIENT_COLUMNS, values, strict=True)))
+        else:
+            key = (c.document_id == document_id, c.office_id == recipient.office_id)
+            connection.execute(sa.delete(RECIPIENT).where(*key))
+    if rows:
+        insert = build_upsert(connection, RECIPIENT)
+        connection.execute(
+            insert.on_conflict_do_update(
+                index_elements=[c.document_id, c.office_id],
+                set_={"addresses": insert.excluded.addresses},
+            ),
+            rows,
+        )
