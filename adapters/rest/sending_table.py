@@ -78,6 +78,16 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
                     "addresses for which it is forwarded, separated by commas.",
                 ),
                 ApiParameter(
+                    name="Axis-Routed-At",
+                    meaning="Set by a peer that forwards a package. States when the peer last "
+                    "routed the package, which distinguishes a resubmission from a retry.",
+                ),
+                ApiParameter(
+                    name="Axis-Reports-For",
+                    meaning="Set by a peer that forwards a status. States the percent-encoded "
+                    "address of the delivery to which the peer has applied the status.",
+                ),
+                ApiParameter(
                     name="Prefer",
                     meaning="Use `wait=20` to wait up to 20 seconds for the validation result, or "
                     "`respond-async` not to wait. Add `receipts` to include the signed "

@@ -37,6 +37,13 @@ PRESERVED = (
     "select id, package_id, address, office_id, system_id, state from delivery order by id",
     "select log, leaf_index, leaf from ledger_entry order by log, leaf_index",
 )
+WITHOUT_RECIPIENT = """
+select d.id from delivery d join package p on p.id = d.package_id
+left join document_link l on l.package_id = p.id and l.is_part
+where p.kind <> 'status' and not exists (
+  select 1 from recipient r
+  where r.document_id = coalesce(l.document_id, p.id) and r.office_id = d.office_id
+)"""
 
 
 class StoredInstallation:
@@ -86,6 +93,7 @@ def test_an_installation_of_an_earlier_release_is_upgraded_without_loss(stored):
     stored.run("db", "check")
     assert [stored.query(query) for query in PRESERVED] == before
     stored.run("ledger", "verify")
+    assert not stored.query(WITHOUT_RECIPIENT)
 
     sealer = EntrySealer(read_key_file(stored.home / "salt.key"))
     bodies = DiskBodyStore(stored.home / "bodies")

@@ -45,7 +45,8 @@ from axis.services.packages.validation import validate_package
 from axis.settings import DatabaseSettings
 from axis.store.bodies import DiskBodyStore
 from axis.store.deliveries import list_package_deliveries
-from axis.store.directory_changes import update_directory
+from axis.store.directory import load_directory
+from axis.store.directory_changes import revert_directory_change, update_directory
 from axis.store.engine import open_engine, transaction
 from axis.store.migrate import upgrade_schema
 from axis.store.packages import find_package
@@ -122,6 +123,7 @@ class World:
             clock=lambda: self.now,
             types=reference.types,
         )
+        self.last_batch = done
         if told is not None:
             told += [(system_id, notice.delivery_id) for system_id, notice in done.deliveries]
         return [package.notice.package_id for package in judged]
@@ -220,6 +222,13 @@ class World:
             **rules,
         )
         self.change(lambda d: plan_reorganisation(d, [act], source="test"), kind="succession")
+        self.now += timedelta(seconds=1)
+
+    def revoke_last_change(self) -> None:
+        """Revoke the latest change of the directory."""
+        with transaction(self.engine) as connection:
+            version = load_directory(connection).version
+        revert_directory_change(self.engine, version, by="test", basis="ghi nhầm", at=self.now)
         self.now += timedelta(seconds=1)
 
     def connect(self, system: str, *codes: str, by: ReceiveMethod = ReceiveMethod.POLL) -> None:

@@ -13,6 +13,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.reconciliation import show_carried_deliveries
 from axis.delivery.values import Delivery, Package
 from axis.envelope.diagnosis import diagnose_package
 from axis.envelope.limits import PackageLimits
@@ -21,7 +22,7 @@ from axis.services.packages.errors import build_set_aside_refusal
 from axis.services.packages.intake import SubmissionTicket
 from axis.store import notifications
 from axis.store.access import claim_idempotency_key
-from axis.store.deliveries import list_package_deliveries
+from axis.store.deliveries import list_foreign_carriers, list_package_deliveries
 from axis.store.engine import open_read_connection, transaction
 from axis.store.notifications import find_packages_with_deliveries
 from axis.store.packages import find_packages, select_sent_packages
@@ -54,10 +55,16 @@ def load_verdicts(
     """Return the verdicts and deliveries of the given packages, omitting pending packages."""
     with open_read_connection(engine) as connection:
         decided = find_packages_with_deliveries(connection, package_ids)
-    return {
-        package_id: VerdictWithDeliveries(package=package, deliveries=tuple(deliveries))
-        for package_id, (package, deliveries) in decided.items()
-    }
+        return {key: _build_verdict(connection, *found) for key, found in decided.items()}
+
+
+def _build_verdict(
+    connection: sa.Connection, package: Package, deliveries: Sequence[Delivery]
+) -> VerdictWithDeliveries:
+    if any(delivery.carried_by for delivery in deliveries):
+        carriers = list_foreign_carriers(connection, deliveries)
+        deliveries = show_carried_deliveries(deliveries, carriers)
+    return VerdictWithDeliveries(package=package, deliveries=tuple(deliveries))
 
 
 def find_verdict(engine: sa.Engine, package_id: UUID) -> VerdictWithDeliveries | None:
@@ -131,10 +138,7 @@ def list_sent_verdicts(
         deliveries: dict[UUID, list[Delivery]] = {package.id: [] for package in packages}
         for delivery in list_package_deliveries(connection, list(deliveries)):
             deliveries[delivery.package_id].append(delivery)
-    return [
-        VerdictWithDeliveries(package=package, deliveries=tuple(deliveries[package.id]))
-        for package in packages
-    ]
+        return [_build_verdict(connection, package, deliveries[package.id]) for package in packages]
 
 
 def check_body_retained(engine: sa.Engine, package_id: UUID) -> None:

@@ -22,8 +22,6 @@ from axis.envelope.values import BusinessType
 from axis.services.deliveries.actions import apply_operator_action
 from axis.settings import PolicySettings
 from axis.store.deliveries import save_deliveries
-from axis.store.directory import load_directory
-from axis.store.directory_changes import revert_directory_change
 from axis.store.directory_groups import save_office_group
 from axis.store.engine import transaction
 from axis.store.reminders import find_reminder_times
@@ -393,13 +391,6 @@ def test_who_gets_a_redirected_update_answers_it(world: World) -> None:
 # --- offices own their documents ---
 
 
-def revoke_last_change(world: World) -> None:
-    with transaction(world.engine) as connection:
-        version = load_directory(connection).version
-    revert_directory_change(world.engine, version, by="test", basis="ghi nhầm", at=world.now)
-    world.now += timedelta(seconds=1)
-
-
 @pytest.mark.parametrize("successor", [None, MINISTRY])
 def test_a_revoked_merger_takes_unfetched_deliveries_away_from_the_false_successor(
     world, successor
@@ -409,7 +400,7 @@ def test_a_revoked_merger_takes_unfetched_deliveries_away_from_the_false_success
     scheduler = world.scheduler()
     scheduler.release_deliveries()
     assert world.deliveries(first)[OTHER].system_id == "nghean"
-    revoke_last_change(world)
+    world.revoke_last_change()
     if successor:
         world.reorganise("merge", OTHER, successor)
     scheduler.release_deliveries()
@@ -426,7 +417,7 @@ def test_after_a_revoked_merger_an_update_is_with_the_office_that_has_the_docume
     if fetched:
         world.take(world.deliveries(first)[OTHER])
     update = world.send(change_of(paper, UPDATE, to=[OTHER]))
-    revoke_last_change(world)
+    world.revoke_last_change()
     world.scheduler().release_deliveries()
     assert [world.deliveries(sent)[OTHER].system_id for sent in (first, update)] == [system] * 2
     assert world.answer(world.report("15", paper, by=PROVINCE if fetched else OTHER)) == "accepted"
