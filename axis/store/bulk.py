@@ -178,6 +178,18 @@ def is_postgresql(connection: sa.Connection) -> bool:
     return connection.dialect.name == "postgresql"
 
 
+def prefer_indexes(connection: sa.Connection) -> None:
+    """Make PostgreSQL use indexes for the rest of the transaction, even on small tables.
+
+    A plan that is prepared while a table is small would compare each of its rows with each id in a
+    list, and would stay in use while the table grows.
+    """
+    if is_postgresql(connection):
+        connection.exec_driver_sql(
+            "select set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)"
+        )
+
+
 def select_rows_by_ids(
     connection: sa.Connection, statement: str, ids: Collection[UUID] | Collection[str]
 ) -> Sequence[Sequence[Any]]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import Any, Final, NamedTuple
 from uuid import UUID
 
@@ -40,6 +40,7 @@ UNFINISHED_STATE_VALUES = (
 
 #: The fields of a record, which are columns of the table.
 _FIELDS: Final = tuple(Delivery.__slots__)
+_FIELDS_GETTER: Final = itemgetter(*_FIELDS)
 
 _TIMESTAMP_FIELDS: Final = ("routed_at", "offered_at", "fetched_at", "confirmed_at", "ended_at")
 
@@ -366,7 +367,7 @@ def _delivery_to_row(delivery: Delivery) -> dict[str, Any]:
 
 def row_to_delivery(row: sa.Row[Any]) -> Delivery:
     """Convert a delivery table row to a :class:`Delivery`."""
-    return _values_to_delivery([getattr(row, name) for name in _FIELDS])
+    return _values_to_delivery(_FIELDS_GETTER(row._mapping))
 
 
 def _values_to_delivery(row: Sequence[Any]) -> Delivery:

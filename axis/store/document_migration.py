@@ -11,6 +11,7 @@ import sqlalchemy as sa
 
 from axis.envelope.values import STATUS_MESSAGE_TYPE
 from axis.ledger.entry import parse_leaf
+from axis.store.bulk import prefer_indexes
 from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.delivery_tracking import (
     CHANGE_REQUEST,
@@ -58,6 +59,7 @@ def list_next_packages(
 
 def filter_packages_without_document(connection: sa.Connection, ids: Collection[UUID]) -> set[UUID]:
     """Return those accepted packages that should be part of a document but are not."""
+    prefer_indexes(connection)
     c, link = PACKAGE.c, DOCUMENT_LINK.c
     query = sa.select(c.id).where(c.id.in_(ids), c.accepted, c.kind != STATUS_MESSAGE_TYPE)
     first = sa.select(DOCUMENT.c.id).where(DOCUMENT.c.id.in_(ids))

@@ -16,7 +16,7 @@ from axis.delivery.document import Document, Recipient, RecipientAddress, is_upd
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.status_rules import REFUSED_STATUS
 from axis.delivery.values import Delivery
-from axis.store.bulk import InsertBatch, build_upsert, insert_batches, insert_rows
+from axis.store.bulk import InsertBatch, build_upsert, insert_batches, insert_rows, prefer_indexes
 from axis.store.deliveries import row_to_delivery
 from axis.store.ledger import find_attachment_digests
 from axis.store.packages import find_packages
@@ -85,6 +85,7 @@ def load_document_set(
     ``ids`` are ids of packages or documents. Documents are locked before deliveries, each in the
     order of their ids, so that processes do not deadlock.
     """
+    prefer_indexes(connection)
     wanted, is_deep = set(ids), scope.depth >= LoadDepth.RECIPIENTS
     if is_deep:
         request = CHANGE_REQUEST.c

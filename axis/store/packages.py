@@ -317,7 +317,8 @@ def _package_to_row(package: Package) -> dict[str, Any]:
 
 def row_to_package(row: sa.Row[Any]) -> Package:
     """Convert a row of the package table to a package."""
-    values = {name: getattr(row, name) for name in Package.__slots__}
+    columns = row._mapping
+    values = {name: columns[name] for name in Package.__slots__}
     values["refusal"] = refusal_from_json(values["refusal"])
     return Package(**values)
 

@@ -15,8 +15,9 @@ from adapters.peer import forwarding
 from axis.delivery.states import DeliveryState
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.ledger.events import LedgerEvent
+from axis.services.peers.forwarding import list_packages_to_forward
 from axis.store.engine import transaction
-from axis.store.peers import ForwardingBundle, list_bundles_to_forward
+from axis.store.peers import ForwardingBundle
 from tests.adapters.peer.axes import PROVINCE, Axis, ask_now, delivery, entries, facts, letter, send
 from tests.support.documents import H14, H41
 
@@ -112,10 +113,9 @@ def test_what_was_recalled_before_it_went_on_never_goes(axes: tuple[Axis, Axis])
     nation, province = axes
     with nation.at_work():
         sent = send(nation, letter(nation))
-        with transaction(nation.installation.engine) as connection:
-            (bundle,) = list_bundles_to_forward(
-                connection, PROVINCE, now=datetime.now(UTC), limit=10
-            )
+        engine, sealer = nation.installation.engine, nation.installation.sealer
+        (bundle,) = list_packages_to_forward(engine, sealer, PROVINCE, now=datetime.now(UTC))
+        with transaction(engine) as connection:
             connection.execute(sa.text("update delivery set state = 'recalled', ended_at = now()"))
         with province.at_work():
             assert asyncio.run(send_on(nation, bundle)) == 0
