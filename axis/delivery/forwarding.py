@@ -106,7 +106,9 @@ def recall_forwarded_delivery(documents: DocumentSet, delivery: Delivery, now: d
     taken_back = _take_back(documents, delivery, "recalled", now)
     _apply(documents, taken_back, DeliveryEvent.RECALL, now, reason="recalled")
     for request in documents.list_withdrawals(delivery):
-        if request.outcome is ChangeOutcome.PENDING:
+        # The request is moot already if the peer reported first that it has withheld the change.
+        is_open = request.outcome in {ChangeOutcome.PENDING, ChangeOutcome.MOOT}
+        if is_open and request.asked_at >= delivery.routed_at:
             documents.put_request(replace(request, outcome=ChangeOutcome.STOPPED))
 
 

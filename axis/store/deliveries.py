@@ -367,7 +367,7 @@ def _delivery_to_row(delivery: Delivery) -> dict[str, Any]:
 
 def row_to_delivery(row: sa.Row[Any]) -> Delivery:
     """Convert a delivery table row to a :class:`Delivery`."""
-    return _values_to_delivery(_FIELDS_GETTER(row._mapping))
+    return _values_to_delivery(_FIELDS_GETTER(row._mapping))  # noqa: SLF001  public in SQLAlchemy
 
 
 def _values_to_delivery(row: Sequence[Any]) -> Delivery:

@@ -317,7 +317,7 @@ def _package_to_row(package: Package) -> dict[str, Any]:
 
 def row_to_package(row: sa.Row[Any]) -> Package:
     """Convert a row of the package table to a package."""
-    columns = row._mapping
+    columns = row._mapping  # noqa: SLF001  public in SQLAlchemy
     values = {name: columns[name] for name in Package.__slots__}
     values["refusal"] = refusal_from_json(values["refusal"])
     return Package(**values)

@@ -44,13 +44,15 @@ def check_revision_order(
     ]
     if not ordered or types is None:
         return OrderedBatch(packages)
-    inherited = {
-        package.notice.package_id: [(name, office, key) for office in sorted(package.inherited)]
+    related = {
+        package.notice.package_id: [
+            (name, office, key)
+            for office in (*sorted(package.inherited), package.successor)
+            if office
+        ]
         for package, (name, _, key) in ordered
     }
-    known = list_revisions(
-        connection, chain((series for _, series in ordered), *inherited.values())
-    )
+    known = list_revisions(connection, chain((series for _, series in ordered), *related.values()))
     after: dict[UUID, int] = {}
     counts: dict[RevisionSeries, int] = {}
     # Sort by revision, so that a revision may arrive before its predecessor in the same batch.
@@ -59,19 +61,43 @@ def check_revision_order(
         accepted = known.setdefault(series, [])
         order = types.rules_of(message).order
         first = order.first if order else 1
-        # A successor continues the series of a closed office, unless it has started its own.
-        former = [known[other] for other in inherited[package_id] if known.get(other)]
-        if former and not accepted and message.revision != first:
-            fitting = [found for found in former if found[-1].number + 1 == message.revision]
-            accepted += (fitting or former)[0]
+        others = [known[other] for other in related[package_id] if known.get(other)]
         try:
-            _check_next_revision(message, accepted, first=first, itself=package_id)
+            continued = _join_series(accepted, others, message.revision or 0, first=first)
+            _check_next_revision(message, continued, first=first, itself=package_id)
         except AxisError as error:
             packages[package_id] = replace(package, admission=None, refusal=error.refusal)
             continue
         accepted.append(MessageRevision(message.revision or 0, package_id, message.content_sha256))
         after[package_id] = counts[series] = counts.get(series, -1) + 1
     return OrderedBatch(packages, after)
+
+
+def _join_series(
+    own: Sequence[MessageRevision],
+    others: Sequence[Sequence[MessageRevision]],
+    revision: int,
+    *,
+    first: int,
+) -> list[MessageRevision]:
+    """Return an office's revisions with those of its predecessors or successor in the same series.
+
+    A successor continues the series of a closed office, unless it starts its own with ``first``.
+    """
+    if not own and revision == first:
+        return []
+    joined = list(own)
+    while True:
+        numbers = [item.number for item in joined] or [revision]
+        adjacent = [
+            found
+            for found in others
+            if found[-1].number + 1 == min(numbers)
+            or (joined and found[0].number == max(numbers) + 1)
+        ]
+        if not adjacent:
+            return joined or [item for found in others[:1] for item in found]
+        joined += adjacent[0]
 
 
 def _check_next_revision(

@@ -13,7 +13,11 @@ from axis.delivery.change_targets import list_referenced_receivers
 from axis.delivery.status_rules import list_receiver_statuses
 from axis.delivery.submission import PackageSubmission
 from axis.directory.groups import NO_GROUPS, OfficeGroups
-from axis.directory.inheritance import find_inherited_offices, find_offices_for_code
+from axis.directory.inheritance import (
+    find_inherited_offices,
+    find_offices_for_code,
+    find_receiving_successor,
+)
 from axis.directory.snapshot import Directory
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import PackageLimits
@@ -50,6 +54,9 @@ class ValidatedPackage:
     refused_before: str | None = None  #: the earlier refusal code, if these bytes were refused
     #: For changes, statuses and revisions, the closed offices whose documents the sender receives.
     inherited: frozenset[str] = frozenset()
+    successor: str | None = (
+        None  #: for a revision from a closed office, the office that succeeds it
+    )
     #: For changes and statuses, the offices that each address in the package resolves to.
     offices: Mapping[str, frozenset[str]] = field(default_factory=dict)
 
@@ -139,5 +146,8 @@ def validate_package(
         inherited=find_inherited_offices(
             directory, admission.sender_office, now, undecided=is_progress
         ),
+        successor=find_receiving_successor(directory, envelope.sender.organ_id, now)
+        if is_revision
+        else None,
         offices={code: find_offices_for_code(directory, code, now) for code in codes},
     )

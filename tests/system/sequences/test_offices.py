@@ -460,7 +460,12 @@ def test_after_a_division_without_a_rule_any_successor_can_finish_the_work(world
 
 @pytest.mark.parametrize(
     ("revisions", "answer"),
-    [((3, 4), "accepted"), ((1, 2), "accepted"), ((4,), "order.revision-early")],
+    [
+        ((3, 4), "accepted"),
+        ((1, 2), "accepted"),
+        ((4,), "order.revision-early"),
+        ((3, 2), "order.revision-taken"),
+    ],
 )
 def test_a_successor_continues_a_dossier_or_starts_its_own(world, revisions, answer):
     activate(world.axis, "dossier", systems=("vpcp", "nghean", "khac"))
@@ -475,7 +480,8 @@ def test_a_successor_continues_a_dossier_or_starts_its_own(world, revisions, ans
 
     assert [send(revision, OTHER, "khac") for revision in (1, 2)] == ["accepted"] * 2
     world.reorganise("merge", OTHER, PROVINCE)
-    assert {send(revision, PROVINCE, "nghean") for revision in revisions} == {answer}
+    answers = [send(revision, PROVINCE, "nghean") for revision in revisions]
+    assert answers == [*["accepted"] * (len(revisions) - 1), answer]
 
 
 @pytest.mark.parametrize(
