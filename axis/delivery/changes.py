@@ -7,13 +7,20 @@ decides everything and changes nothing, and :func:`apply_change` carries out the
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from axis.delivery.admission.admit import DeliveryRoute, build_no_local_recipient_error
 from axis.delivery.change_requests import RequestedChange, request_change, route_requests
 from axis.delivery.change_targets import ChangeTargets, find_change_targets, list_added_deliveries
-from axis.delivery.document import Document, RecipientAddress, build_stub, is_recall, is_update
+from axis.delivery.document import (
+    Document,
+    RecipientAddress,
+    build_stub,
+    is_real_document_number,
+    is_recall,
+    is_update,
+)
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.originals import add_addresses, list_awaiting_routes, place_document
 from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery
@@ -73,8 +80,11 @@ def plan_change(
         AxisError: ``change.content-purged``: an added office could not be given the document.
         AxisError: ``recipient.not-here``: a peer's change concerns no office of this axis.
     """
-    plan = ChangePlan(targets=find_change_targets(documents, submission, envelope))
-    kind = envelope.business.doc_type
+    kind, targets = envelope.business.doc_type, find_change_targets(documents, submission, envelope)
+    if kind is BusinessType.UPDATE and (at := _find_late_original(documents, submission, targets)):
+        submission = replace(submission, received_at=at)
+        targets = find_change_targets(documents, submission, envelope)
+    plan = ChangePlan(targets=targets)
     for match in plan.targets.known:
         if kind is BusinessType.UPDATE:
             _plan_update(plan, documents, submission, envelope, match)
@@ -91,6 +101,20 @@ def plan_change(
     if not (plan.routes or plan.further_routes):
         raise build_no_local_recipient_error(envelope, submission.system_id)
     return plan
+
+
+def _find_late_original(
+    documents: DocumentSet, submission: PackageSubmission, targets: ChangeTargets
+) -> datetime | None:
+    """Return when an update's original arrived, if that was later but it was validated first."""
+    arrivals = (
+        match.packages[0].received_at
+        for reference in targets.unknown
+        if reference.name != submission.admission.envelope.named
+        for match in find_documents(documents, reference, senders=submission.senders)
+        if not match.document.is_stub and is_real_document_number(match.document.sign)
+    )
+    return min(arrivals, default=None)
 
 
 def _plan_recall(

@@ -11,7 +11,14 @@ from uuid import UUID
 from msgspec import structs
 
 from axis.delivery.change_set import DeliveryChanges, DocumentLink
-from axis.delivery.document import Document, Recipient, RecipientAddress, is_recall, is_update
+from axis.delivery.document import (
+    Document,
+    Recipient,
+    RecipientAddress,
+    is_change,
+    is_recall,
+    is_update,
+)
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import ENDED_STATES, FINAL_STATES, DeliveryState
 from axis.delivery.status_rules import (
@@ -85,9 +92,11 @@ class DocumentSet:
         return self._by_fingerprint.get(new.fingerprint)
 
     def list_packages(self, document: Document) -> list[Package]:
-        """Return the packages that are part of a document, in the order of their arrival."""
+        """Return the packages that are part of a document, the original first, then by arrival."""
         packages = [self.packages[key] for key in document.package_ids]
-        return sorted(packages, key=lambda package: (package.received_at, package.decided_at))
+        packages.sort(key=lambda package: (package.received_at, package.decided_at))
+        original = next((package for package in packages if not is_change(package)), None)
+        return sorted(packages, key=lambda package: package is not original)
 
     def list_versions(self, document: Document) -> list[Package]:
         """Return the packages that have a document's content, oldest first.

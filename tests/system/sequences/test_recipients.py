@@ -168,10 +168,15 @@ def test_an_office_cannot_be_added_without_content_after_the_purge(world):
     assert world.answer(update) == "change.content-purged"
 
 
-def test_an_office_that_an_early_update_adds_gets_the_document_when_it_arrives(world):
+@pytest.mark.parametrize("is_validated_first", [False, True])
+def test_an_office_that_an_early_update_adds_gets_the_document(world, is_validated_first):
     paper = document(to=(PROVINCE,))
-    send_bare(world, change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER]))
-    first = world.send(paper)
+    update = change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER])
+    if is_validated_first:
+        _, first = world.relay(world.sign(update), world.sign(paper))
+    else:
+        send_bare(world, update)
+        first = world.send(paper)
     world.scheduler().release_deliveries()
     assert first in waiting(world, "khac")
 
