@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Mapping
+from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
+from axis.delivery.values import Package
+from axis.directory.ownership import FormerSystemIndex, can_read_sent_package
 from axis.directory.search import OfficeNameIndex
 from axis.directory.snapshot import Directory
 from axis.services.installation.cache import CachedValue
 from axis.services.offices.queries import OfficeChangeSet, list_changed_offices, reload_offices
+from axis.services.packages.results import load_former_system_index
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine
@@ -28,6 +33,8 @@ class GatewayDirectoryCache:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
         self._listed = CachedValue(self._reload)
+        self._former_systems: FormerSystemIndex | None = None
+        self._former_systems_lock = threading.Lock()
 
     def current(self) -> IndexedDirectory:
         """Return the current directory, reloading it if necessary.
@@ -38,6 +45,34 @@ class GatewayDirectoryCache:
             DatabaseUnavailableError: the database cannot be reached.
         """
         return self._listed.get_value()
+
+    def can_read_package(self, system_id: str, package: Package, *, at: datetime) -> bool:
+        """Return whether a system may read a package as its sender. Call this in a thread.
+
+        Raises:
+            DatabaseUnavailableError: the database cannot be reached.
+        """
+        return can_read_sent_package(
+            self.current().directory,
+            system_id,
+            submitter=package.system_id,
+            sender_office=package.sender_office,
+            at=at,
+        )
+
+    def find_former_systems(self, system_id: str, at: datetime) -> Mapping[str, list[str]]:
+        """Map other systems to the offices whose packages from them a system may read.
+
+        Call this in a thread.
+
+        Raises:
+            DatabaseUnavailableError: the database cannot be reached.
+        """
+        with self._former_systems_lock:
+            directory, index = self.current().directory, self._former_systems
+            if index is None or index.directory is not directory:
+                index = self._former_systems = load_former_system_index(self._engine, directory)
+        return index.find_former_systems(system_id, at)
 
     def _reload(self, listed: IndexedDirectory | None) -> IndexedDirectory:
         if listed is None:

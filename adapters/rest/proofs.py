@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import base64
+from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from typing import Final
 from uuid import UUID
 
@@ -69,7 +71,15 @@ async def list_package_receipts(call: RestRequest) -> ApiResponse:
         skip=skip,
         limit=limit,
     )
-    return make_json_response(to_api_receipts(await call.installation.get_sender_receipts(request)))
+    try:
+        page = await call.installation.get_sender_receipts(request)
+    except AxisError as error:
+        if error.code != "package.unknown":
+            raise
+        # The caller is not the submitter, but it may act for the sending office.
+        submitter = (await load_own_package(call)).package.system_id
+        page = await call.installation.get_sender_receipts(replace(request, system_id=submitter))
+    return make_json_response(to_api_receipts(page))
 
 
 async def list_delivery_receipts(call: RestRequest) -> ApiResponse:
@@ -116,7 +126,11 @@ async def get_receipt(call: RestRequest) -> ApiResponse:
     installation = call.installation
 
     def read() -> str:
-        return str(get_entry_receipt(installation.receipts, entry_id, system_id=system_id).proof)
+        can_read = partial(installation.offices.can_read_package, system_id, at=call.now)
+        receipt = get_entry_receipt(
+            installation.receipts, entry_id, system_id=system_id, can_read_package=can_read
+        )
+        return str(receipt.proof)
 
     return make_text_response(await installation.in_thread(read))
 

@@ -140,7 +140,7 @@ async def get_package(call: RestRequest) -> ApiResponse:
                 )
     finally:
         expected.cancel()
-    if verdict.package.system_id != call.caller.system_id:
+    if not await _can_read_package(call, verdict):
         raise AxisError("package.unknown", package_id=str(package_id))
     reasons = await installation.in_thread(
         find_failure_reasons, installation.engine, verdict.deliveries
@@ -154,14 +154,19 @@ async def list_sent_packages(call: RestRequest) -> ApiResponse:
     cursor = call.get_query_text("cursor")
     before = decode_list_cursor(cursor) if cursor else None
     only_open = call.get_query_flag("open")
-    found = await call.installation.in_thread(
-        list_sent_verdicts,
-        call.installation.engine,
-        call.caller.system_id,
-        before=before,
-        only_open=only_open,
-        limit=limit + 1,
-    )
+    installation, system_id = call.installation, call.caller.system_id
+
+    def read() -> list[VerdictWithDeliveries]:
+        return list_sent_verdicts(
+            installation.engine,
+            system_id,
+            former_systems=installation.offices.find_former_systems(system_id, call.now),
+            before=before,
+            only_open=only_open,
+            limit=limit + 1,
+        )
+
+    found = await installation.in_thread(read)
     items = [_build_api_package(call, verdict, everyone=False) for verdict in found[:limit]]
     last = found[limit - 1].package if len(found) > limit else None
     next_cursor = encode_list_cursor(last.decided_at, last.id) if last else None
@@ -169,7 +174,7 @@ async def list_sent_packages(call: RestRequest) -> ApiResponse:
 
 
 async def download_package_body(call: RestRequest) -> ApiResponse:
-    """Return the exact bytes of a package to the system that sent it."""
+    """Return the exact bytes of a package to its sender."""
     verdict = await load_own_package(call)
     package = verdict.package
     if has_matching_etag(call, format_etag(package.digest)):
@@ -184,11 +189,11 @@ async def load_own_package(call: RestRequest) -> VerdictWithDeliveries:
     """Load the verdict on one of the caller's packages, identified by the request path.
 
     Raises:
-        AxisError: ``package.unknown``: there is none, or another system sent it.
+        AxisError: ``package.unknown``: there is none, or the caller may not read it.
     """
     package_id = call.get_path_uuid("package_id")
     verdict = await call.installation.in_thread(find_verdict, call.installation.engine, package_id)
-    if verdict is None or verdict.package.system_id != call.caller.system_id:
+    if verdict is None or not await _can_read_package(call, verdict):
         raise AxisError("package.unknown", package_id=str(package_id))
     return verdict
 
@@ -196,6 +201,14 @@ async def load_own_package(call: RestRequest) -> VerdictWithDeliveries:
 def to_api_error(refusal: Refusal, lang: Lang) -> Fault:
     """Convert a refusal to the REST API's error type in the given language."""
     return msgspec.convert(refusal_to_dict(refusal, lang), prepare_struct_type(Fault))
+
+
+async def _can_read_package(call: RestRequest, verdict: VerdictWithDeliveries) -> bool:
+    """Return whether the caller may read a package. The submitter needs no directory lookup."""
+    installation, system_id = call.installation, call.caller.system_id
+    return verdict.package.system_id == system_id or await installation.in_thread(
+        installation.offices.can_read_package, system_id, verdict.package, at=call.now
+    )
 
 
 def _find_pending_package(call: RestRequest, package_id: UUID) -> PendingVerdict:

@@ -47,6 +47,7 @@ from axis.services.packages.errors import build_set_aside_refusal
 from axis.services.packages.results import (
     VerdictWithDeliveries,
     find_package_ids_in_range,
+    list_packages_in_range,
     list_sent_verdicts,
     list_undecided_packages,
     load_verdicts,
@@ -152,8 +153,17 @@ class AxisVxpBackend:
         return VxpSubmissionResult(package_id=package_id, refused=to_vxp_error(refusal, also))
 
     async def find_package_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:
-        """Return a system's package ids within the given range."""
-        return await self.in_thread(find_package_ids_in_range, self._engine, system_id, first, last)
+        """Return the ids within the given range of the packages that a system may read."""
+        offices, now = self._installation.offices, self.now()
+
+        def read() -> Collection[UUID]:
+            return find_package_ids_in_range(self._engine, system_id, first, last) or [
+                package.id
+                for package in list_packages_in_range(self._engine, first, last)
+                if offices.can_read_package(system_id, package, at=now)
+            ]
+
+        return await self.in_thread(read)
 
     async def get_sent_packages(
         self, system_id: str, package_ids: Sequence[UUID]
@@ -190,14 +200,23 @@ class AxisVxpBackend:
             if package.notice.received_at >= since
         ]:
             yield pending_page
+        offices, now = self._installation.offices, self.now()
         before: tuple[datetime, UUID] | None = None
-        while page := await self.in_thread(
-            list_sent_verdicts, self._engine, system_id, before=before, limit=SENT_PAGE_SIZE
-        ):
+
+        def read_page() -> list[VerdictWithDeliveries]:
+            return list_sent_verdicts(
+                self._engine,
+                system_id,
+                former_systems=offices.find_former_systems(system_id, now),
+                since=since,
+                before=before,
+                limit=SENT_PAGE_SIZE,
+            )
+
+        while page := await self.in_thread(read_page):
             before = (page[-1].package.decided_at, page[-1].package.id)
-            recent = [sent for sent in page if sent.package.decided_at >= since]
-            yield await self.in_thread(list, map(self._describe_verdict, recent))
-            if before[0] < since:
+            yield await self.in_thread(list, map(self._describe_verdict, page))
+            if len(page) < SENT_PAGE_SIZE:
                 return
 
     # --- receiving ---

@@ -54,6 +54,9 @@ def stuck(
     escalate_hours in the [clock] settings. With a filter, the command lists all matching
     unconfirmed deliveries. On a terminal, a long list is summarised by cause.
 
+    Refused and expired deliveries are listed for 7 days, unless the sender resends or recalls the
+    document. Cancelled deliveries are listed only with --cause given-up or --document.
+
     \b
     Examples:
       axis stuck --by cause

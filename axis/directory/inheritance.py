@@ -51,6 +51,21 @@ def find_inherited_offices(
     return frozenset(inherited)
 
 
+def find_inheriting_successors(directory: Directory, office_id: str, at: datetime) -> set[str]:
+    """Return the ids of the offices that inherit a closed office's documents, directly or not.
+
+    This is the inverse of :func:`find_inherited_offices`.
+    """
+    t, successors, queue = to_micros(at), set[str](), [office_id]
+    while queue:
+        record = directory.get_record(queue.pop())
+        for successor in _find_inheriting_offices(record, t, undecided=False) if record else ():
+            if successor is not None and successor != office_id and successor not in successors:
+                successors.add(successor)
+                queue.append(successor)
+    return successors
+
+
 def find_receiving_successor(directory: Directory, code: str, at: datetime) -> str | None:
     """Return the successor that receives documents addressed to a closed office.
 

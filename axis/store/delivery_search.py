@@ -15,16 +15,19 @@ from sqlalchemy.dialects import postgresql
 from axis.delivery.causes import QUEUE_REJECTS_CAUSE
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS
 from axis.delivery.values import Delivery
 from axis.store.deliveries import UNFINISHED_STATE_VALUES, build_registered_filter, row_to_delivery
 from axis.store.directory import build_valid_at_filter
 from axis.store.packages import build_reference_filter
 from axis.store.systems import build_unconnected_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.delivery_tracking import OPERATOR_ACT, SYSTEM_HEALTH
+from axis.store.tables.delivery_tracking import CHANGE_REQUEST, OPERATOR_ACT, SYSTEM_HEALTH
 from axis.store.tables.directory import OFFICE_CODE, SYSTEM_OFFICE
 
 _HELD_OR_PARKED = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
+#: In the same order as in the predicate of ``ix_delivery_failed``, which SQLite compares literally.
+_FAILED_STATE_VALUES = (DeliveryState.REFUSED.value, DeliveryState.EXPIRED.value)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,6 +39,19 @@ class LateThresholds:
 
     express: datetime
     normal: datetime
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FailureScope:
+    """The failed deliveries that a filter selects in addition to unfinished ones.
+
+    A delivery that the sender has withdrawn is never selected.
+    """
+
+    ended_after: datetime | None = None  #: None selects failures of any age
+    with_cancelled: bool = False  #: whether deliveries cancelled by an operator are included
+    #: bounds the search for cancelled deliveries, which have no index of their own
+    routed_after: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,6 +73,7 @@ class DeliveryFilter:
     in_need: LateThresholds | None = (
         None  #: held, parked, for a queue that rejects notices, or late
     )
+    failures: FailureScope | None = None  #: for reports only; actions never set it
 
     def to_facts(self) -> dict[str, Any]:
         """Return the non-empty criteria as JSON values for the operator action log."""
@@ -84,17 +101,23 @@ def select_deliveries(
 ) -> list[DeliveryMatch]:
     """Return up to ``limit`` deliveries that match a filter, oldest first.
 
-    Without ``ids`` and ``states`` in the filter, only unfinished deliveries match.
+    Without ``ids``, ``states`` and ``failures`` in the filter, only unfinished deliveries match.
     """
     query = (
         sa.select(DELIVERY, PACKAGE.c.sign, PACKAGE.c.sender, PACKAGE.c.document_id)
         .add_columns(PACKAGE.c.kind, PACKAGE.c.status_code.label("says"))
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
-        .where(*_build_conditions(chosen))
-        .order_by(DELIVERY.c.routed_at, DELIVERY.c.id)
         .limit(limit)
     )
-    return [
+    c = DELIVERY.c
+    queries = [query.where(*_build_conditions(chosen)).order_by(c.routed_at, c.id)]
+    # Sorting by an expression keeps SQLite from walking the index on routed_at to save the sort.
+    routed_at = sa.func.coalesce(c.routed_at, c.ended_at)
+    queries += [
+        query.where(*conditions).order_by(routed_at, c.id)
+        for conditions in _build_failure_conditions(chosen)
+    ]
+    matches = [
         DeliveryMatch(
             delivery=row_to_delivery(row),
             sign=row.sign,
@@ -103,8 +126,10 @@ def select_deliveries(
             kind=row.kind,
             status_code=row.says,
         )
-        for row in connection.execute(query)
+        for part in queries
+        for row in connection.execute(part)
     ]
+    return sorted(matches, key=lambda match: (match.delivery.routed_at, match.delivery.id))[:limit]
 
 
 def find_unknown_delivery_ids(connection: sa.Connection, ids: Collection[UUID]) -> list[UUID]:
@@ -122,12 +147,18 @@ def is_known_address(connection: sa.Connection, code: str) -> bool:
     return bool(connection.scalar(sa.select(sa.or_(*known))))
 
 
+def _build_state_filter(states: Collection[str]) -> sa.ColumnElement[bool]:
+    """Build a state condition with literals, because a partial index cannot match parameters."""
+    return DELIVERY.c.state.in_([sa.literal_column(f"'{state}'") for state in states])
+
+
 def _build_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
-    conditions: list[sa.ColumnElement[bool]] = []
+    """Build the SQL conditions for a filter, apart from the failures that it adds."""
+    conditions = _build_shared_conditions(chosen)
     if chosen.ids:
         conditions.append(DELIVERY.c.id.in_(chosen.ids))
     elif not chosen.states:
-        conditions.append(DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES))
+        conditions.append(_build_state_filter(UNFINISHED_STATE_VALUES))
     if chosen.states:
         values = {
             "routed" if state is DeliveryState.OFFERED else state.value for state in chosen.states
@@ -141,16 +172,6 @@ def _build_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
                     DELIVERY.c.offered_at.is_(None), DELIVERY.c.state != DeliveryState.ROUTED.value
                 )
             )
-    if chosen.system_id is not None:
-        conditions.append(_build_system_filter(chosen.system_id))
-    if chosen.address is not None:
-        conditions.append(_build_address_filter(chosen.address))
-    if chosen.office_ids:
-        conditions.append(DELIVERY.c.office_id.in_(chosen.office_ids))
-    if chosen.cause is not None:
-        conditions.append(_build_cause_expression() == chosen.cause)
-    if chosen.before is not None:
-        conditions.append(DELIVERY.c.routed_at < chosen.before)
     if chosen.in_need is not None:
         late = chosen.in_need
         conditions.append(
@@ -169,6 +190,48 @@ def _build_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
                 ),
             )
         )
+    return conditions
+
+
+def _build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnElement[bool]]]:
+    """Build one list of SQL conditions for each kind of failure that a filter selects.
+
+    Each list needs its own SELECT. Joined with OR, they would cause a scan of the whole table.
+    """
+    scope, c, request = chosen.failures, DELIVERY.c, CHANGE_REQUEST.c
+    if scope is None:
+        return []
+    is_withdrawn = sa.exists().where(
+        request.target_package_id == c.package_id,
+        request.delivery_id == c.id,
+        request.kind.in_(sorted(kind.value for kind in STOPPING_CHANGE_KINDS)),
+        request.asked_at >= c.routed_at,
+    )
+    shared = [*_build_shared_conditions(chosen), ~is_withdrawn]
+    if scope.ended_after is not None:
+        shared.append(c.ended_at > scope.ended_after)
+    failed = [_build_state_filter(_FAILED_STATE_VALUES), *shared]
+    if not scope.with_cancelled:
+        return [failed]
+    cancelled = [c.state == DeliveryState.UNDELIVERABLE.value, *shared]
+    if scope.routed_after is not None:
+        cancelled.append(c.routed_at > scope.routed_after)
+    return [failed, cancelled]
+
+
+def _build_shared_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
+    """Build the SQL conditions that apply to both unfinished and failed deliveries."""
+    conditions: list[sa.ColumnElement[bool]] = []
+    if chosen.system_id is not None:
+        conditions.append(_build_system_filter(chosen.system_id))
+    if chosen.address is not None:
+        conditions.append(_build_address_filter(chosen.address))
+    if chosen.office_ids:
+        conditions.append(DELIVERY.c.office_id.in_(chosen.office_ids))
+    if chosen.cause is not None:
+        conditions.append(_build_cause_expression() == chosen.cause)
+    if chosen.before is not None:
+        conditions.append(DELIVERY.c.routed_at < chosen.before)
     if chosen.package_id is not None:
         conditions.append(DELIVERY.c.package_id == chosen.package_id)
     if chosen.document is not None:
@@ -177,7 +240,7 @@ def _build_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
 
 
 def _build_cause_expression() -> sa.ColumnElement[str]:
-    """Build an SQL expression for the reason why a delivery is still unfinished.
+    """Build an SQL expression for the reason why a delivery is unfinished or has failed.
 
     Its value is a key of ``DELIVERY_CAUSES`` or ``WAITING_CAUSES``.
     """
@@ -254,22 +317,24 @@ def _count_grouped(
     key: sa.ColumnElement[Any] | None,
     pairs: sa.CTE | None = None,
 ) -> list[DeliveryCount]:
-    deliveries = (
-        sa.select(
-            (sa.null() if key is None else key).label("key"),
-            DELIVERY.c.package_id,
-            DELIVERY.c.lane,
-            DELIVERY.c.routed_at,
-            _build_recent_filter(chosen).label("is_new"),
-        )
-        .select_from(DELIVERY)
-        .where(*_build_conditions(chosen))
-    )
+    deliveries = sa.select(
+        (sa.null() if key is None else key).label("key"),
+        DELIVERY.c.package_id,
+        DELIVERY.c.lane,
+        DELIVERY.c.routed_at,
+    ).select_from(DELIVERY)
     if chosen.document is not None:
         deliveries = deliveries.join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
     if pairs is not None:
         deliveries = deliveries.outerjoin(pairs, pairs.c.key == DELIVERY.c.office_id)
-    c = deliveries.subquery("chosen").c
+    is_new = _build_recent_filter(chosen).label("is_new")
+    has_just_failed = (DELIVERY.c.ended_at > datetime.now(UTC) - timedelta(days=1)).label("is_new")
+    parts = [deliveries.add_columns(is_new).where(*_build_conditions(chosen))]
+    parts += [
+        deliveries.add_columns(has_just_failed).where(*conditions)
+        for conditions in _build_failure_conditions(chosen)
+    ]
+    c = sa.union_all(*parts).subquery("chosen").c
     query = sa.select(
         sa.func.count().label("deliveries"),
         sa.func.count(c.package_id.distinct()).label("documents"),

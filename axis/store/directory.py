@@ -379,6 +379,16 @@ def find_successors(
     return found
 
 
+def list_retired_assignments(connection: sa.Connection) -> dict[str, set[str]]:
+    """Map office ids to the systems of their assignments that were changed or reverted."""
+    c = SYSTEM_OFFICE.c
+    query = sa.select(c.office_id, c.system_id).where(c.until_version.is_not(None))
+    systems: dict[str, set[str]] = {}
+    for office_id, system_id in connection.execute(query):
+        systems.setdefault(office_id, set()).add(system_id)
+    return systems
+
+
 def build_valid_at_filter(table: sa.Table, at: datetime) -> sa.ColumnElement[bool]:
     """Build an SQL condition for directory entries that are valid at a given time.
 

@@ -221,10 +221,18 @@ def find_packages(connection: sa.Connection, package_ids: Collection[UUID]) -> d
     return {row.id: row_to_package(row) for row in rows}
 
 
+def select_packages_in_range(connection: sa.Connection, first: UUID, last: UUID) -> list[Package]:
+    """Return the validated packages of all systems within the range of an abbreviated ID."""
+    query = sa.select(PACKAGE).where(PACKAGE.c.id.between(first, last))
+    return [row_to_package(row) for row in connection.execute(query)]
+
+
 def select_sent_packages(
     connection: sa.Connection,
     system_id: str,
     *,
+    office_ids: Collection[str] | None = None,
+    since: datetime | None = None,
     before: tuple[datetime, UUID] | None = None,
     only_open: bool = False,
     limit: int = 100,
@@ -234,11 +242,17 @@ def select_sent_packages(
     Args:
         connection: the transaction.
         system_id: the sending system.
+        office_ids: only packages that these offices sent.
+        since: only packages with this or a later ``decided_at``.
         before: ``decided_at`` and id of the last package on the previous page.
         only_open: only packages with unfinished deliveries.
         limit: the maximum number of packages.
     """
     query = sa.select(PACKAGE).where(PACKAGE.c.system_id == system_id)
+    if office_ids is not None:
+        query = query.where(PACKAGE.c.sender_office.in_(office_ids))
+    if since is not None:
+        query = query.where(PACKAGE.c.decided_at >= since)
     if before is not None:
         bounds = (
             sa.literal(before[0], PACKAGE.c.decided_at.type),

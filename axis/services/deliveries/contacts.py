@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact, to_micros
-from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds
+from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
 from axis.settings import SchedulerSettings
 from axis.store.delivery_search import DeliveryCount, count_by_office
@@ -43,8 +43,7 @@ def list_office_backlogs(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    if not chosen.to_facts():
-        chosen = DeliveryFilter(in_need=compute_late_thresholds(clock, now))
+    chosen = build_report_filter(chosen, clock, now)
     with transaction(engine) as connection:
         counts = count_by_office(connection, chosen)
     offices = [_build_office_backlog(directory, count, now) for count in counts]

@@ -6,13 +6,15 @@ Every function raises ``DatabaseUnavailableError`` if the database cannot be rea
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import Final
 from uuid import UUID
 
 import sqlalchemy as sa
 
 from axis.delivery.backoff import NotificationHealth
+from axis.delivery.causes import FAILURE_CAUSES
 from axis.directory.errors import RecipientUnknownError
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.errors import AxisError, Lang
@@ -23,6 +25,7 @@ from axis.settings import SchedulerSettings
 from axis.store.delivery_search import (
     DeliveryFilter,
     DeliveryMatch,
+    FailureScope,
     LateThresholds,
     count_unfinished_deliveries,
     find_unknown_delivery_ids,
@@ -39,6 +42,7 @@ __all__ = [
     "DeliveryFilter",
     "DeliveryMatch",
     "StuckDeliveryReport",
+    "build_report_filter",
     "compute_late_thresholds",
     "count_unconfirmed_messages",
     "filter_polling_systems",
@@ -47,6 +51,9 @@ __all__ = [
     "require_deliveries",
     "require_known_address",
 ]
+
+#: How long a failed delivery is reported as stuck after it has ended.
+FAILURE_REPORT_PERIOD: Final = timedelta(days=7)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,13 +83,10 @@ def list_stuck_deliveries(
 ) -> StuckDeliveryReport:
     """Return up to ``limit`` unconfirmed deliveries that match a filter.
 
-    An empty filter selects the deliveries that are held, parked or late, or whose system's queue
-    rejects notices. Express deliveries are late after ``late_express_minutes``, others after
-    ``escalate_hours``.
+    See :func:`build_report_filter` for the deliveries that are selected.
     """
     is_default = not chosen.to_facts()
-    if is_default:
-        chosen = DeliveryFilter(in_need=compute_late_thresholds(clock, now))
+    chosen = build_report_filter(chosen, clock, now)
     with transaction(engine) as connection:
         found = select_deliveries(connection, chosen, limit=limit)
         count, oldest = (0, None) if found else count_unfinished_deliveries(connection)
@@ -100,6 +104,36 @@ def list_stuck_deliveries(
         under_way=count,
         oldest=oldest,
     )
+
+
+def build_report_filter(
+    chosen: DeliveryFilter, clock: SchedulerSettings, now: datetime
+) -> DeliveryFilter:
+    """Complete an operator's filter for listing or counting stuck deliveries.
+
+    An empty filter selects the deliveries that are held, parked or late, or whose system's queue
+    rejects notices. Express deliveries are late after ``late_express_minutes``, others after
+    ``escalate_hours``.
+
+    Deliveries that were refused or expired within ``FAILURE_REPORT_PERIOD`` are added. Cancelled
+    deliveries are added only for the cause ``given-up``. A filter for one document selects all its
+    failures, regardless of their age. Do not use the result to select deliveries for an action.
+    """
+    if not chosen.to_facts():
+        chosen = DeliveryFilter(in_need=compute_late_thresholds(clock, now))
+    if chosen.ids or chosen.states or chosen.cause not in (None, *FAILURE_CAUSES):
+        return chosen
+    if chosen.document is not None or chosen.package_id is not None:
+        return replace(chosen, failures=FailureScope(with_cancelled=True))
+    since = now - FAILURE_REPORT_PERIOD
+    lifetime = timedelta(days=max(clock.expire_express_days, clock.expire_normal_days))
+    failures = FailureScope(
+        ended_after=since,
+        with_cancelled=chosen.cause == "given-up",
+        # Only a delivery that has not expired can be cancelled. The factor allows for downtime.
+        routed_after=since - 2 * lifetime,
+    )
+    return replace(chosen, failures=failures)
 
 
 def compute_late_thresholds(clock: SchedulerSettings, now: datetime) -> LateThresholds:

@@ -18,7 +18,7 @@ from axis.delivery.operator_actions import OperatorAction
 from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact
 from axis.services.deliveries.contacts import find_office_contact
-from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds
+from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter
 from axis.services.reports.locations import get_office_snapshot
 from axis.settings import SchedulerSettings
 from axis.store.delivery_search import (
@@ -119,8 +119,7 @@ def count_stuck_deliveries(
     document in several groups counts several times in the total, which saves a query.
     """
     is_default = not chosen.to_facts()
-    if is_default:
-        chosen = DeliveryFilter(in_need=compute_late_thresholds(clock, now))
+    chosen = build_report_filter(chosen, clock, now)
     with transaction(engine) as connection:
         total = None if is_brief else count_matching_deliveries(connection, chosen)
         if by is DeliveryGrouping.CAUSE:

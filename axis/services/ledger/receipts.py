@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import lru_cache
@@ -13,7 +13,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.values import Delivery
+from axis.delivery.values import Delivery, Package
 from axis.errors import AxisError
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
@@ -157,9 +157,16 @@ def list_recipient_receipts(
 
 
 def get_entry_receipt(
-    source: ReceiptSource, entry_id: UUID, *, system_id: str | None = None
+    source: ReceiptSource,
+    entry_id: UUID,
+    *,
+    system_id: str | None = None,
+    can_read_package: Callable[[Package], bool] = lambda _package: False,
 ) -> LedgerReceipt:
     """Return the receipt for a ledger entry if the given system is allowed to see it.
+
+    If the system neither submitted nor received the package, ``can_read_package`` decides whether
+    it acts for the sender.
 
     Raises:
         AxisError: ``ledger.unknown``: there is no such entry, no checkpoint covers it yet, or the
@@ -169,10 +176,12 @@ def get_entry_receipt(
     """
     with transaction(source.engine) as connection:
         entry = find_entry_by_id(connection, entry_id)
-        if entry is None or not (
-            system_id is None or _is_system_party(connection, entry, system_id)
-        ):
+        if entry is None:
             raise AxisError("ledger.unknown", name=str(entry_id))
+        is_party = system_id is None or _is_system_party(connection, entry, system_id)
+        package = None if is_party else find_package(connection, entry.package_id)
+    if not is_party and (entry.is_confidential or package is None or not can_read_package(package)):
+        raise AxisError("ledger.unknown", name=str(entry_id))
     for receipt in source.iter_receipts([entry]):
         if receipt.proof is not None:
             return receipt

@@ -15,6 +15,8 @@ import sqlalchemy as sa
 
 from axis.delivery.reconciliation import show_carried_deliveries
 from axis.delivery.values import Delivery, Package
+from axis.directory.ownership import FormerSystemIndex
+from axis.directory.snapshot import Directory
 from axis.envelope.diagnosis import diagnose_package
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
@@ -23,14 +25,17 @@ from axis.services.packages.intake import SubmissionTicket
 from axis.store import notifications
 from axis.store.access import claim_idempotency_key
 from axis.store.deliveries import list_foreign_carriers, list_package_deliveries
+from axis.store.directory import list_retired_assignments
 from axis.store.engine import open_read_connection, transaction
 from axis.store.notifications import find_packages_with_deliveries
-from axis.store.packages import find_packages, select_sent_packages
+from axis.store.packages import find_packages, select_packages_in_range, select_sent_packages
 from axis.store.pending_packages import PendingPackage, list_pending_packages
 from axis.store.retention import is_body_purged
 
 #: Code prefixes of errors in the envelope itself. A package can have several such errors.
 _ENVELOPE_ERROR_PREFIXES: Final = frozenset({"schema", "envelope", "attachment"})
+#: Keeps a query below the databases' limits on the number of parameters.
+_MAX_OFFICES_PER_QUERY: Final = 20_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -118,10 +123,25 @@ def find_package_ids_in_range(
     return {*decided, *(package_id for package_id in ids if first <= package_id <= last)}
 
 
+def list_packages_in_range(engine: sa.Engine, first: UUID, last: UUID) -> list[Package]:
+    """Return the packages of all systems between two ids. The caller must check access."""
+    with transaction(engine) as connection:
+        return select_packages_in_range(connection, first, last)
+
+
+def load_former_system_index(engine: sa.Engine, directory: Directory) -> FormerSystemIndex:
+    """Build the index of former systems for a directory version."""
+    with transaction(engine) as connection:
+        retired = list_retired_assignments(connection)
+    return FormerSystemIndex(directory, retired)
+
+
 def list_sent_verdicts(
     engine: sa.Engine,
     system_id: str,
     *,
+    former_systems: Mapping[str, Sequence[str]] | None = None,
+    since: datetime | None = None,
     before: tuple[datetime, UUID] | None = None,
     only_open: bool = False,
     limit: int = 100,
@@ -129,12 +149,27 @@ def list_sent_verdicts(
     """Return one page of verdicts for the packages that a system sent, newest first.
 
     ``only_open`` selects packages with open deliveries. ``before`` holds the ``decided_at`` and id
-    of the last package on the previous page.
+    of the last package on the previous page, and ``since`` is the earliest ``decided_at``.
+    ``former_systems`` adds the packages that other systems submitted for the given offices.
     """
     with transaction(engine) as connection:
         packages = select_sent_packages(
-            connection, system_id, before=before, only_open=only_open, limit=limit
+            connection, system_id, since=since, before=before, only_open=only_open, limit=limit
         )
+        for submitter, office_ids in (former_systems or {}).items():
+            for start in range(0, len(office_ids), _MAX_OFFICES_PER_QUERY):
+                packages += select_sent_packages(
+                    connection,
+                    submitter,
+                    office_ids=office_ids[start : start + _MAX_OFFICES_PER_QUERY],
+                    # Once the page is full, older packages of the former system need not be read.
+                    since=packages[-1].decided_at if len(packages) == limit else since,
+                    before=before,
+                    only_open=only_open,
+                    limit=limit,
+                )
+                packages.sort(key=lambda package: (package.decided_at, package.id), reverse=True)
+                del packages[limit:]
         deliveries: dict[UUID, list[Delivery]] = {package.id: [] for package in packages}
         for delivery in list_package_deliveries(connection, list(deliveries)):
             deliveries[delivery.package_id].append(delivery)
