@@ -56,13 +56,13 @@ from axis.services.ledger.receipts import (
 from axis.services.message_types.registry import create_type_cache
 from axis.services.packages.intake import SubmissionTicket, submit_package
 from axis.services.packages.ledger_health import LedgerHealth
+from axis.services.packages.peer_headers import NO_PEER_HEADERS, PeerHeaders
 from axis.services.packages.results import (
     VerdictWithDeliveries,
     list_envelope_errors,
     load_verdicts,
 )
 from axis.services.packages.waiting import record_pending_packages
-from axis.services.peers.headers import NO_PEER_HEADERS, PeerHeaders
 from axis.settings import Settings
 
 if TYPE_CHECKING:

@@ -23,6 +23,7 @@ from adapters.peer.refusals import is_permanent_peer_refusal, to_peer_refusal
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent
+from axis.services.packages.peer_headers import format_peer_headers
 from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
     begin_forwarding,
@@ -32,7 +33,6 @@ from axis.services.peers.forwarding import (
     record_peer_acceptance,
     record_peer_refusal,
 )
-from axis.services.peers.headers import format_peer_headers
 from axis.services.peers.links import DatabaseUnavailableError
 
 if TYPE_CHECKING:

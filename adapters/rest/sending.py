@@ -39,6 +39,7 @@ from axis.delivery.ids import derive_package_id
 from axis.errors import AxisError, Lang, Refusal
 from axis.services.ledger.receipts import ReceiptsRequest
 from axis.services.packages.intake import SubmissionTicket
+from axis.services.packages.peer_headers import parse_peer_headers
 from axis.services.packages.results import (
     PendingVerdict,
     VerdictWithDeliveries,
@@ -48,7 +49,6 @@ from axis.services.packages.results import (
     find_verdict,
     list_sent_verdicts,
 )
-from axis.services.peers.headers import parse_peer_headers
 from axis.services.search.trace.history import find_failure_reasons
 from axis.structs import prepare_struct_type
 

@@ -15,8 +15,8 @@ from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import get_intake_queue
 from axis.delivery.ids import derive_package_id
 from axis.services.packages.backpressure import IntakeBackpressure
+from axis.services.packages.peer_headers import NO_PEER_HEADERS, PeerHeaders
 from axis.services.packages.urgency import SCANNED_BYTES, PriorityScanner
-from axis.services.peers.headers import NO_PEER_HEADERS, PeerHeaders
 from axis.store.bodies import BodyStore, StoredBody
 
 #: Bodies up to this size (the majority) are assembled in memory and stored in one call. It must be

@@ -38,7 +38,7 @@ from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
 from axis.services.documents.events import load_documents, load_documents_for_offices, save_event
-from axis.services.peers.headers import PeerHeaders
+from axis.services.packages.peer_headers import PeerHeaders
 from axis.store.bodies import BodyStore
 from axis.store.bodies.threads import enter_in_thread
 from axis.store.deliveries import find_deliveries_with_bodies, lock_delivery_with_digest

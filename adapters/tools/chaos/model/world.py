@@ -37,9 +37,9 @@ from axis.broker.notices import IntakeNotice
 from axis.delivery.ids import derive_package_id
 from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError, Refusal
+from axis.services.packages.peer_headers import parse_peer_headers
 from axis.services.packages.urgency import PriorityScanner
 from axis.services.packages.validation import ReferenceData
-from axis.services.peers.headers import parse_peer_headers
 from axis.trust.inspection.inspect import PackageInspection
 
 T = TypeVar("T")
