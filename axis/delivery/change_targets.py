@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.document import is_recall
+from axis.delivery.document import is_real_document_number, is_recall
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.references import (
     DocumentMatch,
@@ -77,6 +77,8 @@ def find_change_targets(
     if envelope.business.doc_type is BusinessType.RECALL:
         known = [finder.select_recalled(name, matches) for name, matches in found]
         return ChangeTargets(known, unknown[:MAX_STUBS_PER_CHANGE])
+    if not found and (late := finder.find_late_original(unknown[0])):
+        return ChangeTargets(late)
     updated = {}
     for name, matches in found:
         match = finder.choose(name, select_recipients(documents, matches, None))
@@ -112,6 +114,12 @@ class _TargetFinder:
         if not is_own and self._find(DocumentReference(itself), of_anybody=True):
             raise self._build_not_sender_error(itself)
         return [], [DocumentReference(named)] if named else unknown or [DocumentReference(itself)]
+
+    def find_late_original(self, reference: DocumentReference) -> list[DocumentMatch]:
+        """Return the original of an update, if it arrived later but was validated first."""
+        matches = find_documents(self.documents, reference, senders=self.submission.senders)
+        numbered = [match for match in matches if is_real_document_number(match.document.sign)]
+        return numbered[:1] if reference.name != self.envelope.document_id else []
 
     def find_replaced(self) -> ChangeTargets:
         known, unknown = [], []

@@ -7,7 +7,7 @@ decides everything and changes nothing, and :func:`apply_change` carries out the
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime
 
 from axis.delivery.admission.admit import DeliveryRoute, build_no_local_recipient_error
@@ -17,7 +17,6 @@ from axis.delivery.document import (
     Document,
     RecipientAddress,
     build_stub,
-    is_real_document_number,
     is_recall,
     is_update,
 )
@@ -80,11 +79,8 @@ def plan_change(
         AxisError: ``change.content-purged``: an added office could not be given the document.
         AxisError: ``recipient.not-here``: a peer's change concerns no office of this axis.
     """
-    kind, targets = envelope.business.doc_type, find_change_targets(documents, submission, envelope)
-    if kind is BusinessType.UPDATE and (at := _find_late_original(documents, submission, targets)):
-        submission = replace(submission, received_at=at)
-        targets = find_change_targets(documents, submission, envelope)
-    plan = ChangePlan(targets=targets)
+    plan = ChangePlan(targets=find_change_targets(documents, submission, envelope))
+    kind = envelope.business.doc_type
     for match in plan.targets.known:
         if kind is BusinessType.UPDATE:
             _plan_update(plan, documents, submission, envelope, match)
@@ -101,20 +97,6 @@ def plan_change(
     if not (plan.routes or plan.further_routes):
         raise build_no_local_recipient_error(envelope, submission.system_id)
     return plan
-
-
-def _find_late_original(
-    documents: DocumentSet, submission: PackageSubmission, targets: ChangeTargets
-) -> datetime | None:
-    """Return when an update's original arrived, if that was later but it was validated first."""
-    arrivals = (
-        match.packages[0].received_at
-        for reference in targets.unknown
-        if reference.name != submission.admission.envelope.named
-        for match in find_documents(documents, reference, senders=submission.senders)
-        if not match.document.is_stub and is_real_document_number(match.document.sign)
-    )
-    return min(arrivals, default=None)
 
 
 def _plan_recall(
@@ -164,10 +146,14 @@ def _plan_update(
     staying |= submission.resolve((*envelope.addresses, *envelope.added))
     plan.ask(documents, ChangeKind.REMOVAL, plan.removed)
     plan.ask(documents, ChangeKind.UPDATE, select_deliveries(documents, remaining, staying))
-    versions = [
-        package for package in documents.list_versions(match.document) if package in earlier
+    # Added offices get the original even if it arrived after the update.
+    known = [
+        *earlier,
+        *(p for p in documents.list_packages(match.document)[:1] if p not in earlier),
     ]
-    _plan_additions(plan, documents, submission, versions, remaining, deliveries)
+    versions = [package for package in documents.list_versions(match.document) if package in known]
+    late = documents.list_deliveries(known[len(earlier) :])
+    _plan_additions(plan, documents, submission, versions, remaining + late, deliveries + late)
     asked = {request.target.address for request in plan.requests}
     awaiting = list_awaiting_routes(match.document, admission.unnamed)
     plan.further_routes = [route for route in awaiting if route.address not in asked]

@@ -107,8 +107,10 @@ def recall_forwarded_delivery(documents: DocumentSet, delivery: Delivery, now: d
     _apply(documents, taken_back, DeliveryEvent.RECALL, now, reason="recalled")
     for request in documents.list_withdrawals(delivery):
         # The request is moot already if the peer reported first that it has withheld the change.
-        is_open = request.outcome in {ChangeOutcome.PENDING, ChangeOutcome.MOOT}
-        if is_open and request.asked_at >= delivery.routed_at:
+        is_withheld = (
+            request.outcome is ChangeOutcome.MOOT and request.asked_at >= delivery.routed_at
+        )
+        if is_withheld or request.outcome is ChangeOutcome.PENDING:
             documents.put_request(replace(request, outcome=ChangeOutcome.STOPPED))
 
 
@@ -138,7 +140,7 @@ def follow_peer_redirection(
     for request in documents.list_requests_about(delivery):
         if request.outcome is ChangeOutcome.PENDING:
             documents.put_request(replace(request, outcome=ChangeOutcome.MOOT))
-            documents.put_request(replace(request, delivery_id=target.id))
+            documents.put_request(replace(request, delivery_id=target.id, asked_at=now))
     return fetch_for_peer(documents, replace(target, status_code=delivery.status_code), now)
 
 

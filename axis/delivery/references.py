@@ -99,7 +99,8 @@ def _match_document(
         if before is None or package.received_at <= before
     ]
     named = [package for package in packages if package.id in documents.references.get(name, ())]
-    is_whole = (document.is_stub and document.name == name) or not all(map(is_update, named))
+    is_named = document.name == name and (document.is_stub or bool(packages))
+    is_whole = is_named or not all(map(is_update, named))
     if not (named or is_whole):
         return None
     scope = packages if is_whole else packages[packages.index(named[0]) :]
