@@ -130,6 +130,8 @@ class _TargetFinder:
                 unknown.append(DocumentReference(replaced.document_id))
             elif selected := select_recipients(self.documents, matches, addressed):
                 known.append(self.choose(replaced.document_id, selected))
+            else:  # the listed offices may have the document on paper
+                known.append(matches[-1])
         return ChangeTargets(known, unknown[:MAX_STUBS_PER_CHANGE])
 
     def select_recalled(self, name: str, matches: Sequence[DocumentMatch]) -> DocumentMatch:

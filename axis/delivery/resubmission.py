@@ -202,7 +202,7 @@ def _deliver_request(
     """Deliver a change again to the office that must answer it, or for the first time."""
     deliveries = documents.list_deliveries([change])
     own = [d for d in deliveries if d.office_id == request.office_id] or [
-        d for d in deliveries if d.address == target.address
+        d for d in deliveries if target.address == d.address or target.office_id == d.office_id
     ]
     if own:
         delivery = documents.get_carrier(own[0])
