@@ -15,7 +15,11 @@ from adapters.tools.chaos.model.database import UndoableDatabase
 from adapters.tools.chaos.model.fault_injection import FaultInjector
 from adapters.tools.country import ConnectedSystem, bind_certificates, populate_directory
 from axis.directory.values import ReceiveMethod
+from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
+from axis.envelope.types.registry import SYSTEM_SCOPE, TypeVersionState
 from axis.ledger.entry import EntrySealer
+from axis.services.message_types.registry import add_message_type, change_type_state
+from axis.services.message_types.subscribers import set_subscription_as_operator
 from axis.services.offices.queries import load_current_directory
 from axis.services.peers.links import PeerRecord, add_peer
 from axis.services.systems.webhooks.endpoints import set_webhook
@@ -29,11 +33,12 @@ START_TIME: Final = datetime(2026, 3, 2, 2, 0, tzinfo=UTC)  #: a Monday morning 
 #: When offices and certificates were registered: before any time that a wrong clock shows.
 _REGISTRATION_TIME: Final = START_TIME - timedelta(days=2)
 
-MINISTRY_CODE: Final = "000.00.00.G22"  #: sends everything
+MINISTRY_CODE: Final = "000.00.00.G22"  #: sends most documents
 CITY_CODE: Final = "000.00.00.H41"
 TOWN_CODE: Final = "000.00.00.H14"
 WARD_CODE: Final = "000.09.09.H41"  #: has no system yet
 REMOTE_OFFICE: Final = "000.00.00.H57"  #: is connected to the other axis
+REMOTE_BRANCH: Final = "000.01.01.H57"  #: shares the system of the remote office
 NEW_OFFICE: Final = "000.00.00.G99"  #: a new office that the other axis does not know yet
 
 NATIONAL_AXIS: Final = "truc-quoc-gia"
@@ -47,7 +52,18 @@ _OFFICE_NAMES: Final = {
     TOWN_CODE: "UBND tỉnh Cao Bằng",
     WARD_CODE: "UBND xã chưa kết nối",
     REMOTE_OFFICE: "UBND tỉnh An Giang",
+    REMOTE_BRANCH: "UBND xã thuộc tỉnh An Giang",
     NEW_OFFICE: "Cơ quan mới thành lập",
+}
+#: Names of the offices in reports.
+OFFICE_LABELS: Final = {
+    MINISTRY_CODE: "the ministry",
+    CITY_CODE: "the city",
+    TOWN_CODE: "the town",
+    WARD_CODE: "the ward",
+    REMOTE_OFFICE: "the far office",
+    REMOTE_BRANCH: "the far branch",
+    NEW_OFFICE: "the new office",
 }
 SIGNING_OFFICES: Final = (MINISTRY_CODE, CITY_CODE, TOWN_CODE, REMOTE_OFFICE)
 
@@ -57,10 +73,10 @@ SYSTEMS_BY_AXIS: Final[Mapping[str, Mapping[str, tuple[ReceiveMethod, tuple[str,
         "bo": (ReceiveMethod.POLL, (MINISTRY_CODE, NEW_OFFICE)),
         "thanh-pho": (ReceiveMethod.AMQP, (CITY_CODE,)),
         "thi-xa": (ReceiveMethod.WEBHOOK, (TOWN_CODE,)),
-        PROVINCIAL_AXIS: (ReceiveMethod.PEER, (REMOTE_OFFICE,)),
+        PROVINCIAL_AXIS: (ReceiveMethod.PEER, (REMOTE_OFFICE, REMOTE_BRANCH)),
     },
     PROVINCIAL_AXIS: {
-        "tinh": (ReceiveMethod.POLL, (REMOTE_OFFICE,)),
+        "tinh": (ReceiveMethod.POLL, (REMOTE_OFFICE, REMOTE_BRANCH)),
         NATIONAL_AXIS: (ReceiveMethod.PEER, (MINISTRY_CODE, CITY_CODE, TOWN_CODE)),
     },
 }
@@ -161,6 +177,8 @@ def _build_axis(
             add_peer(engine, peer, name=system, by="model")
     directory = load_current_directory(engine)
     settings = Settings(home=str(home / name), clock=SchedulerSettings(tries=2))
+    if name == NATIONAL_AXIS:
+        _add_dossier_type(engine, settings)
     return SimulatedAxis(
         name=name,
         database=database,
@@ -174,5 +192,20 @@ def _build_axis(
     )
 
 
+def _add_dossier_type(engine: sa.Engine, settings: Settings) -> None:
+    """Activate the bundled dossier type, and subscribe the ministry's system to it."""
+    files, now = read_type_files(get_bundled_type_folder("dossier", "1")), _REGISTRATION_TIME
+    add_message_type(engine, settings, files, name="dossier", version="1", now=now)
+    type_id = change_type_state(engine, "dossier/1", TypeVersionState.ACTIVE, now=now).id
+    _, system = SYSTEM_BY_OFFICE[MINISTRY_CODE]
+    set_subscription_as_operator(engine, type_id, SYSTEM_SCOPE, system, takes=True, now=now)
+
+
 def _get_office_level(code: str) -> str:
-    return "central" if ".G" in code else "commune" if code == WARD_CODE else "provincial"
+    return (
+        "central"
+        if ".G" in code
+        else "commune"
+        if code in {WARD_CODE, REMOTE_BRANCH}
+        else "provincial"
+    )

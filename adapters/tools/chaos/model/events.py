@@ -2,30 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from datetime import timedelta
 from functools import partial
 from typing import Final
-from uuid import UUID
 
 from adapters.tools.chaos.model import offices, product
 from adapters.tools.chaos.model.country import (
     CITY_CODE,
+    MINISTRY_CODE,
     NATIONAL_AXIS,
     NEW_OFFICE,
     PROVINCIAL_AXIS,
+    REMOTE_BRANCH,
     REMOTE_OFFICE,
     SYSTEM_BY_OFFICE,
     TOWN_CODE,
     WARD_CODE,
     SimulatedAxis,
 )
-from adapters.tools.chaos.model.event import EventEffects, ModelEvent, RefusedSystemRequest
-from adapters.tools.chaos.model.packages import ENVELOPES, GROUP_ADDRESS
+from adapters.tools.chaos.model.event import ModelEvent
+from adapters.tools.chaos.model.packages import DETACHED_CONTENT, GROUP_ADDRESS, MESSAGES
+from adapters.tools.chaos.model.reference.country import ReferenceCountry
 from adapters.tools.chaos.model.world import ModelSimulation
-from axis.delivery.states import UNDELIVERED_STATES, DeliveryState
-from axis.delivery.values import Delivery
-from axis.errors import AxisError, FaultCategory
+from axis.delivery.states import OPEN_STATES, DeliveryState
 
 CITY_SYSTEM: Final = SYSTEM_BY_OFFICE[CITY_CODE][1]
 TOWN_SYSTEM: Final = SYSTEM_BY_OFFICE[TOWN_CODE][1]
@@ -47,6 +47,8 @@ _ACTION_LABELS: Final = {
     "redirect": "redirects to another office",
 }
 
+_DIVISION_EVENT: Final = "the town is divided, and its Công văn go to the city"
+
 #: Error of a clock that was wrong at boot.
 BOOT_CLOCK_SKEW: Final = timedelta(days=365)
 
@@ -54,41 +56,34 @@ BOOT_CLOCK_SKEW: Final = timedelta(days=365)
 # --- packages ---
 
 
-def make_send_event(name: str) -> ModelEvent:
-    """Return an event that submits a package and runs the relay immediately."""
+def make_send_event(name: str, *, is_repeated: bool = False) -> ModelEvent:
+    """Return an event that submits or resubmits a package and runs the relay immediately."""
 
-    def do(world: ModelSimulation) -> EventEffects:
+    def do(world: ModelSimulation) -> None:
         world.submit(world.packages[name])
-        return EventEffects(judged=tuple(world.run_relay()))
+        world.run_relay()
+
+    def expect(reference: ReferenceCountry) -> None:
+        reference.enqueue(name)
+        reference.run_relay()
 
     return ModelEvent(
-        name=f"send {name}", do=do, is_possible=lambda world: not _is_sent(world, name)
-    )
-
-
-def make_resend_event(name: str) -> ModelEvent:
-    """Return an event that resubmits an identical package."""
-
-    def do(world: ModelSimulation) -> EventEffects:
-        world.submit(world.packages[name])
-        return EventEffects(judged=tuple(world.run_relay()), sent_again=world.packages[name].id)
-
-    return ModelEvent(
-        name=f"send {name} again",
+        name=f"send {name} again" if is_repeated else f"send {name}",
         do=do,
-        is_possible=lambda world: _has_verdict(world, name),
+        expect=expect,
+        is_possible=lambda world: (
+            _has_verdict(world, name) if is_repeated else not _is_sent(world, name)
+        ),
     )
 
 
 def make_enqueue_event(name: str) -> ModelEvent:
     """Return an event that submits a package and leaves it in the intake queue."""
-
-    def do(world: ModelSimulation) -> EventEffects:
-        world.submit(world.packages[name])
-        return EventEffects()
-
     return ModelEvent(
-        name=f"hand over {name}", do=do, is_possible=lambda world: not _is_sent(world, name)
+        name=f"hand over {name}",
+        do=lambda world: world.submit(world.packages[name]),
+        expect=lambda reference: reference.enqueue(name),
+        is_possible=lambda world: not _is_sent(world, name),
     )
 
 
@@ -102,174 +97,104 @@ def _is_sent(world: ModelSimulation, name: str) -> bool:
     return waits or _has_verdict(world, name)
 
 
-def _run_relay(world: ModelSimulation) -> EventEffects:
-    return EventEffects(judged=tuple(world.run_relay()))
+def _upload_attachment(world: ModelSimulation) -> None:
+    _, system = SYSTEM_BY_OFFICE[MINISTRY_CODE]
+    product.upload_attachment(world.home, DETACHED_CONTENT, system, now=world.now)
+
+
+def _expect_upload(reference: ReferenceCountry) -> None:
+    reference.home.has_upload = True
 
 
 # --- receivers ---
 
 
-def _list_system_deliveries(
-    world: ModelSimulation, axis: str, system: str, states: Iterable[DeliveryState]
-) -> list[Delivery]:
-    chosen = set(states)
+def make_system_events(system: str, axis: str = NATIONAL_AXIS) -> list[ModelEvent]:
+    """Return the events in which a system fetches, confirms and refuses its deliveries."""
+    label = _SYSTEM_LABELS[system]
     return [
-        delivery
-        for delivery in world.get_records(axis).deliveries.values()
-        if delivery.system_id == system and delivery.state in chosen
+        ModelEvent(
+            name=f"{label} fetches",
+            do=lambda world: world.fetch_all(axis, system),
+            expect=lambda reference: reference.axes[axis].fetch(system),
+            is_possible=lambda world: bool(world.list_unfetched(axis, system)),
+        ),
+        ModelEvent(
+            name=f"{label} confirms",
+            do=lambda world: world.confirm_all(axis, system),
+            expect=lambda reference: reference.axes[axis].confirm(system),
+            is_possible=lambda world: bool(world.list_unconfirmed(axis, system)),
+        ),
+        ModelEvent(
+            name=f"{label} refuses",
+            do=lambda world: world.refuse_all(axis, system),
+            expect=lambda reference: reference.axes[axis].refuse(system),
+            is_possible=lambda world: bool(world.list_deliveries(axis, system, OPEN_STATES)),
+        ),
     ]
-
-
-def make_fetch_event(system: str, axis: str = NATIONAL_AXIS) -> ModelEvent:
-    """Return an event in which a system fetches the deliveries it has not yet received."""
-
-    def missing(world: ModelSimulation) -> list[Delivery]:
-        states = (DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED)
-        given = world.situation.given
-        return [
-            delivery
-            for delivery in _list_system_deliveries(world, axis, system, states)
-            if delivery.fetched_at is None or (axis, delivery.id, system) not in given
-        ]
-
-    def do(world: ModelSimulation) -> EventEffects:
-        refused: list[RefusedSystemRequest] = []
-        for delivery in missing(world):
-            try:
-                product.fetch_delivery(world.axes[axis], delivery.id, system, world.now)
-            except AxisError as error:
-                refused += _list_refusals(axis, delivery.id, "fetch", error)
-                continue
-            world.update_state(given=world.situation.given | {(axis, delivery.id, system)})
-        return EventEffects(refused=tuple(refused))
-
-    return ModelEvent(
-        name=f"{_SYSTEM_LABELS[system]} fetches",
-        do=do,
-        is_possible=lambda world: bool(missing(world)),
-    )
-
-
-def make_confirm_event(system: str, axis: str = NATIONAL_AXIS) -> ModelEvent:
-    """Return an event in which a system confirms the deliveries it has fetched.
-
-    The system confirms them no matter how much time has passed.
-    """
-
-    def unconfirmed(world: ModelSimulation) -> list[UUID]:
-        records = world.get_records(axis)
-        return sorted(
-            delivery_id
-            for where, delivery_id, holder in world.situation.given
-            if (where, holder) == (axis, system)
-            and records.deliveries[delivery_id].confirmed_at is None
-            and records.deliveries[delivery_id].state is not DeliveryState.REFUSED
-        )
-
-    def do(world: ModelSimulation) -> EventEffects:
-        refused: list[RefusedSystemRequest] = []
-        for delivery_id in unconfirmed(world):
-            try:
-                product.confirm_delivery(world.axes[axis], delivery_id, system, world.now)
-            except AxisError as error:
-                refused += _list_refusals(axis, delivery_id, "confirm", error)
-        return EventEffects(refused=tuple(refused))
-
-    return ModelEvent(
-        name=f"{_SYSTEM_LABELS[system]} confirms",
-        do=do,
-        is_possible=lambda world: bool(unconfirmed(world)),
-    )
-
-
-def make_refuse_event(system: str, axis: str = NATIONAL_AXIS) -> ModelEvent:
-    """Return an event in which a system refuses all its pending deliveries."""
-    states = (DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED)
-
-    def do(world: ModelSimulation) -> EventEffects:
-        refused: list[RefusedSystemRequest] = []
-        for delivery in _list_system_deliveries(world, axis, system, states):
-            try:
-                product.refuse_delivery(world.axes[axis], delivery.id, system, world.now)
-            except AxisError as error:
-                refused += _list_refusals(axis, delivery.id, "refuse", error)
-        return EventEffects(refused=tuple(refused), by_system=True)
-
-    return ModelEvent(
-        name=f"{_SYSTEM_LABELS[system]} refuses",
-        do=do,
-        cut_short=EventEffects(by_system=True),
-        is_possible=lambda world: bool(_list_system_deliveries(world, axis, system, states)),
-    )
-
-
-def _list_refusals(
-    axis: str, delivery_id: UUID, step: str, error: AxisError
-) -> list[RefusedSystemRequest]:
-    if error.fault is FaultCategory.OUTAGE:
-        return []  # the system retries
-    return [RefusedSystemRequest(axis=axis, delivery_id=delivery_id, step=step, code=error.code)]
 
 
 # --- the operator ---
 
 
-def make_operator_event(act: str, system: str, to: str | None = None) -> ModelEvent:
-    """Return an event that applies an operator action to a system's open deliveries."""
-    states = (
-        frozenset({DeliveryState.PARKED})
-        if act == "release"
-        else UNDELIVERED_STATES - {DeliveryState.HELD}
-    )
+def make_operator_event(
+    act: str, system: str, to: str | None = None, axis: str = NATIONAL_AXIS
+) -> ModelEvent:
+    """Return an event that applies an operator action to a system's unfinished deliveries."""
+    parked = frozenset({DeliveryState.PARKED})
+    states = {"release": parked, "retry": OPEN_STATES}.get(act, OPEN_STATES | parked)
 
-    def do(world: ModelSimulation) -> EventEffects:
-        chosen = [
-            delivery.id
-            for delivery in _list_system_deliveries(world, NATIONAL_AXIS, system, states)
-        ]
-        product.run_operator_action(world.home, act, chosen, now=world.now, to=to)
-        return EventEffects(by_operator=True)
+    def do(world: ModelSimulation) -> None:
+        chosen = [delivery.id for delivery in world.list_deliveries(axis, system, states)]
+        product.run_operator_action(world.axes[axis], act, chosen, now=world.now, to=to)
 
     return ModelEvent(
         name=f"the operator {_ACTION_LABELS[act]} what {_SYSTEM_LABELS[system]} has not taken",
         do=do,
-        cut_short=EventEffects(by_operator=True),
-        is_possible=lambda world: bool(
-            _list_system_deliveries(world, NATIONAL_AXIS, system, states)
-        ),
+        expect=lambda reference: reference.axes[axis].apply_operator_action(act, system, to),
+        is_possible=lambda world: bool(world.list_deliveries(axis, system, states)),
     )
 
 
-def _purge_bodies(world: ModelSimulation) -> EventEffects:
+def _purge_bodies(world: ModelSimulation) -> None:
     world.advance_time(timedelta(days=31))
-    product.record_scheduler_round(world.home, now=world.now)
     product.purge_old_bodies(world.home, days=30, now=world.now)
-    return EventEffects()
 
 
 # --- changes of the directory ---
 
 
 def _make_directory_event(
-    name: str, act: Callable[[ModelSimulation, SimulatedAxis], None]
+    name: str,
+    act: Callable[[ModelSimulation, SimulatedAxis], None],
+    expect: Callable[[ReferenceCountry], None],
+    requires: Callable[[ModelSimulation], bool] = lambda _world: True,
 ) -> ModelEvent:
-    def do(world: ModelSimulation) -> EventEffects:
-        world.apply_directory_change(name, partial(act, world))
-        return EventEffects()
-
     return ModelEvent(
         name=name,
-        do=do,
-        is_possible=lambda world: all(
-            name != done for done, _ in world.situation.directory_changes
-        ),
+        do=lambda world: world.apply_directory_change(name, partial(act, world)),
+        expect=expect,
+        is_possible=lambda world: requires(world) and not _has_happened(world, name),
         can_fail=False,
     )
 
 
+def _has_happened(world: ModelSimulation, name: str) -> bool:
+    return any(name == done for done, _ in world.situation.directory_changes)
+
+
+def _is_town_open(world: ModelSimulation) -> bool:
+    return world.situation.merger_version is None and not _has_happened(world, _DIVISION_EVENT)
+
+
 def _merge_town(world: ModelSimulation, axis: SimulatedAxis) -> None:
-    offices.merge_offices(axis, TOWN_CODE, CITY_CODE, now=world.now)
-    world.update_state(successors={**world.situation.successors, TOWN_CODE: CITY_CODE})
+    version = offices.merge_offices(axis, TOWN_CODE, CITY_CODE, now=world.now)
+    world.update_state(merger_version=version)
+
+
+def _revoke_merger(world: ModelSimulation, axis: SimulatedAxis) -> None:
+    offices.revoke_merger(axis, world.situation.merger_version or 0, now=world.now)
+    world.update_state(merger_version=None)
 
 
 def _split_town(world: ModelSimulation, axis: SimulatedAxis) -> None:
@@ -280,151 +205,206 @@ def _split_town(world: ModelSimulation, axis: SimulatedAxis) -> None:
         document_types={"Công văn": CITY_CODE},
         now=world.now,
     )
-    world.update_state(divided=frozenset({TOWN_CODE}))
 
 
-def _assign_new_system(world: ModelSimulation, axis: SimulatedAxis) -> None:
-    offices.assign_system(axis, NEW_SYSTEM, TOWN_CODE, now=world.now)
+def _expect_successors(successors: tuple[str, ...], reference: ReferenceCountry) -> None:
+    reference.home.directory.set_successors(TOWN_CODE, successors, reference.home.now)
 
 
-def _connect_ward(world: ModelSimulation, axis: SimulatedAxis) -> None:
-    offices.assign_system(axis, NEW_SYSTEM, WARD_CODE, now=world.now)
+def _assign_new_system(code: str, world: ModelSimulation, axis: SimulatedAxis) -> None:
+    offices.assign_system(axis, NEW_SYSTEM, code, now=world.now)
 
 
-def _remove_town_from_group(world: ModelSimulation, axis: SimulatedAxis) -> None:
-    offices.set_group_members(axis, GROUP_ADDRESS, [CITY_CODE], now=world.now)
+def _expect_new_system(code: str, reference: ReferenceCountry) -> None:
+    reference.home.directory.systems[code] = NEW_SYSTEM
+
+
+def _set_group(members: tuple[str, ...], world: ModelSimulation, axis: SimulatedAxis) -> None:
+    offices.set_group_members(axis, GROUP_ADDRESS, members, now=world.now)
+
+
+def _expect_group(members: tuple[str, ...], reference: ReferenceCountry) -> None:
+    reference.home.directory.group = members
+
+
+def _build_directory_events() -> list[ModelEvent]:
+    return [
+        _make_directory_event(
+            "the town is merged into the city",
+            _merge_town,
+            partial(_expect_successors, (CITY_CODE,)),
+            _is_town_open,
+        ),
+        _make_directory_event(
+            "the merger is revoked",
+            _revoke_merger,
+            partial(_expect_successors, ()),
+            lambda world: world.situation.merger_version is not None,
+        ),
+        _make_directory_event(
+            _DIVISION_EVENT,
+            _split_town,
+            partial(_expect_successors, (CITY_CODE, NEW_OFFICE)),
+            _is_town_open,
+        ),
+        _make_directory_event(
+            "the town gets a new eOffice",
+            partial(_assign_new_system, TOWN_CODE),
+            partial(_expect_new_system, TOWN_CODE),
+            _is_town_open,
+        ),
+        _make_directory_event(
+            "the ward is connected",
+            partial(_assign_new_system, WARD_CODE),
+            partial(_expect_new_system, WARD_CODE),
+        ),
+        *(
+            _make_directory_event(
+                name, partial(_set_group, members), partial(_expect_group, members), _is_town_open
+            )
+            for name, members in (
+                ("the town leaves the group", (CITY_CODE,)),
+                ("the ward joins the group", (CITY_CODE, TOWN_CODE, WARD_CODE)),
+            )
+        ),
+    ]
 
 
 # --- the scheduler ---
 
 
 def make_time_event(days: int) -> ModelEvent:
-    """Return an event that advances the clock by ``days`` days and runs the scheduler."""
+    """Return an event that advances the clock by ``days`` days and runs the schedulers."""
 
-    def do(world: ModelSimulation) -> EventEffects:
+    def do(world: ModelSimulation) -> None:
         world.advance_time(timedelta(days=days))
-        product.record_scheduler_round(world.home, now=world.now)
-        return _run_scheduler_round(world)
+        world.run_schedulers()
 
     return ModelEvent(
-        name=f"{days} day{'s' if days > 1 else ''} pass{'' if days > 1 else 'es'}", do=do
+        name=f"{days} day{'s' if days > 1 else ''} pass{'' if days > 1 else 'es'}",
+        do=do,
+        expect=ReferenceCountry.run_schedulers,
     )
 
 
-def _run_scheduler_round(world: ModelSimulation) -> EventEffects:
-    product.run_scheduler_round(world.home, world.get_reference_data().directory, now=world.now)
-    return EventEffects(clock_worked=True)
+def _run_with_skewed_clock(world: ModelSimulation) -> None:
+    product.record_scheduler_round(world.home, now=world.now)
+    world.run_scheduler(NATIONAL_AXIS, now=world.now + BOOT_CLOCK_SKEW)
+    world.run_scheduler(NATIONAL_AXIS, now=world.now)  # NTP has corrected the clock
 
 
-def _run_with_skewed_clock(world: ModelSimulation) -> EventEffects:
-    directory = world.get_reference_data().directory
-    product.run_scheduler_round(world.home, directory, now=world.now + BOOT_CLOCK_SKEW)
-    product.run_scheduler_round(world.home, directory, now=world.now)  # NTP has corrected the clock
-    return EventEffects()
-
-
-def _repeat_notices(world: ModelSimulation) -> EventEffects:
+def _repeat_notices(world: ModelSimulation) -> None:
     for _ in range(3):
         world.advance_time(timedelta(hours=7))
         world.republish_notices()
-    with world.injector.pause_injection():
-        product.record_scheduler_round(
-            world.home, now=world.now
-        )  # it was running, so this is no gap
-    return EventEffects()
 
 
 def make_webhook_event(*, answers: bool) -> ModelEvent:
     """Return an event that sends webhook notifications to a working or failing endpoint."""
 
-    def do(world: ModelSimulation) -> EventEffects:
+    def do(world: ModelSimulation) -> None:
         world.advance_time(timedelta(hours=2))
         world.republish_notices()
         notified = world.consume_webhook_notices()
         product.record_pending_webhooks(world.home, TOWN_SYSTEM, notified, now=world.now)
         product.send_webhooks(world.home, world.run, answers=answers, now=world.now)
-        return EventEffects(pushed=answers)
 
-    return ModelEvent(name=f"endpoints {'take' if answers else 'refuse'} notices", do=do)
+    return ModelEvent(
+        name=f"endpoints {'take' if answers else 'refuse'} notices",
+        do=do,
+        notifies_webhooks=answers,
+    )
 
 
 # --- the link ---
 
 
-def _run_peer_link(world: ModelSimulation) -> EventEffects:
+def _run_peer_link(world: ModelSimulation) -> None:
     world.run_peer_links()
     world.advance_time(timedelta(hours=2))  # by then all retries are due
     world.run_peer_links()
-    return EventEffects(link_worked=not world.situation.is_lost)
 
 
 def _has_peer_deliveries(world: ModelSimulation) -> bool:
-    states = (DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED)
     return any(
-        _list_system_deliveries(world, *way, states)
+        world.list_deliveries(*way, OPEN_STATES)
         for way in ((NATIONAL_AXIS, PROVINCIAL_AXIS), (PROVINCIAL_AXIS, NATIONAL_AXIS))
     )
 
 
-def _toggle_proxy_failure(world: ModelSimulation) -> EventEffects:
-    world.update_state(is_lost=not world.situation.is_lost)
-    return EventEffects()
+def _expect_proxy_toggle(reference: ReferenceCountry) -> None:
+    reference.is_proxy_answering = not reference.is_proxy_answering
 
 
-def _lower_peer_size_limit(world: ModelSimulation) -> EventEffects:
-    world.update_state(package_bytes=40_000)
-    return EventEffects()
+def _expect_size_limit(reference: ReferenceCountry) -> None:
+    reference.has_size_limit = True
 
 
 def _build_events() -> Mapping[str, ModelEvent]:
-    documents = [name for name in ENVELOPES if not name.startswith("status")]
+    documents = [name for name in MESSAGES if not name.startswith("status")]
     events = [
-        *(make_send_event(name) for name in ENVELOPES),
-        *(make_resend_event(name) for name in documents),
+        *(make_send_event(name) for name in MESSAGES),
+        *(
+            make_send_event(name, is_repeated=True)
+            for name in (*documents, "status 05 of the town")
+        ),
         *(make_enqueue_event(name) for name in documents),
         ModelEvent(
             name="the relay judges what waits",
-            do=_run_relay,
+            do=lambda world: world.run_relay(),
+            expect=ReferenceCountry.run_relay,
             is_possible=lambda world: bool(world.situation.intake),
         ),
-        *(
-            make(system)
-            for make in (make_fetch_event, make_confirm_event, make_refuse_event)
-            for system in (CITY_SYSTEM, TOWN_SYSTEM, NEW_SYSTEM)
-        ),
-        *(
-            make(REMOTE_SYSTEM, PROVINCIAL_AXIS)
-            for make in (make_fetch_event, make_confirm_event, make_refuse_event)
-        ),
+        ModelEvent(name="upload the attachment", do=_upload_attachment, expect=_expect_upload),
+        *make_system_events(CITY_SYSTEM),
+        *make_system_events(TOWN_SYSTEM),
+        *make_system_events(NEW_SYSTEM),
+        *make_system_events(REMOTE_SYSTEM, PROVINCIAL_AXIS),
         *(
             make_operator_event(act, system)
             for act in ("park", "release", "give-up", "retry")
             for system in (CITY_SYSTEM, TOWN_SYSTEM)
         ),
         make_operator_event("redirect", TOWN_SYSTEM, to=NEW_OFFICE),
-        ModelEvent(name="31 days pass, and bodies that are over are purged", do=_purge_bodies),
-        _make_directory_event("the town is merged into the city", _merge_town),
-        _make_directory_event("the town is divided, and its Công văn go to the city", _split_town),
-        _make_directory_event("the town gets a new eOffice", _assign_new_system),
-        _make_directory_event("the ward is connected", _connect_ward),
-        _make_directory_event("the town leaves the group", _remove_town_from_group),
-        make_time_event(1),
-        make_time_event(59),
-        make_time_event(61),
-        ModelEvent(name="the clock does what is due", do=_run_scheduler_round),
+        make_operator_event("redirect", REMOTE_SYSTEM, to=REMOTE_BRANCH, axis=PROVINCIAL_AXIS),
+        make_operator_event("give-up", REMOTE_SYSTEM, axis=PROVINCIAL_AXIS),
+        ModelEvent(
+            name="31 days pass, and bodies that are over are purged",
+            do=_purge_bodies,
+            expect=lambda reference: reference.home.purge(),
+        ),
+        *_build_directory_events(),
+        *map(make_time_event, (1, 59, 61)),
+        ModelEvent(
+            name="the clock does what is due",
+            do=ModelSimulation.run_schedulers,
+            expect=ReferenceCountry.run_schedulers,
+        ),
         ModelEvent(
             name="the machine's clock is a year ahead for one round",
             do=_run_with_skewed_clock,
+            expect=lambda reference: reference.home.run_scheduler(),
             can_fail=False,  # the wrong clock is the fault
         ),
         ModelEvent(name="notices are repeated for a day", do=_repeat_notices),
         make_webhook_event(answers=True),
         make_webhook_event(answers=False),
-        ModelEvent(name="the link works", do=_run_peer_link, is_possible=_has_peer_deliveries),
         ModelEvent(
-            name="a proxy answers for the other axis, or stops to", do=_toggle_proxy_failure
+            name="the link works",
+            do=_run_peer_link,
+            expect=ReferenceCountry.run_link,
+            is_possible=_has_peer_deliveries,
         ),
-        ModelEvent(name="the other axis takes small packages only", do=_lower_peer_size_limit),
+        ModelEvent(
+            name="a proxy answers for the other axis, or stops to",
+            do=lambda world: world.update_state(is_lost=not world.situation.is_lost),
+            expect=_expect_proxy_toggle,
+        ),
+        ModelEvent(
+            name="the other axis takes small packages only",
+            do=lambda world: world.update_state(package_bytes=40_000),
+            expect=_expect_size_limit,
+        ),
     ]
     return {event.name: event for event in events}
 

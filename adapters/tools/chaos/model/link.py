@@ -8,6 +8,7 @@ from typing import Any, Final, Self
 from uuid import UUID
 
 import msgspec
+from axis.delivery.reconciliation import show_carried_deliveries
 
 from adapters.client import exchange, flows
 from adapters.tools.chaos.model.records import DatabaseSnapshot
@@ -124,7 +125,9 @@ class SimulatedPeerClient:
                         "held_reason": delivery.held_reason,
                         "redirect_of": delivery.redirect_of,
                     }
-                    for delivery in records.list_deliveries(package_id)
+                    for delivery in show_carried_deliveries(
+                        records.list_deliveries(package_id), records.deliveries.values()
+                    )
                 ],
             }
         )

@@ -8,18 +8,16 @@ from typing import Any
 
 from adapters.tools.chaos.model.country import SimulatedAxis
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
-from axis.directory.snapshot import Directory
 from axis.directory.succession import plan_reorganisation
 from axis.directory.systems import plan_office_assignment, plan_system_registration
-from axis.directory.values import HeldAddress, OfficeState, ReceiveMethod, SuccessionKind, to_micros
-from axis.envelope.values import Envelope
-from axis.store.directory_changes import update_directory
+from axis.directory.values import ReceiveMethod, SuccessionKind, to_micros
+from axis.store.directory_changes import revert_directory_change, update_directory
 from axis.store.directory_groups import save_office_group
 
 
-def merge_offices(axis: SimulatedAxis, old: str, new: str, *, now: datetime) -> None:
-    """Merge one office into another with immediate effect."""
-    _reorganise(axis, SuccessionKind.MERGE, old, (new,), now=now)
+def merge_offices(axis: SimulatedAxis, old: str, new: str, *, now: datetime) -> int:
+    """Merge one office into another with immediate effect, and return the directory's version."""
+    return _reorganise(axis, SuccessionKind.MERGE, old, (new,), now=now)
 
 
 def split_office(
@@ -46,7 +44,7 @@ def _reorganise(
     *,
     now: datetime,
     **facts: Any,
-) -> None:
+) -> int:
     act = OfficeReorganisation(
         kind=kind,
         old=(old,),
@@ -55,13 +53,14 @@ def _reorganise(
         new=tuple(SuccessorOffice(code=code) for code in new),
         **facts,
     )
-    update_directory(
+    _, version = update_directory(
         axis.engine,
         lambda directory: plan_reorganisation(directory, [act], source="model"),
         kind="succession",
         by="model",
         at=now,
     )
+    return version
 
 
 def assign_system(axis: SimulatedAxis, system_id: str, code: str, *, now: datetime) -> None:
@@ -103,31 +102,6 @@ def set_group_members(
     )
 
 
-def resolve_office(
-    directory: Directory, address: str, envelope: Envelope, *, now: datetime
-) -> str | None:
-    """Return the id of the office that an address currently resolves to, or None."""
-    document_type = getattr(getattr(envelope, "document_type", None), "type_name", None)
-    receiver = directory.resolve(address, now, document_type=document_type)
-    return None if isinstance(receiver, HeldAddress) else receiver.office_id
-
-
-def resolve_system(
-    directory: Directory, address: str, envelope: Envelope, *, now: datetime
-) -> str | None:
-    """Return the system that currently serves an address, or None."""
-    office_id = resolve_office(directory, address, envelope, now=now)
-    system = directory.get_office_system(office_id, now) if office_id is not None else None
-    return system.system_id if system is not None and system.connected else None
-
-
-def is_served_by(
-    directory: Directory, system_id: str | None, office_id: str, *, now: datetime
-) -> bool:
-    """Return whether an office is active and is served by the given system."""
-    office, system = (
-        directory.get_office(office_id, now),
-        directory.get_office_system(office_id, now),
-    )
-    works = office is not None and office.state == OfficeState.ACTIVE
-    return works and system is not None and system.system_id == system_id
+def revoke_merger(axis: SimulatedAxis, version: int, *, now: datetime) -> None:
+    """Revoke the merger that created the given version of the directory."""
+    revert_directory_change(axis.engine, version, by="model", at=now, basis="model")

@@ -8,6 +8,8 @@ from hashlib import sha256
 from typing import Final
 from uuid import UUID
 
+from msgspec import structs
+
 from adapters.tools.chaos.model.country import (
     CITY_CODE,
     MINISTRY_CODE,
@@ -18,34 +20,69 @@ from adapters.tools.chaos.model.country import (
     WARD_CODE,
     SimulatedCountry,
 )
-from adapters.tools.documents import build_document_envelope, build_status_envelope
+from adapters.tools.documents import (
+    PROMULGATION_DATE,
+    build_document_envelope,
+    build_status_envelope,
+)
 from axis.delivery.ids import derive_package_id
+from axis.envelope.dates import format_edxml_date
+from axis.envelope.types.compose import wrap_payload
 from axis.envelope.values import (
     BusinessInfo,
     BusinessType,
     DocumentEnvelope,
+    DocumentId,
     OrganId,
+    PromulgationInfo,
     ReceiverChange,
     ReceiverType,
     ReplacementInfo,
+    ResponseFor,
     StatusCode,
     StatusEnvelope,
+    compose_document_id,
 )
 from axis.envelope.writer import encode_package
-from axis.trust.sign import sign_package
+from axis.trust.sign import SignatureShape, Signer, sign_package
 
 GROUP_ADDRESS: Final = "nhom.cac-tinh"
-AnyEnvelope = DocumentEnvelope | StatusEnvelope
+LARGE_PACKAGE: Final = "the large letter"
+DETACHED_PACKAGE: Final = "the report with a detached attachment"
+DETACHED_CONTENT: Final = b"detached attachment"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DossierRevision:
+    """A revision of the model's only dossier, which is addressed to the ministry."""
+
+    sender: str
+    revision: int
+    addresses: tuple[str, ...] = (MINISTRY_CODE,)
+
+    def encode(self) -> bytes:
+        """Return the revision as an unsigned package."""
+        payload = (
+            f'<Dossier xmlns="urn:axis:type:dossier:1"><Sender>{self.sender}</Sender>'
+            f"<Recipient>{MINISTRY_CODE}</Recipient><Number>HS-1</Number>"
+            f"<Revision>{self.revision}</Revision><Step>state</Step>"
+            '<Procedure code="1.001193">Đăng ký khai sinh</Procedure><Title>Khai sinh</Title>'
+            "<Applicant><Name>Nguyễn Văn Mẫu</Name></Applicant><State>processing</State>"
+            "<ChangedAt>2026-03-02T08:15:00+07:00</ChangedAt></Dossier>"
+        )
+        return wrap_payload(payload.encode(), "dossier", "1")
+
+
+ModelMessage = DocumentEnvelope | StatusEnvelope | DossierRevision
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ModelPackage:
-    """A signed test package with its name, sending system and envelope."""
+    """A signed test package with its name and sending system."""
 
     name: str  #: name used in reports
     axis: str  #: the axis of its sender
     system: str  #: the system that submits it
-    envelope: AnyEnvelope
     body: bytes
     digest: bytes
 
@@ -88,12 +125,35 @@ def _build_update(
     return _build_document(number, *to, business=business, subject="V/v cập nhật")
 
 
-def _build_envelopes() -> Mapping[str, AnyEnvelope]:
+def _build_recall_by_number(number: int, of: DocumentEnvelope, *to: str) -> DocumentEnvelope:
+    recall = _build_document(number, *to, business=BusinessInfo(doc_type=BusinessType.RECALL))
+    reference = ResponseFor(
+        organ_id=of.sender.organ_id,
+        code=of.code.sign,
+        promulgation_date=of.promulgation_info.promulgation_date,
+    )
+    return structs.replace(recall, response_for=(reference,))
+
+
+def _issue_next_year(document: DocumentEnvelope) -> DocumentEnvelope:
+    day = PROMULGATION_DATE.replace(year=PROMULGATION_DATE.year + 1)
+    return structs.replace(
+        document,
+        document_id=compose_document_id(document.sender.organ_id, day, document.code),
+        promulgation_info=PromulgationInfo(
+            place="Hà Nội", promulgation_date=format_edxml_date(day)
+        ),
+    )
+
+
+def _build_messages() -> Mapping[str, ModelMessage]:
     circular = _build_document(1, CITY_CODE, TOWN_CODE)
     letter = _build_document(2, CITY_CODE, REMOTE_OFFICE)
     to_group = _build_document(3, GROUP_ADDRESS)
     to_ward = _build_document(4, WARD_CODE)
     from_town = _build_recall(13, circular, TOWN_CODE)
+    of_city = build_document_envelope(1, CITY_CODE, [TOWN_CODE])
+    under_other_id = structs.replace(circular, document_id=DocumentId("unknown"))
     replacement = BusinessInfo(
         doc_type=BusinessType.REPLACE,
         replacements=(ReplacementInfo(document_id=circular.document_id),),
@@ -105,9 +165,19 @@ def _build_envelopes() -> Mapping[str, AnyEnvelope]:
         ),
         "the letter": letter,
         "the letter to a new office": _build_document(5, REMOTE_OFFICE, NEW_OFFICE),
-        "the large letter": _build_document(6, REMOTE_OFFICE),
+        LARGE_PACKAGE: _build_document(6, REMOTE_OFFICE),
         "the letter to the group": to_group,
         "the letter to the ward": to_ward,
+        DETACHED_PACKAGE: _build_document(7, CITY_CODE, TOWN_CODE),
+        "next year's circular": _issue_next_year(circular),
+        "the city's circular": of_city,
+        "the city's recall of the ministry's circular": build_document_envelope(
+            11,
+            CITY_CODE,
+            [TOWN_CODE],
+            business=BusinessInfo(doc_type=BusinessType.RECALL, document_id=circular.document_id),
+        ),
+        "the recall by number": _build_recall_by_number(17, circular, CITY_CODE, TOWN_CODE),
         "the recall": _build_recall(11, circular, CITY_CODE, TOWN_CODE),
         "the urgent recall": _build_recall(12, circular, CITY_CODE, TOWN_CODE, priority=2),
         "the recall from the town": from_town,
@@ -135,6 +205,16 @@ def _build_envelopes() -> Mapping[str, AnyEnvelope]:
         "the update of the letter that removes the far office": _build_update(
             27, letter, CITY_CODE, added=(), removed=(REMOTE_OFFICE,)
         ),
+        "the bare update that adds the town": structs.replace(
+            _build_update(28, circular, CITY_CODE, added=(TOWN_CODE,), removed=()), manifest=()
+        ),
+        "the bare update that adds the new office": structs.replace(
+            _build_update(29, circular, CITY_CODE, added=(NEW_OFFICE,), removed=()), manifest=()
+        ),
+        "revision 1 of the town": DossierRevision(sender=TOWN_CODE, revision=1),
+        "revision 2 of the town": DossierRevision(sender=TOWN_CODE, revision=2),
+        "revision 2 of the city": DossierRevision(sender=CITY_CODE, revision=2),
+        "revision 3 of the city": DossierRevision(sender=CITY_CODE, revision=3),
         "the replacement": _build_document(31, CITY_CODE, TOWN_CODE, business=replacement),
         "status 13 to the town": build_status_envelope(
             StatusCode.RECALL_REQUESTED, circular, reporter=MINISTRY_CODE, target=TOWN_CODE
@@ -150,6 +230,12 @@ def _build_envelopes() -> Mapping[str, AnyEnvelope]:
         ),
         "status 03 of the town": build_status_envelope(
             StatusCode.REGISTERED, circular, reporter=TOWN_CODE
+        ),
+        "status 03 of the town by number": build_status_envelope(
+            StatusCode.REGISTERED, under_other_id, reporter=TOWN_CODE
+        ),
+        "status 05 of the town": build_status_envelope(
+            StatusCode.PROCESSING, circular, reporter=TOWN_CODE
         ),
         "status 03 of the city": build_status_envelope(
             StatusCode.REGISTERED, circular, reporter=CITY_CODE
@@ -173,10 +259,27 @@ def _build_envelopes() -> Mapping[str, AnyEnvelope]:
 
 
 #: Size of the attachment in bytes, where it matters.
-_ATTACHMENT_SIZES: Final = {"the letter": 10_000, "the large letter": 60_000}
+_ATTACHMENT_SIZES: Final = {"the letter": 10_000, LARGE_PACKAGE: 60_000}
 
-#: Envelopes of all packages, by their name in reports.
-ENVELOPES: Final = _build_envelopes()
+#: The contents of all packages, by their name in reports.
+MESSAGES: Final = _build_messages()
+
+
+def get_sender(name: str) -> str:
+    """Return the code of the office that sends a package."""
+    message = MESSAGES[name]
+    return message.sender if isinstance(message, DossierRevision) else message.sender.organ_id
+
+
+def _sign_message(name: str, signer: Signer) -> bytes:
+    message = MESSAGES[name]
+    if isinstance(message, DossierRevision):
+        return sign_package(message.encode(), signer)
+    if name == DETACHED_PACKAGE:
+        digests = {"1": sha256(DETACHED_CONTENT).digest()}
+        return sign_package(encode_package(message), signer, SignatureShape.MANIFEST, apart=digests)
+    content = b"0" * _ATTACHMENT_SIZES.get(name, 100)
+    return sign_package(encode_package(message, {"1": content} if message.manifest else {}), signer)
 
 
 class ModelPackageCache:
@@ -201,17 +304,13 @@ class ModelPackageCache:
         return self._made[name]
 
     def _build_package(self, name: str) -> ModelPackage:
-        envelope = ENVELOPES[name]
-        content = b"0" * _ATTACHMENT_SIZES.get(name, 100)
-        attachments = {"1": content} if isinstance(envelope, DocumentEnvelope) else {}
-        sender = envelope.sender.organ_id
-        body = sign_package(encode_package(envelope, attachments), self._country.signers[sender])
+        sender = get_sender(name)
+        body = _sign_message(name, self._country.signers[sender])
         home, system = SYSTEM_BY_OFFICE[sender]
         package = ModelPackage(
             name=name,
             axis=home,
             system=system,
-            envelope=envelope,
             body=body,
             digest=sha256(body).digest(),
         )

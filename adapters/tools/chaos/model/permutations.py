@@ -6,8 +6,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from adapters.tools.chaos.model.events import EVENTS_BY_NAME
+from adapters.tools.chaos.model.invariants import ModelViolation
 from adapters.tools.chaos.model.shrinking import shrink_sequence
-from adapters.tools.chaos.model.steps import ModelViolation, check_termination, execute_event
+from adapters.tools.chaos.model.steps import check_termination, execute_event
 from adapters.tools.chaos.model.world import ModelSimulation
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Container, Coroutine, Sequence
+from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final, TypeVar
@@ -12,24 +12,26 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from adapters.peer.process import PeerLinkManager
 from adapters.tools.chaos.model.broker import InMemoryBroker
-from adapters.tools.chaos.model.country import SimulatedAxis
+from adapters.tools.chaos.model.country import START_TIME, SimulatedAxis
 from axis.broker.consumer import ConsumedMessage
 from axis.broker.notices import DeliveryNotice, IntakeNotice, parse_notice
 from axis.broker.topology import get_intake_queue, get_system_queue
 from axis.delivery.ids import PACKAGE_ID_NAMESPACE
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.operator_actions import ActionRequest, OperatorAction
-from axis.directory.snapshot import Directory
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
+from axis.services.attachments.cleanup import clean_up_attachments
 from axis.services.attachments.inspection.guard import AttachmentGuard
 from axis.services.attachments.inspection.signatures import SignatureChecker
+from axis.services.attachments.storage import record_stored_attachment
 from axis.services.audit.consistency import check_consistency
 from axis.services.deliveries import mailbox
 from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.notification import DeliveryNotifier
 from axis.services.packages.commit import RecordedBatch, commit_batch
+from axis.services.packages.detached_attachments import load_detached_attachments
 from axis.services.packages.intake import submit_package
 from axis.services.packages.reference_data import ReferenceDataCache
 from axis.services.packages.validation import ReferenceData, validate_package
@@ -56,9 +58,9 @@ _INSPECTORS: Final = PackageInspectors(processes=0, limits=PackageLimits(), seco
 # --- the relay ---
 
 
-def inspect_body(body: bytes) -> PackageInspection | Refusal:
+def inspect_body(body: bytes, reference: ReferenceData) -> PackageInspection | Refusal:
     """Inspect a package and return the inspection result or the refusal."""
-    (inspection,) = _INSPECTORS.inspect_packages([body])
+    (inspection,) = _INSPECTORS.inspect_packages([body], reference.types)
     return inspection
 
 
@@ -75,8 +77,13 @@ def relay_batch(
     now: datetime,
 ) -> RecordedBatch:
     """Validate and record one batch as :mod:`axis.workers.relay.pipeline` does."""
+    inspections = [(notice.system_id, examined) for notice, examined in batch]
+    uploads = load_detached_attachments(axis.engine, inspections, now=now)
     validated = [
-        validate_package(notice, examined, reference, now=now) for notice, examined in batch
+        validate_package(
+            notice, examined, reference, now=now, parts=uploads.get(notice.system_id, {})
+        )
+        for notice, examined in batch
     ]
     return commit_batch(
         axis.engine,
@@ -126,26 +133,27 @@ def submit_to_broker(
     )
 
 
+def upload_attachment(
+    axis: SimulatedAxis, content: bytes, system_id: str, *, now: datetime
+) -> None:
+    """Store a detached attachment on behalf of a system."""
+    record_stored_attachment(axis.engine, system_id, axis.bodies.put(content), {}, now)
+
+
 def process_intake_queues(
     axis: SimulatedAxis,
     broker: InMemoryBroker,
     references: ReferenceDataCache,
     run: CoroutineRunner[Any],
     *,
-    known: Container[UUID],
     now: datetime,
-) -> list[UUID]:
-    """Run the relay on the intake queues and return the ids of the validated packages.
-
-    A redelivered notice of a package that already has a verdict is left out, because a redelivery
-    after a crash is not a second submission.
-    """
+) -> None:
+    """Run the relay on the intake queues."""
 
     async def have_queues(_systems: frozenset[str]) -> None:
         return None
 
     queues: Any = broker
-    validated: list[UUID] = []
     checker = SignatureChecker(
         engine=axis.engine,
         settings=Settings(),
@@ -175,16 +183,10 @@ def process_intake_queues(
             pipeline: RelayPipeline = pipeline, batch: list[ConsumedMessage] = batch
         ) -> None:
             examined = await pipeline.validate_batch(batch)
-            validated.extend(
-                package.notice.package_id
-                for taken, package in examined.judged
-                if not taken.redelivered or package.notice.package_id not in known
-            )
             await pipeline.finish(examined)
             await pipeline.flush()
 
         run(work())
-    return validated
 
 
 def consume_notices(broker: InMemoryBroker, system_id: str) -> list[tuple[ConsumedMessage, UUID]]:
@@ -259,29 +261,26 @@ def run_operator_action(
 
 
 def purge_old_bodies(axis: SimulatedAxis, *, days: int, now: datetime) -> None:
-    """Purge the documents that ended ``days`` days ago.
+    """Purge the documents that ended ``days`` days ago, and the unused attachments.
 
     Only the records change. With ``wall`` at 0, the files count as new and are kept.
     """
     kept = build_retention_rules(RetentionSettings(documents_days=days), {"document": "documents"})
     purge_expired_bodies(axis.engine, axis.bodies, axis.sealer, kept, now=now, wall=lambda: 0.0)
+    clean_up_attachments(axis.engine, axis.bodies, axis.settings.parts, now=now, wall=lambda: 0.0)
 
 
 # --- the scheduler and the webhook sender ---
 
 
-def run_scheduler_round(axis: SimulatedAxis, known: Directory, *, now: datetime) -> None:
-    """Run the scheduler once at the given time.
-
-    ``known`` is the directory that it has cached, as in a scheduler that has run for long.
-    """
-    DeliveryScheduler(
+def create_scheduler(axis: SimulatedAxis) -> DeliveryScheduler:
+    """Create a scheduler that has not run yet. The caller sets its clock before each round."""
+    return DeliveryScheduler(
         engine=axis.engine,
         settings=axis.settings.clock,
         sealer=axis.sealer,
-        clock=lambda: now,
-        _directory=known,
-    ).run_round()
+        clock=lambda: START_TIME,
+    )
 
 
 def record_scheduler_round(axis: SimulatedAxis, *, now: datetime) -> None:

@@ -40,29 +40,20 @@ class QueuedSimulation(ModelSimulation):
                 now=self.now,
             )
 
-    def run_relay(self) -> list[UUID]:
-        """Run both relays and return the package ids that the national relay validated."""
-        validated: list[UUID] = []
+    def run_relay(self) -> None:
+        """Run both relays."""
         for name, axis in self.axes.items():
             broker = self.brokers[name]
             try:
-                newly_validated = product.process_intake_queues(
-                    axis,
-                    broker,
-                    self._followers[name],
-                    self.run,
-                    known=self.get_records(name).packages,
-                    now=self.now,
+                product.process_intake_queues(
+                    axis, broker, self._followers[name], self.run, now=self.now
                 )
             except AxisError as error:
                 if error.fault is not FaultCategory.OUTAGE:
                     raise
-                newly_validated = []
             finally:
                 broker.requeue_unacknowledged()
-            validated += newly_validated if name == NATIONAL_AXIS else []
         self._remove_validated()
-        return [package_id for package_id in validated if package_id in self.get_records().packages]
 
     def _remove_validated(self) -> None:
         waits = tuple(
@@ -85,11 +76,17 @@ class QueuedSimulation(ModelSimulation):
 
     def drop_all_messages(self) -> None:
         """Drop all messages, as if RabbitMQ had restarted with an empty disk."""
+        if self.situation.intake:
+            self.update_state(is_fault_free=False)  # the reference does not lose submissions
         for broker in self.brokers.values():
             broker.drop_all_messages()
 
     def process_city_queue(self) -> None:
-        """Fetch and confirm every delivery that is queued for the simulated city."""
+        """Fetch and confirm every delivery that is queued for the simulated city.
+
+        Without faults, the system then polls for the rest. The outcome thus does not depend on
+        the timing of notifications, which the reference does not describe.
+        """
         system, broker = SYSTEM_BY_OFFICE[CITY_CODE][1], self.brokers[NATIONAL_AXIS]
         try:
             for taken, delivery_id in product.consume_notices(broker, system):
@@ -101,10 +98,12 @@ class QueuedSimulation(ModelSimulation):
                 self.run(broker.acknowledge_one(taken))
         finally:
             broker.requeue_unacknowledged()
+        if self.situation.is_fault_free:
+            self.fetch_all(NATIONAL_AXIS, system)
+            self.confirm_all(NATIONAL_AXIS, system)
 
     def _fetch_and_confirm(self, delivery_id: UUID, system: str) -> None:
         product.fetch_delivery(self.home, delivery_id, system, self.now)
-        self.update_state(given=self.situation.given | {(NATIONAL_AXIS, delivery_id, system)})
         product.confirm_delivery(self.home, delivery_id, system, self.now)
 
     def resubmit(self, name: str) -> None:

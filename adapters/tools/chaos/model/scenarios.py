@@ -12,6 +12,9 @@ _REMOTE_RECEIVE_EVENTS: Final = (
     "the far office's system fetches",
     "the far office's system confirms",
 )
+_REMOTE_REDIRECT_EVENT: Final = (
+    "the operator redirects to another office what the far office's system has not taken"
+)
 
 SCENARIOS: Final = {
     scene.name: scene
@@ -282,6 +285,119 @@ SCENARIOS: Final = {
         ModelScenario(
             name="new office",
             events=("send the letter to a new office", "the link works"),
+        ),
+        ModelScenario(
+            name="redirection at the peer",
+            start=("send the letter", "the link works"),
+            events=(
+                _REMOTE_REDIRECT_EVENT,
+                "the link works",
+                "the far office's system fetches",
+                "send the recall of the letter",
+            ),
+        ),
+        ModelScenario(
+            name="answers",
+            start=("send the circular", "the town's system fetches"),
+            events=(
+                "send the recall from the town",
+                "send status 15 of the town",
+                "send status 16 of the town",
+            ),
+        ),
+        ModelScenario(
+            name="early status",
+            start=("send the circular", "send status 05 of the town"),
+            events=("send status 03 of the town", "send status 05 of the town again"),
+        ),
+        ModelScenario(
+            name="second sender",
+            start=("send the circular", "send the city's circular"),
+            events=(
+                "send the city's recall of the ministry's circular",
+                "send the recall by number",
+                "send status 03 of the town by number",
+            ),
+        ),
+        ModelScenario(
+            name="same number next year",
+            events=(
+                "send the circular",
+                "send next year's circular",
+                "send the recall by number",
+                "send status 03 of the town by number",
+            ),
+        ),
+        ModelScenario(
+            name="revoked merger",
+            start=("the town is merged into the city", "send the circular"),
+            events=(
+                "the city's system fetches",
+                "the merger is revoked",
+                "the clock does what is due",
+                "send the recall from the town",
+            ),
+        ),
+        ModelScenario(
+            name="merger before fetching",
+            start=("send the circular", "the town is merged into the city"),
+            events=(
+                "the city's system fetches",
+                "the clock does what is due",
+                "the merger is revoked",
+                "1 day passes",
+            ),
+        ),
+        ModelScenario(
+            name="growing group",
+            start=("send the letter to the group",),
+            events=("the ward joins the group", "send the letter to the group again"),
+        ),
+        ModelScenario(
+            name="missing attachment",
+            start=("send the report with a detached attachment",),
+            events=("upload the attachment", "send the report with a detached attachment again"),
+        ),
+        ModelScenario(
+            name="purged attachment",
+            start=(
+                "upload the attachment",
+                "send the report with a detached attachment",
+                *_CITY_RECEIVE_EVENTS,
+                "the town's system refuses",
+            ),
+            events=(
+                "31 days pass, and bodies that are over are purged",
+                "upload the attachment",
+                "send the report with a detached attachment again",
+            ),
+        ),
+        ModelScenario(
+            name="update without attachments",
+            start=("send the circular", *_CITY_RECEIVE_EVENTS, "the town's system refuses"),
+            events=(
+                "31 days pass, and bodies that are over are purged",
+                "send the bare update that adds the town",
+                "send the bare update that adds the new office",
+            ),
+        ),
+        ModelScenario(
+            name="update before its document",
+            events=(
+                "send the bare update that adds the new office",
+                "send the circular",
+                "send the recall",
+            ),
+        ),
+        ModelScenario(
+            name="dossier",
+            start=("send revision 1 of the town",),
+            events=(
+                "the town is merged into the city",
+                "send revision 2 of the town",
+                "send revision 2 of the city",
+                "send revision 3 of the city",
+            ),
         ),
         ModelScenario(
             name="large letter",

@@ -10,7 +10,7 @@ from typing import Final
 
 from adapters.tools.chaos.model import product
 from adapters.tools.chaos.model.country import NATIONAL_AXIS, PROVINCIAL_AXIS
-from adapters.tools.chaos.model.event import EventEffects, ModelEvent
+from adapters.tools.chaos.model.event import ModelEvent
 from adapters.tools.chaos.model.events import (
     CITY_SYSTEM,
     EVENTS_BY_NAME,
@@ -19,11 +19,11 @@ from adapters.tools.chaos.model.events import (
     TOWN_SYSTEM,
 )
 from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
+from adapters.tools.chaos.model.invariants import ModelViolation, audit_consistency
+from adapters.tools.chaos.model.reference.country import ReferenceCountry
 from adapters.tools.chaos.model.running import QueuedSimulation
 from adapters.tools.chaos.model.shrinking import shrink_sequence
 from adapters.tools.chaos.model.steps import (
-    ModelViolation,
-    audit_consistency,
     check_termination,
     execute_event,
 )
@@ -66,18 +66,22 @@ class RandomWalkResult:
 
 def _as_queued_action(
     work: Callable[[QueuedSimulation], None],
-) -> Callable[[ModelSimulation], EventEffects]:
-    def do(world: ModelSimulation) -> EventEffects:
+) -> Callable[[ModelSimulation], None]:
+    def do(world: ModelSimulation) -> None:
         assert isinstance(world, QueuedSimulation)  # noqa: S101  only walks have queues
         work(world)
-        return EventEffects()
 
     return do
 
 
 def _run_scheduler(world: QueuedSimulation) -> None:
-    product.run_scheduler_round(world.home, world.get_reference_data().directory, now=world.now)
+    world.run_schedulers()
     world.republish_notices()
+
+
+def _expect_consumption(reference: ReferenceCountry) -> None:
+    reference.home.fetch(CITY_SYSTEM)
+    reference.home.confirm(CITY_SYSTEM)
 
 
 def _sequence_entries(world: QueuedSimulation) -> None:
@@ -91,8 +95,16 @@ _RELAY_EVENT: Final = "the relay works"
 
 #: Events that need message queues.
 _QUEUE_EVENTS: Final = (
-    ModelEvent(name=_CONSUME_EVENT, do=_as_queued_action(QueuedSimulation.process_city_queue)),
-    ModelEvent(name=_SCHEDULER_EVENT, do=_as_queued_action(_run_scheduler)),
+    ModelEvent(
+        name=_CONSUME_EVENT,
+        do=_as_queued_action(QueuedSimulation.process_city_queue),
+        expect=_expect_consumption,
+    ),
+    ModelEvent(
+        name=_SCHEDULER_EVENT,
+        do=_as_queued_action(_run_scheduler),
+        expect=ReferenceCountry.run_schedulers,
+    ),
     ModelEvent(
         name="the notary gives entries their places", do=_as_queued_action(_sequence_entries)
     ),
@@ -102,7 +114,8 @@ _QUEUE_EVENTS: Final = (
     ),
     ModelEvent(
         name=_RELAY_EVENT,
-        do=lambda world: EventEffects(judged=tuple(world.run_relay())),
+        do=lambda world: world.run_relay(),
+        expect=ReferenceCountry.run_relay,
         is_possible=lambda world: bool(world.situation.intake),
     ),
 )
@@ -132,7 +145,8 @@ _RECOVERY_EVENTS: Final = (
 def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> RandomWalkResult:
     """Run a random sequence of events and faults while checking the invariants.
 
-    The sequence is followed by a fault-free recovery period.
+    The sequence is followed by a fault-free recovery period. Only odd seeds inject faults, so the
+    other sequences are compared with the reference to their end.
     """
     rng = random.Random(seed)  # noqa: S311  must be repeatable
     names = rng.sample(sorted(ALL_EVENTS), rng.randint(10, 30))
@@ -144,7 +158,7 @@ def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> Rando
         if len(walk.steps) == length or not possible:
             return None
         name = rng.choice(possible)
-        fails = rng.random() < 0.3 and ALL_EVENTS[name].can_fail
+        fails = seed % 2 and rng.random() < 0.3 and ALL_EVENTS[name].can_fail
         fault = InjectedFault(rng.choice(list(ModelFaultKind)), rng.randint(1, _MAX_FAULT_STEP))
         return RandomWalkStep(name, fault if fails else None)
 
@@ -202,11 +216,11 @@ def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
 
     Afterwards, a package that has no verdict or has not arrived counts as a violation.
     """
-    if world.situation.is_lost:
-        world.update_state(is_lost=False)
+    world.update_state(is_lost=False)
+    world.reference.is_proxy_answering = False
     for _ in range(4):
         world.advance_time(timedelta(hours=7))
-        for name, _ in world.situation.intake:
+        for name, _ in () if world.situation.is_fault_free else world.situation.intake:
             world.advance_time()
             world.resubmit(name)
         for name in _RECOVERY_EVENTS:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import random
 import tempfile
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import Callable, Container, Coroutine, Mapping, Sequence
 from contextlib import suppress
+from copy import deepcopy
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from hashlib import sha256
@@ -33,10 +34,14 @@ from adapters.tools.chaos.model.link import SimulatedPeerClient
 from adapters.tools.chaos.model.loop import SimulatedLoop
 from adapters.tools.chaos.model.packages import GROUP_ADDRESS, ModelPackage, ModelPackageCache
 from adapters.tools.chaos.model.records import DatabaseSnapshot, read_snapshot
+from adapters.tools.chaos.model.reference.country import ReferenceCountry
 from axis.broker.notices import IntakeNotice
 from axis.delivery.ids import derive_package_id
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.values import Delivery
 from axis.errors import AxisError, Refusal
+from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.packages.peer_headers import parse_peer_headers
 from axis.services.packages.urgency import PriorityScanner
 from axis.services.packages.validation import ReferenceData
@@ -50,8 +55,6 @@ WEBHOOK_SYSTEM: Final = SYSTEM_BY_OFFICE[TOWN_CODE][1]
 EVENT_INTERVAL: Final = timedelta(minutes=1)
 MAX_PACKAGE_BYTES: Final = 64 * 1024 * 1024
 
-FetchedDeliveryKey = tuple[str, UUID, str]  #: axis, delivery, system that has fetched it
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SimulationState:
@@ -64,18 +67,17 @@ class SimulationState:
     directory_changes: tuple[
         tuple[str, datetime], ...
     ] = ()  #: name and time of each change, in order
-    successors: Mapping[str, str]  #: merged office → its successor
-    divided: frozenset[str] = frozenset()  #: offices that were split
+    merger_version: int | None = None  #: the directory version that a merger in force created
+    schedulers: Mapping[str, DeliveryScheduler]  #: by axis; a round runs on a copy
     intake: tuple[
         tuple[str, datetime], ...
     ] = ()  #: packages that wait for the relay: name, time of submission
-    given: frozenset[FetchedDeliveryKey] = frozenset()
     queued: frozenset[tuple[str, UUID]] = frozenset()  #: notices in queues: system, delivery
-    available: Mapping[UUID, datetime]  #: delivery → since when it could be fetched
     package_bytes: int = (
         MAX_PACKAGE_BYTES  #: size of the largest package that the other axis accepts
     )
     is_clock_right: bool = True  #: the clocks were never wrong
+    is_fault_free: bool = True  #: no fault has happened, so the reference still applies
     is_lost: bool = False  #: a proxy answers instead of the other axis
 
 
@@ -95,13 +97,17 @@ class ModelSimulation:
         self.brokers = {name: InMemoryBroker(self.injector) for name in self.axes}
         self.packages = ModelPackageCache(self._country)
         self.skew = timedelta(0)  #: current clock error
-        self.situation = SimulationState(successors={}, available={})
+        self.situation = SimulationState(schedulers=self._create_schedulers())
+        self.reference = ReferenceCountry()
         self._examined: dict[bytes, PackageInspection | Refusal] = {}
         self._references: dict[tuple[str, object], ReferenceData] = {}
         self._read: dict[str, tuple[int, DatabaseSnapshot]] = {}
-        self._saved: list[tuple[SimulationState, Mapping[str, DatabaseSnapshot]]] = []
+        self._saved: list[
+            tuple[SimulationState, ReferenceCountry, Mapping[str, DatabaseSnapshot]]
+        ] = []
         offices.set_group_members(self.home, GROUP_ADDRESS, [CITY_CODE, TOWN_CODE], now=START_TIME)
-        product.record_scheduler_round(self.home, now=START_TIME)
+        for name in self.axes:
+            self.run_scheduler(name, now=START_TIME)
 
     def __enter__(self) -> Self:
         return self
@@ -140,13 +146,14 @@ class ModelSimulation:
     def create_savepoint(self) -> None:
         """Save the current state for :meth:`undo`."""
         random.seed(0)  # retry delays are random, and must be the same in a replay
-        self._saved.append((self.situation, {name: self.get_records(name) for name in self.axes}))
+        records = {name: self.get_records(name) for name in self.axes}
+        self._saved.append((self.situation, deepcopy(self.reference), records))
         for axis in self.axes.values():
             axis.database.create_savepoint()
 
     def undo(self) -> None:
         """Restore the most recently saved state."""
-        self.situation, records = self._saved.pop()
+        self.situation, self.reference, records = self._saved.pop()
         for name, axis in self.axes.items():
             axis.database.undo()
             self._read[name] = axis.database.changes, records[name]
@@ -173,7 +180,7 @@ class ModelSimulation:
         return (
             tuple(name for name, _ in situation.directory_changes),
             tuple(name for name, _ in situation.intake),
-            situation.given,
+            self.reference.home.has_upload,
             situation.queued,
             situation.package_bytes,
             situation.is_lost,
@@ -185,21 +192,41 @@ class ModelSimulation:
         """Run a coroutine to completion on the simulated event loop."""
         return self._loop.run_until_complete(work)
 
+    def recover_from_crash(self) -> None:
+        """Discard what a crashed process had not committed, and the memory of the schedulers."""
+        for axis in self.axes.values():
+            axis.database.rollback_open_transaction()
+        self.update_state(schedulers=self._create_schedulers())
+
+    # --- the schedulers ---
+
+    def run_scheduler(self, name: str, *, now: datetime) -> None:
+        """Run one round of an axis's scheduler, which remembers its earlier rounds."""
+        scheduler = replace(self.situation.schedulers[name], clock=lambda: now)
+        self.update_state(schedulers={**self.situation.schedulers, name: scheduler})
+        scheduler.run_round()
+
+    def run_schedulers(self) -> None:
+        """Run a scheduler round on each axis that has deliveries, without a gap before it."""
+        for name, axis in self.axes.items():
+            if name == NATIONAL_AXIS or self.get_records(name).deliveries:
+                with self.injector.pause_injection():
+                    product.record_scheduler_round(axis, now=self.now)
+                self.run_scheduler(name, now=self.now)
+
+    def _create_schedulers(self) -> Mapping[str, DeliveryScheduler]:
+        return {name: product.create_scheduler(axis) for name, axis in self.axes.items()}
+
     # --- the relay ---
 
     def submit(self, package: ModelPackage) -> None:
         """Add a package to the simulated intake queue."""
         self.update_state(intake=(*self.situation.intake, (package.name, self.now)))
 
-    def run_relay(self) -> list[UUID]:
-        """Validate all pending packages in batches, starting with the express ones.
-
-        Returns:
-            ids of the packages that the ministry's axis validated.
-        """
+    def run_relay(self) -> None:
+        """Validate all pending packages in batches, starting with the express ones."""
         waiting = [(self.packages[name], at) for name, at in self.situation.intake]
         self.update_state(intake=())
-        validated: list[UUID] = []
         for name in self.axes:
             for lane in (PriorityLane.EXPRESS, PriorityLane.NORMAL):
                 batch = [
@@ -209,8 +236,6 @@ class ModelSimulation:
                 ]
                 if batch:
                     self.validate_batch(name, batch)
-                    validated += [notice.package_id for notice in batch if name == NATIONAL_AXIS]
-        return validated
 
     def republish_notices(self) -> None:
         """Republish delivery notices as if all queues were empty.
@@ -250,7 +275,8 @@ class ModelSimulation:
     def _inspect(self, axis: SimulatedAxis, notice: IntakeNotice) -> PackageInspection | Refusal:
         digest = bytes.fromhex(notice.digest)
         if digest not in self._examined:
-            self._examined[digest] = product.inspect_body(axis.bodies.read(digest))
+            reference = self.get_reference_data(axis.name)
+            self._examined[digest] = product.inspect_body(axis.bodies.read(digest), reference)
         return self._examined[digest]
 
     def get_reference_data(self, name: str = NATIONAL_AXIS) -> ReferenceData:
@@ -259,6 +285,40 @@ class ModelSimulation:
         if key not in self._references:
             self._references[key] = product.create_reference_source(self.axes[name]).get_current()
         return self._references[key]
+
+    # --- the recipients' systems ---
+
+    def list_deliveries(
+        self, axis: str, system: str, states: Container[DeliveryState]
+    ) -> list[Delivery]:
+        """Return a system's deliveries that are in the given states."""
+        deliveries = self.get_records(axis).deliveries.values()
+        return [d for d in deliveries if d.system_id == system and d.state in states]
+
+    def list_unfetched(self, axis: str, system: str) -> list[Delivery]:
+        """Return the deliveries in a system's mailbox that it has not fetched."""
+        return self.list_deliveries(axis, system, {DeliveryState.ROUTED, DeliveryState.OFFERED})
+
+    def list_unconfirmed(self, axis: str, system: str) -> list[Delivery]:
+        """Return the deliveries that a system has fetched but neither confirmed nor refused."""
+        states = set(DeliveryState) - {DeliveryState.CONFIRMED, DeliveryState.REFUSED}
+        return [d for d in self.list_deliveries(axis, system, states) if d.fetched_at is not None]
+
+    def fetch_all(self, axis: str, system: str) -> None:
+        """Fetch a system's unfetched deliveries."""
+        for delivery in self.list_unfetched(axis, system):
+            product.fetch_delivery(self.axes[axis], delivery.id, system, self.now)
+
+    def confirm_all(self, axis: str, system: str) -> None:
+        """Confirm a system's fetched deliveries, no matter how much time has passed."""
+        for delivery in self.list_unconfirmed(axis, system):
+            product.confirm_delivery(self.axes[axis], delivery.id, system, self.now)
+
+    def refuse_all(self, axis: str, system: str) -> None:
+        """Try to refuse each delivery in a system's mailbox."""
+        for delivery in self.list_deliveries(axis, system, OPEN_STATES):
+            with suppress(AxisError):
+                product.refuse_delivery(self.axes[axis], delivery.id, system, self.now)
 
     # --- the directory ---
 

@@ -1,0 +1,224 @@
+"""The reference's rules for recalls, updates and replacements."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+
+from adapters.tools.chaos.model.packages import MESSAGES
+from adapters.tools.chaos.model.reference.transport import (
+    OfficeCopy,
+    ReferenceAxis,
+    ReferenceRequest,
+)
+from axis.delivery.states import DeliveryState as State
+from axis.delivery.status_rules import ChangeOutcome as Outcome
+from axis.envelope.values import (
+    BusinessType,
+    DocumentEnvelope,
+    ReceiverType,
+    ResponseFor,
+    StatusEnvelope,
+)
+
+
+class ExpectedRefusalError(Exception):
+    """The axis must refuse the package with the error code in the first argument."""
+
+
+def get_document(package: str) -> DocumentEnvelope:
+    """Return the envelope of a package that is known to be a document."""
+    message = MESSAGES[package]
+    assert isinstance(message, DocumentEnvelope)  # noqa: S101
+    return message
+
+
+def get_reference(change: DocumentEnvelope | StatusEnvelope) -> ResponseFor:
+    """Return the fields by which a change or status identifies its target."""
+    if isinstance(change, StatusEnvelope):
+        return change.response_for
+    named = [change.business.document_id, *(r.document_id for r in change.business.replacements)]
+    if not any(named) and change.response_for:
+        return change.response_for[0]
+    return ResponseFor(document_id=next(filter(None, named), change.document_id))
+
+
+def find_packages(axis: ReferenceAxis, reference: ResponseFor, sender: str) -> list[str]:
+    """Return the packages with the referenced DocumentId, or else the sender's with its number."""
+    known = {
+        name: message
+        for name in axis.list_accepted()
+        if isinstance(message := MESSAGES[name], DocumentEnvelope)
+    }
+    by_id = [
+        name for name, known_as in known.items() if known_as.document_id == reference.document_id
+    ]
+    year = (reference.promulgation_date or "")[:4]
+    return by_id or [
+        name
+        for name, document in known.items()
+        if document.code.sign == reference.code
+        and (document.promulgation_info.promulgation_date or "").startswith(year)
+        and axis.directory.answers_for(sender, document.sender.organ_id)
+    ]
+
+
+def list_versions(axis: ReferenceAxis, original: str) -> list[str]:
+    """Return a document's original package and its updates."""
+    return [original, *(name for name, of in axis.originals.items() if of == original)]
+
+
+def find_target(axis: ReferenceAxis, change: str) -> list[str]:
+    """Return the packages of the document that a change is about, or none if it is unknown."""
+    message = MESSAGES[change]
+    assert isinstance(message, DocumentEnvelope | StatusEnvelope)  # noqa: S101
+    sender, reference = message.sender.organ_id, get_reference(message)
+    earlier = [n for n in axis.list_accepted() if axis.received_at[n] < axis.received_at[change]]
+    found = [name for name in find_packages(axis, reference, sender) if name in earlier]
+    own = [n for n in found if axis.directory.answers_for(sender, get_document(n).sender.organ_id)]
+    if found and not own:
+        is_status = isinstance(message, StatusEnvelope)
+        raise ExpectedRefusalError("status.not-sender" if is_status else "change.not-sender")
+    if len(own) > 1:
+        raise ExpectedRefusalError("change.ambiguous")
+    if own:
+        return [name for name in list_versions(axis, own[0]) if name in earlier]
+    # Without their original, the updates stand for the document.
+    return [name for name in list_orphans(axis, reference.document_id) if name in earlier]
+
+
+def list_orphans(axis: ReferenceAxis, document_id: str | None) -> list[str]:
+    """Return the updates of a document that has not arrived."""
+    return [
+        name
+        for name in axis.list_accepted()
+        if isinstance(message := MESSAGES[name], DocumentEnvelope)
+        and message.business.doc_type is BusinessType.UPDATE
+        and name not in axis.originals
+        and get_reference(message).document_id == document_id
+    ]
+
+
+def list_receivers(update: str, kind: ReceiverType) -> list[str]:
+    """Return the codes that an update adds or removes. A code in both lists counts as added."""
+    listed = get_document(update).business.receivers
+    added: list[str] = [r.organ_id for r in listed if r.receiver_type is ReceiverType.ADDED]
+    if kind is ReceiverType.ADDED:
+        return added
+    return [r.organ_id for r in listed if r.organ_id not in added]
+
+
+def select_copies(
+    axis: ReferenceAxis, packages: Sequence[str], codes: Collection[str]
+) -> list[OfficeCopy]:
+    """Return the copies for the offices that the codes name."""
+    codes = {*codes, *axis.directory.expand(codes)}
+    return [
+        copy
+        for copy in axis.list_copies(*packages)
+        if copy.state is not State.REDIRECTED
+        and codes
+        & {*copy.addresses, *copy.aliases, copy.office, axis.directory.resolve(copy.office)}
+    ]
+
+
+def withdraw(
+    axis: ReferenceAxis, change: str, copies: Iterable[OfficeCopy], codes: Collection[str]
+) -> None:
+    """Stop the unfetched copies, and ask the offices that have fetched theirs to return them."""
+    for copy in copies:
+        if copy.is_waiting:
+            is_partial = copy.office not in codes and not set(codes).isdisjoint(copy.addresses)
+            stopped = axis.split(copy, codes) if is_partial else copy
+            stopped.state = State.RECALLED
+            _record_request(axis, change, stopped, Outcome.STOPPED, is_withdrawal=True)
+        else:
+            outcome = Outcome.PENDING if copy.is_received else Outcome.MOOT
+            _record_request(axis, change, copy, outcome, is_withdrawal=True)
+
+
+def ask(axis: ReferenceAxis, change: str, copies: Iterable[OfficeCopy]) -> None:
+    """Ask the offices to accept an update or replacement."""
+    for copy in copies:
+        outcome = Outcome.PENDING if copy.is_waiting or copy.is_received else Outcome.MOOT
+        _record_request(axis, change, copy, outcome, is_withdrawal=False)
+
+
+def _record_request(
+    axis: ReferenceAxis, change: str, copy: OfficeCopy, outcome: Outcome, *, is_withdrawal: bool
+) -> None:
+    axis.requests = [r for r in axis.requests if r.change != change or r.copy is not copy]
+    axis.requests.append(
+        ReferenceRequest(change=change, copy=copy, outcome=outcome, is_withdrawal=is_withdrawal)
+    )
+
+
+def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
+    """Send a change to the offices that must answer it, even if it does not address them."""
+    for request in axis.requests:
+        if request.change == change and request.outcome is Outcome.PENDING:
+            office = axis.directory.resolve(request.copy.office)
+            if all(copy.office != office for copy in axis.list_copies(change)):
+                axis.deliver(change, request.copy.addresses[0])
+
+
+def apply_update(
+    axis: ReferenceAxis, update: str, versions: Sequence[str], *, is_relayed: bool
+) -> None:
+    """Add and remove offices, and ask the other addressees to accept the update."""
+    envelope, directory = get_document(update), axis.directory
+    added, removed = (
+        [
+            code
+            for code in directory.expand(list_receivers(update, kind))
+            if not (is_relayed and directory.is_remote(code))
+        ]
+        for kind in (ReceiverType.ADDED, ReceiverType.REMOVED)
+    )
+    lacking = [
+        code
+        for code in added
+        if not any(
+            map(
+                axis.is_alive,
+                select_copies(axis, list_full_versions(versions), [directory.resolve(code)]),
+            )
+        )
+    ]
+    latest = next(reversed(list_full_versions(versions)), None)
+    if lacking and latest in axis.purged and not envelope.manifest:
+        raise ExpectedRefusalError("change.content-purged")
+    leaving = select_copies(axis, versions, removed)
+    withdraw(axis, update, leaving, removed)
+    addressed = select_copies(axis, versions, envelope.addresses)
+    ask(axis, update, (copy for copy in addressed if copy not in leaving))
+    for code in lacking:
+        was_recipient = bool(select_copies(axis, versions, [code]))
+        is_remote = directory.is_remote(code)
+        if latest and latest not in axis.purged and not (was_recipient and envelope.manifest):
+            peer_has_it = any(copy.system == directory.peer for copy in axis.list_copies(latest))
+            if not is_remote or (peer_has_it and any(map(directory.is_remote, envelope.addresses))):
+                _deliver_again(axis, latest, code)
+        if envelope.manifest or is_remote or was_recipient or latest is None:
+            axis.deliver(update, code)
+
+
+def list_full_versions(packages: Sequence[str]) -> list[str]:
+    """Return the original and the updates with attachments."""
+    return [name for name in packages if get_document(name).manifest]
+
+
+def _deliver_again(axis: ReferenceAxis, package: str, code: str) -> None:
+    for copy in axis.list_copies(package):
+        if code in copy.addresses:
+            axis.reopen(axis.split(copy, [code]))
+            return
+    axis.deliver(package, code)
+
+
+def is_removed(axis: ReferenceAxis, package: str, codes: Iterable[str]) -> bool:
+    """Return whether the last update that lists one of the codes has removed it."""
+    removed, codes = False, set(codes)
+    for update in list_versions(axis, axis.originals.get(package, package))[1:]:
+        removed |= not codes.isdisjoint(list_receivers(update, ReceiverType.REMOVED))
+        removed &= codes.isdisjoint(list_receivers(update, ReceiverType.ADDED))
+    return removed

@@ -1,0 +1,114 @@
+"""The reference's two axes, their intake queues and the link between them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from adapters.tools.chaos.model.country import (
+    CITY_CODE,
+    NATIONAL_AXIS,
+    PROVINCIAL_AXIS,
+    START_TIME,
+    SYSTEM_BY_OFFICE,
+    SYSTEMS_BY_AXIS,
+    TOWN_CODE,
+)
+from adapters.tools.chaos.model.packages import LARGE_PACKAGE, get_sender
+from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
+from adapters.tools.chaos.model.reference.submissions import submit
+from adapters.tools.chaos.model.reference.transport import (
+    FAILED,
+    IN_MAILBOX,
+    OfficeCopy,
+    ReferenceAxis,
+    is_urgent,
+)
+from axis.delivery.states import DeliveryState as State
+
+
+def _build_axes() -> dict[str, ReferenceAxis]:
+    axes = {}
+    for name, peer in ((NATIONAL_AXIS, PROVINCIAL_AXIS), (PROVINCIAL_AXIS, NATIONAL_AXIS)):
+        systems = {
+            code: system for system, (_, codes) in SYSTEMS_BY_AXIS[name].items() for code in codes
+        }
+        directory = ReferenceDirectory(systems=systems, peer=peer, group=(CITY_CODE, TOWN_CODE))
+        axes[name] = ReferenceAxis(directory=directory, now=START_TIME)
+    return axes
+
+
+@dataclass(slots=True)
+class ReferenceCountry:
+    """The expected state of both axes."""
+
+    axes: dict[str, ReferenceAxis] = field(default_factory=_build_axes)
+    intake: list[tuple[str, datetime]] = field(default_factory=list)
+    is_proxy_answering: bool = False  #: in place of the provincial axis
+    has_size_limit: bool = False  #: the provincial axis refuses the large package
+
+    @property
+    def home(self) -> ReferenceAxis:
+        """The national axis."""
+        return self.axes[NATIONAL_AXIS]
+
+    def set_time(self, now: datetime) -> None:
+        """Set the clocks of both axes."""
+        for axis in self.axes.values():
+            axis.now = now
+
+    def enqueue(self, package: str) -> None:
+        """Put a package into the intake queue."""
+        self.intake.append((package, self.home.now))
+
+    def run_relay(self) -> None:
+        """Validate the queued packages: the urgent ones first, then in the order of arrival."""
+        for package, at in sorted(self.intake, key=lambda entry: not is_urgent(entry[0])):
+            axis, system = SYSTEM_BY_OFFICE[get_sender(package)]
+            submit(self.axes[axis], package, system, at)
+        self.intake.clear()
+
+    def run_schedulers(self) -> None:
+        """Run one scheduler round on each axis."""
+        for axis in self.axes.values():
+            axis.run_scheduler()
+
+    def run_link(self) -> None:
+        """Forward packages and copy their states back, twice in each direction."""
+        for name in (NATIONAL_AXIS, PROVINCIAL_AXIS) * 2:
+            here = self.axes[name]
+            there = self.axes[here.directory.peer]
+            copies = here.list_system_copies(here.directory.peer, IN_MAILBOX)
+            for package in dict.fromkeys(copy.package for copy in copies if not copy.is_forwarded):
+                unsent = [c for c in copies if c.package == package and not c.is_forwarded]
+                self._forward(name, package, unsent)
+            if not (self.is_proxy_answering and name == NATIONAL_AXIS):
+                for copy in copies:
+                    if copy.is_forwarded:
+                        _copy_state(here, there, copy)
+
+    def _forward(self, name: str, package: str, copies: list[OfficeCopy]) -> None:
+        there = self.axes[self.axes[name].directory.peer]
+        for copy in copies:
+            copy.state, copy.is_fetched = State.FETCHED, True
+        if name == NATIONAL_AXIS and self.is_proxy_answering:
+            return
+        if name == NATIONAL_AXIS and self.has_size_limit and package == LARGE_PACKAGE:
+            for copy in copies:
+                copy.state = State.REFUSED
+            return
+        at = max([there.now, *there.received_at.values()]) + there.now.resolution
+        submit(there, package, name, at, [code for copy in copies for code in copy.addresses])
+        for copy in copies:
+            copy.is_forwarded = there.verdicts[package] is None
+
+
+def _copy_state(here: ReferenceAxis, there: ReferenceAxis, copy: OfficeCopy) -> None:
+    """Give a forwarded copy the final state that it has at the peer."""
+    copies = there.list_copies(copy.package)
+    for remote in (other for other in copies if copy.addresses[0] in other.addresses):
+        if remote.state is State.REDIRECTED:
+            target = next(other for other in copies if copy.addresses[0] in other.aliases)
+            here.redirect(copy, target.addresses[0])
+        elif remote.state in FAILED | {State.CONFIRMED}:
+            copy.state = remote.state

@@ -1,0 +1,107 @@
+"""The reference's rules for the statuses that recipients report."""
+
+from __future__ import annotations
+
+from adapters.tools.chaos.model.packages import MESSAGES
+from adapters.tools.chaos.model.reference.changes import (
+    ExpectedRefusalError,
+    find_packages,
+    get_reference,
+    list_versions,
+)
+from adapters.tools.chaos.model.reference.transport import OfficeCopy, ReferenceAxis
+from axis.delivery.states import DeliveryState as State
+from axis.delivery.status_rules import ChangeOutcome as Outcome
+from axis.envelope.values import DocumentEnvelope, StatusEnvelope
+
+_ADVANCE, _REPEAT = "advance", "repeat"
+
+
+def apply_progress(axis: ReferenceAxis, status: StatusEnvelope) -> None:
+    """Apply one of the statuses 01 to 06."""
+    code = status.status_code.value
+    packages = find_packages(axis, status.response_for, status.response_for.organ_id or "")
+    if not packages:
+        raise ExpectedRefusalError("status.unknown-document")
+    own = [copy for name in packages for copy in _list_own_copies(axis, status, name)]
+    if not own:
+        raise ExpectedRefusalError("status.not-addressed")
+    own = [copy for copy in own if copy.is_fetched] or own
+    advancing = [copy for copy in own if _get_effect(copy, code) == _ADVANCE]
+    if code == "02" and len({copy.package for copy in advancing}) > 1:
+        raise ExpectedRefusalError("status.ambiguous")
+    for copy in advancing:
+        if copy.package == advancing[-1].package:
+            copy.status = code
+    effects = [_get_effect(copy, code) for copy in own]
+    if _REPEAT not in effects:
+        raise ExpectedRefusalError(effects[-1])
+
+
+def _list_own_copies(axis: ReferenceAxis, status: StatusEnvelope, package: str) -> list[OfficeCopy]:
+    """Return the reporter's copies of a document: of its original, or else of its updates."""
+    reporter = status.sender.organ_id
+    own = [
+        copy
+        for copy in axis.list_copies(*list_versions(axis, package))
+        if axis.directory.answers_for(reporter, copy.office) or reporter in copy.addresses
+    ]
+    return [copy for copy in own if copy.package == package] or own
+
+
+def _get_effect(copy: OfficeCopy, code: str) -> str:
+    """Return the entry of the specification's table of statuses."""
+    current = copy.status or "00"
+    never_given = {State.HELD, State.PARKED, State.RECALLED, State.REDIRECTED, State.UNDELIVERABLE}
+    if copy.status is None and copy.state in never_given and not copy.is_fetched:
+        return "status.never-given"
+    if current == "02" and code > "02":
+        return "status.refused-before"
+    if current > "02" and code == "02":
+        return "status.registered-before"
+    if current < "03" < code:
+        return "status.before-registration"
+    return _ADVANCE if code > current else _REPEAT
+
+
+def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
+    """Apply status 15 or 16, which names either the change or its target."""
+    answer = Outcome.AGREED if status.status_code.value == "15" else Outcome.REFUSED
+    named = find_packages(axis, status.response_for, status.response_for.organ_id or "")
+    about = {name for package in named for name in list_versions(axis, package)}
+    reporter = status.sender.organ_id
+    own = [r for r in axis.requests if axis.directory.answers_for(reporter, r.copy.office)]
+    requests = [r for r in own if r.change in named or r.copy.package in about]
+    if pending := [request for request in requests if request.outcome is Outcome.PENDING]:
+        last = pending[-1]
+        document = list_versions(axis, axis.originals.get(last.copy.package, last.copy.package))
+        for request in own:
+            is_same = request.change == last.change or (
+                request.is_withdrawal and last.is_withdrawal and request.copy.package in document
+            )
+            if is_same and request.outcome is Outcome.PENDING:
+                request.outcome = answer
+    elif requests:
+        if requests[-1].outcome in {Outcome.AGREED, Outcome.REFUSED} - {answer}:
+            raise ExpectedRefusalError("status.answered-before")
+    elif not _has_received_change(axis, status):
+        is_recipient = any(_list_own_copies(axis, status, name) for name in named)
+        problem = "no-request" if is_recipient else "not-addressed" if named else "unknown-document"
+        raise ExpectedRefusalError(f"status.{problem}")
+
+
+def _has_received_change(axis: ReferenceAxis, status: StatusEnvelope) -> bool:
+    """Return whether the reporter has a copy of a change that the status can be about."""
+    for copy in axis.copies:
+        message = MESSAGES[copy.package]
+        if not axis.directory.answers_for(status.sender.organ_id, copy.office):
+            continue
+        if isinstance(message, DocumentEnvelope) and message.is_change:
+            names = {message.document_id, get_reference(message).document_id}
+        elif isinstance(message, StatusEnvelope) and message.status_code.value == "13":
+            names = {message.response_for.document_id}
+        else:
+            continue
+        if status.response_for.document_id in names:
+            return True
+    return False

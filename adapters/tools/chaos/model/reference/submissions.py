@@ -1,0 +1,169 @@
+"""The reference's rules for accepting, refusing and resubmitting packages."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from adapters.tools.chaos.model.packages import (
+    DETACHED_PACKAGE,
+    GROUP_ADDRESS,
+    MESSAGES,
+    DossierRevision,
+    get_sender,
+)
+from adapters.tools.chaos.model.reference import changes, statuses
+from adapters.tools.chaos.model.reference.changes import ExpectedRefusalError
+from adapters.tools.chaos.model.reference.transport import FAILED, ReferenceAxis
+from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType, StatusEnvelope
+
+
+def submit(
+    axis: ReferenceAxis,
+    package: str,
+    system: str,
+    at: datetime,
+    forwarded_to: Sequence[str] | None = None,
+) -> None:
+    """Validate a package that arrived at the given time, and apply its effects.
+
+    ``forwarded_to`` lists the addresses for which the peer has submitted it.
+    """
+    error = axis.directory.check_sender(get_sender(package), system, at)
+    if package == DETACHED_PACKAGE and not axis.has_upload:
+        error = error or "attachment.missing"
+    if package in axis.list_accepted():
+        _resubmit(axis, package, forwarded_to, is_valid=error is None)
+        return
+    axis.received_at[package] = at
+    try:
+        if error is None:
+            _apply(axis, package, forwarded_to)
+    except ExpectedRefusalError as refusal:
+        error = refusal.args[0]
+    axis.verdicts[package] = error
+    message = MESSAGES[package]
+    if error is None and isinstance(message, DocumentEnvelope) and not message.is_change:
+        _apply_early_changes(axis, package)
+
+
+def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None) -> None:
+    message = MESSAGES[package]
+    if isinstance(message, DossierRevision):
+        _check_revision(axis, message)
+    elif _is_recall(package):
+        _apply_recall(axis, package, forwarded_to)
+    elif isinstance(message, StatusEnvelope):
+        is_answer = message.status_code.value in {"15", "16"}
+        (statuses.apply_answer if is_answer else statuses.apply_progress)(axis, message)
+    elif message.business.doc_type is BusinessType.UPDATE:
+        versions = changes.find_target(axis, package)
+        changes.apply_update(axis, package, versions, is_relayed=forwarded_to is not None)
+        if versions and not changes.get_document(versions[0]).is_change:
+            axis.originals[package] = versions[0]
+    elif message.business.doc_type is BusinessType.REPLACE:
+        versions = changes.find_target(axis, package)
+        changes.ask(axis, package, changes.select_copies(axis, versions, message.addresses))
+    _deliver_to_addressees(axis, package, forwarded_to)
+    changes.deliver_to_asked(axis, package)
+
+
+def _deliver_to_addressees(
+    axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None
+) -> None:
+    written = MESSAGES[package].addresses
+    for code in axis.directory.expand(written) if forwarded_to is None else forwarded_to:
+        is_member = GROUP_ADDRESS in written and code not in written
+        if forwarded_to is None or not axis.directory.is_remote(code):
+            axis.deliver(package, code, [GROUP_ADDRESS] if is_member else [])
+
+
+def _is_recall(package: str) -> bool:
+    message = MESSAGES[package]
+    if isinstance(message, StatusEnvelope):
+        return message.status_code.value == "13"
+    return (
+        isinstance(message, DocumentEnvelope) and message.business.doc_type is BusinessType.RECALL
+    )
+
+
+def _apply_recall(axis: ReferenceAxis, recall: str, forwarded_to: Sequence[str] | None) -> None:
+    codes = [*MESSAGES[recall].addresses, *(forwarded_to or ())]
+    versions = changes.find_target(axis, recall)
+    copies = changes.select_copies(axis, versions, codes)
+    is_status = isinstance(MESSAGES[recall], StatusEnvelope)
+    if versions and not copies:
+        raise ExpectedRefusalError("status.not-addressed" if is_status else "change.not-addressed")
+    changes.withdraw(axis, recall, copies, codes)
+
+
+def _check_revision(axis: ReferenceAxis, dossier: DossierRevision) -> None:
+    """Accept only the next revision of the series of the sender and its predecessors."""
+    accepted = [
+        other.revision
+        for name in axis.list_accepted()
+        if isinstance(other := MESSAGES[name], DossierRevision)
+        and (
+            axis.directory.answers_for(dossier.sender, other.sender)
+            or axis.directory.answers_for(other.sender, dossier.sender)
+        )
+    ]
+    if dossier.revision in accepted:
+        raise ExpectedRefusalError("order.revision-taken")
+    if dossier.revision > max(accepted, default=0) + 1:
+        raise ExpectedRefusalError("order.revision-early")
+
+
+def _apply_early_changes(axis: ReferenceAxis, original: str) -> None:
+    """Apply the updates that arrived before a document and the recalls that overtook it."""
+    document = changes.get_document(original)
+    for update in changes.list_orphans(axis, document.document_id):
+        axis.originals[update] = original
+        for code in changes.list_receivers(update, ReceiverType.ADDED):
+            if not axis.directory.is_remote(code) and not changes.is_removed(axis, update, [code]):
+                axis.deliver(original, code)
+    for recall in filter(_is_recall, axis.list_accepted()):
+        is_unused = all(request.change != recall for request in axis.requests)
+        if is_unused and axis.received_at[recall] > axis.received_at[original]:
+            _repeat_recall(axis, recall)
+
+
+def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
+    """Apply an accepted recall to the copies that it has not been applied to."""
+    try:
+        versions = changes.find_target(axis, recall)
+    except ExpectedRefusalError:
+        return
+    codes = MESSAGES[recall].addresses
+    done = [r.copy for r in axis.requests if r.change == recall and r.is_current]
+    copies = [copy for copy in changes.select_copies(axis, versions, codes) if copy not in done]
+    changes.withdraw(axis, recall, copies, codes)
+    for request in axis.requests:
+        if request.change == recall and request.copy in copies and request.copy.is_received:
+            for copy in changes.select_copies(axis, [recall], request.copy.addresses):
+                if not copy.is_waiting:
+                    axis.reopen(copy)
+    changes.deliver_to_asked(axis, recall)
+
+
+def _resubmit(
+    axis: ReferenceAxis,
+    package: str,
+    forwarded_to: Sequence[str] | None,
+    *,
+    is_valid: bool,
+) -> None:
+    """Deliver an accepted package to the offices that have missed or returned it."""
+    for copy in axis.list_copies(package):
+        is_due = (copy.state in FAILED or axis.is_returned(copy)) and (
+            forwarded_to is None or not set(forwarded_to).isdisjoint(copy.addresses)
+        )
+        if is_due and not changes.is_removed(axis, package, [*copy.addresses, *copy.aliases]):
+            if is_valid:
+                axis.reopen(copy)
+            else:
+                copy.is_resubmission_refused = copy.state in FAILED
+    if is_valid:
+        _deliver_to_addressees(axis, package, forwarded_to)
+        if _is_recall(package):
+            _repeat_recall(axis, package)

@@ -1,0 +1,233 @@
+"""The reference's rules for routing, fetching, operator actions and deadlines."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from adapters.tools.chaos.model.packages import DETACHED_PACKAGE, MESSAGES, DossierRevision
+from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
+from axis.delivery.states import DeliveryState as State
+from axis.delivery.status_rules import ChangeOutcome as Outcome
+from axis.envelope.values import DocumentEnvelope
+
+#: The reference does not distinguish ``offered`` from ``routed``.
+IN_MAILBOX: Final = frozenset({State.ROUTED, State.FETCHED})
+UNFINISHED: Final = IN_MAILBOX | {State.HELD, State.PARKED}
+FAILED: Final = frozenset({State.EXPIRED, State.REFUSED, State.RECALLED, State.UNDELIVERABLE})
+
+
+@dataclass(slots=True, kw_only=True, eq=False)
+class OfficeCopy:
+    """One office's copy of a package, shared by all addresses that lead to the office."""
+
+    package: str
+    addresses: list[str]
+    office: str
+    since: datetime  #: start of its time limit
+    system: str | None = None
+    state: State = State.HELD
+    status: str | None = None
+    is_fetched: bool = False
+    aliases: frozenset[str] = frozenset()  #: its group, and addresses that were redirected to it
+    is_forwarded: bool = False  #: the peer has accepted it
+    is_resubmission_refused: bool = False
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the office has not fetched the copy yet, but still can."""
+        return self.state in UNFINISHED and not self.is_fetched
+
+    @property
+    def is_received(self) -> bool:
+        """Whether the office has fetched the copy and has not refused it."""
+        return self.is_fetched and self.state not in {State.REFUSED, State.RECALLED}
+
+
+@dataclass(slots=True, kw_only=True, eq=False)
+class ReferenceRequest:
+    """A request to the office that a copy is meant for."""
+
+    change: str
+    copy: OfficeCopy
+    outcome: Outcome
+    is_withdrawal: bool  #: a recall or removal, as opposed to an update or replacement
+    is_current: bool = True  #: the copy has not been sent again since
+
+
+@dataclass(slots=True, kw_only=True)
+class ReferenceAxis:
+    """The expected state of one axis. Packages are identified by their names in reports."""
+
+    directory: ReferenceDirectory
+    now: datetime
+    verdicts: dict[str, str | None] = field(default_factory=dict)  #: error code, or None
+    received_at: dict[str, datetime] = field(default_factory=dict)
+    originals: dict[str, str] = field(default_factory=dict)  #: update → the package it updates
+    copies: list[OfficeCopy] = field(default_factory=list)
+    requests: list[ReferenceRequest] = field(default_factory=list)
+    purged: set[str] = field(default_factory=set)
+    has_upload: bool = False  #: the detached attachment is stored
+
+    def list_accepted(self) -> list[str]:
+        """Return the accepted packages in the order of their arrival."""
+        accepted = (name for name, error in self.verdicts.items() if error is None)
+        return sorted(accepted, key=self.received_at.__getitem__)
+
+    def list_copies(self, *packages: str) -> list[OfficeCopy]:
+        """Return the copies of the given packages."""
+        return [copy for copy in self.copies if copy.package in packages]
+
+    def list_system_copies(self, system: str, states: Container[State]) -> list[OfficeCopy]:
+        """Return a system's copies that are in the given states."""
+        return [copy for copy in self.copies if copy.system == system and copy.state in states]
+
+    def is_returned(self, copy: OfficeCopy) -> bool:
+        """Return whether the office has returned a copy with status 02 or 15."""
+        return copy.status == "02" or any(
+            request.is_withdrawal and request.is_current and request.outcome is Outcome.AGREED
+            for request in self.requests
+            if request.copy is copy
+        )
+
+    def is_alive(self, copy: OfficeCopy) -> bool:
+        """Return whether the office has a copy or is going to receive it."""
+        return copy.state in UNFINISHED | {State.CONFIRMED} and not self.is_returned(copy)
+
+    # --- routing ---
+
+    def deliver(self, package: str, address: str, aliases: Iterable[str] = ()) -> None:
+        """Send a package to an address, unless it has been sent there before."""
+        if all(address not in copy.addresses for copy in self.list_copies(package)):
+            copy = OfficeCopy(
+                package=package,
+                addresses=[address],
+                office=address,
+                since=self.now,
+                aliases=frozenset(aliases),
+            )
+            self.copies.append(copy)
+            self.route(copy)
+
+    def reopen(self, copy: OfficeCopy) -> None:
+        """Deliver a copy again from the start."""
+        copy.state, copy.status, copy.since = State.HELD, None, self.now
+        copy.is_fetched = copy.is_forwarded = copy.is_resubmission_refused = False
+        self.purged.discard(copy.package)
+        for request in self.requests:
+            request.is_current &= request.copy is not copy
+        self.route(copy)
+
+    def route(self, copy: OfficeCopy) -> None:
+        """Put an unfetched copy into its office's mailbox, unless the office has another one."""
+        copy.office = self._resolve(copy, copy.addresses[0])
+        copy.system = self.directory.systems.get(copy.office)
+        if copy.state is State.HELD and copy.system is not None:
+            copy.state, copy.since = State.ROUTED, self.now
+        for other in self.list_copies(copy.package):
+            if other is not copy and other.office == copy.office and self.is_alive(other):
+                other.addresses += copy.addresses
+                other.aliases |= copy.aliases
+                self.copies.remove(copy)
+                self.move_requests(copy, other)
+                return
+
+    def move_requests(self, old: OfficeCopy, new: OfficeCopy) -> None:
+        """Transfer the requests about one copy to another."""
+        for request in self.requests:
+            if request.copy is old:
+                request.copy = new
+
+    def split(self, copy: OfficeCopy, addresses: Container[str]) -> OfficeCopy:
+        """Return a copy that has only the given addresses, separating them if necessary."""
+        others = [address for address in copy.addresses if address not in addresses]
+        if not others:
+            return copy
+        part = replace(copy, addresses=[code for code in copy.addresses if code in addresses])
+        copy.addresses = others
+        self.copies.append(part)
+        return part
+
+    def _resolve(self, copy: OfficeCopy, address: str) -> str:
+        is_document = not isinstance(MESSAGES[copy.package], DossierRevision)
+        return self.directory.resolve(address, is_document=is_document)
+
+    # --- the recipients' systems ---
+
+    def fetch(self, system: str) -> None:
+        """Fetch everything in a system's mailbox."""
+        for copy in self.list_system_copies(system, IN_MAILBOX):
+            copy.state, copy.is_fetched = State.FETCHED, True
+
+    def confirm(self, system: str) -> None:
+        """Confirm everything that a system has fetched, however late."""
+        for copy in self.copies:
+            if copy.system == system and copy.is_received:
+                copy.state, copy.is_resubmission_refused = State.CONFIRMED, False
+
+    def refuse(self, system: str) -> None:
+        """Refuse everything in a system's mailbox that it has not confirmed for another office."""
+        confirmed = {copy.package for copy in self.list_system_copies(system, {State.CONFIRMED})}
+        for copy in self.list_system_copies(system, IN_MAILBOX):
+            if copy.package not in confirmed:
+                copy.state = State.REFUSED
+
+    # --- the operator ---
+
+    def apply_operator_action(self, act: str, system: str, to: str | None) -> None:
+        """Apply an operator's action to all of a system's copies that it is valid for."""
+        for copy in self.list_system_copies(system, IN_MAILBOX | {State.PARKED}):
+            if act == "park":
+                copy.state = State.PARKED
+            elif act == "give-up":
+                copy.state = State.UNDELIVERABLE
+            elif act == "release" and copy.state is State.PARKED:
+                copy.state = State.FETCHED if copy.is_fetched else State.HELD
+                copy.since = self.now
+                if not copy.is_fetched:
+                    self.route(copy)
+            elif act == "redirect" and to is not None and not copy.is_fetched:
+                self.redirect(copy, to)
+
+    def redirect(self, copy: OfficeCopy, to: str) -> OfficeCopy:
+        """Replace a copy with one for another office, and return the replacement."""
+        copy.state, copy.is_fetched = State.REDIRECTED, False
+        self.deliver(copy.package, to, {*copy.addresses, *copy.aliases})
+        new = next(other for other in self.list_copies(copy.package) if to in other.addresses)
+        self.move_requests(copy, new)
+        return new
+
+    # --- the scheduler ---
+
+    def run_scheduler(self) -> None:
+        """Follow the changes of the directory, and end the copies that are overdue."""
+        for copy in list(self.copies):
+            moved = [code for code in copy.addresses if self._resolve(copy, code) != copy.office]
+            if moved and moved != copy.addresses and self.is_alive(copy):
+                self.reopen(self.split(copy, moved))  # their merger was revoked
+            elif copy.is_waiting and copy.state is not State.PARKED:
+                self.route(copy)
+        for copy in self.copies:
+            lifetime = timedelta(days=15 if is_urgent(copy.package) else 60)
+            if copy.state in UNFINISHED and self.now - copy.since > lifetime:
+                is_registered = copy.is_fetched and (copy.status or "") >= "03"
+                copy.state = State.CONFIRMED if is_registered else State.EXPIRED
+
+    def purge(self) -> None:
+        """Delete the content of the finished documents, and the upload unless one refers to it."""
+        unfinished = {copy.package for copy in self.copies if copy.state in UNFINISHED}
+        documents = {
+            name: message
+            for name in self.list_accepted()
+            if isinstance(message := MESSAGES[name], DocumentEnvelope)
+        }
+        self.purged |= documents.keys() - unfinished
+        self.has_upload &= DETACHED_PACKAGE in documents.keys() - self.purged
+
+
+def is_urgent(package: str) -> bool:
+    """Return whether a package has a priority above normal."""
+    message = MESSAGES[package]
+    return isinstance(message, DocumentEnvelope) and bool(message.other_info.priority)
