@@ -49,6 +49,8 @@ _ACTION_LABELS: Final = {
 
 _DIVISION_EVENT: Final = "the town is divided, and its Công văn go to the city"
 
+_MAX_LINK_ROUNDS: Final = 6
+
 #: Error of a clock that was wrong at boot.
 BOOT_CLOCK_SKEW: Final = timedelta(days=365)
 
@@ -320,9 +322,16 @@ def make_webhook_event(*, answers: bool) -> ModelEvent:
 
 
 def _run_peer_link(world: ModelSimulation) -> None:
+    """Run the link twice, and again while changes wait for the packages before them."""
     world.run_peer_links()
-    world.advance_time(timedelta(hours=2))  # by then all retries are due
-    world.run_peer_links()
+    for _ in range(_MAX_LINK_ROUNDS):
+        world.advance_time(timedelta(hours=2))  # by then all retries are due
+        is_last = world.situation.is_lost or not world.list_unfetched(
+            NATIONAL_AXIS, PROVINCIAL_AXIS
+        )
+        world.run_peer_links()
+        if is_last:
+            break
 
 
 def _has_peer_deliveries(world: ModelSimulation) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any, Final, TypeVar
 from uuid import UUID, uuid5
 
@@ -66,7 +66,8 @@ def inspect_body(body: bytes, reference: ReferenceData) -> PackageInspection | R
 
 def create_reference_source(axis: SimulatedAxis) -> ReferenceDataCache:
     """Create the cache that supplies a relay with the directory and certificates."""
-    return ReferenceDataCache(axis.engine, limits=PackageLimits(), trust=axis.trust)
+    grace = timedelta(days=axis.settings.directory.grace_days)
+    return ReferenceDataCache(axis.engine, limits=PackageLimits(), trust=axis.trust, grace=grace)
 
 
 def relay_batch(

@@ -72,7 +72,8 @@ def execute_event(
 
 def check_termination(world: ModelSimulation) -> Sequence[ModelViolation]:
     """Advance the clock, check that every delivery ends, and return any violations."""
-    for name in FINAL_EVENTS:
+    follow_directory = ("the clock does what is due",) if world.situation.directory_changes else ()
+    for name in (*follow_directory, *FINAL_EVENTS):
         event = EVENTS_BY_NAME[name]
         is_needed = _list_unfinished(world) and event.is_possible(world)
         if is_needed and (broken := execute_event(world, event)):

@@ -83,7 +83,7 @@ def describe_reference(axis: ReferenceAxis) -> VisibleState:
             for address in copy.addresses
         ),
         requests=(
-            (request.change, axis.directory.resolve(request.copy.office), request.outcome)
+            (request.change, axis.directory.resolve(request.office), request.outcome)
             for request in axis.requests
         ),
         mailboxes=((copy.system, copy.package) for copy in axis.copies if copy.state in IN_MAILBOX),

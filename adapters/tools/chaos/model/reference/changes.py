@@ -52,12 +52,11 @@ def find_packages(axis: ReferenceAxis, reference: ResponseFor, sender: str) -> l
     by_id = [
         name for name, known_as in known.items() if known_as.document_id == reference.document_id
     ]
-    year = (reference.promulgation_date or "")[:4]
     return by_id or [
         name
         for name, document in known.items()
         if document.code.sign == reference.code
-        and (document.promulgation_info.promulgation_date or "").startswith(year)
+        and reference.promulgation_date in (None, document.promulgation_info.promulgation_date)
         and axis.directory.answers_for(sender, document.sender.organ_id)
     ]
 
@@ -115,8 +114,7 @@ def select_copies(
     return [
         copy
         for copy in axis.list_copies(*packages)
-        if copy.state is not State.REDIRECTED
-        and codes
+        if codes
         & {*copy.addresses, *copy.aliases, copy.office, axis.directory.resolve(copy.office)}
     ]
 
@@ -126,12 +124,13 @@ def withdraw(
 ) -> None:
     """Stop the unfetched copies, and ask the offices that have fetched theirs to return them."""
     for copy in copies:
-        if copy.is_waiting:
-            is_partial = copy.office not in codes and not set(codes).isdisjoint(copy.addresses)
+        is_partial = copy.office not in codes and not set(codes).isdisjoint(copy.addresses)
+        if copy.is_waiting or copy.state is State.RECALLED:
             stopped = axis.split(copy, codes) if is_partial else copy
-            stopped.state = State.RECALLED
+            axis.recall(stopped)
             _record_request(axis, change, stopped, Outcome.STOPPED, is_withdrawal=True)
         else:
+            copy.withdrawn |= set(codes)
             outcome = Outcome.PENDING if copy.is_received else Outcome.MOOT
             _record_request(axis, change, copy, outcome, is_withdrawal=True)
 
@@ -148,7 +147,13 @@ def _record_request(
 ) -> None:
     axis.requests = [r for r in axis.requests if r.change != change or r.copy is not copy]
     axis.requests.append(
-        ReferenceRequest(change=change, copy=copy, outcome=outcome, is_withdrawal=is_withdrawal)
+        ReferenceRequest(
+            change=change,
+            copy=copy,
+            office=copy.office,
+            outcome=outcome,
+            is_withdrawal=is_withdrawal,
+        )
     )
 
 
@@ -156,9 +161,10 @@ def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
     """Send a change to the offices that must answer it, even if it does not address them."""
     for request in axis.requests:
         if request.change == change and request.outcome is Outcome.PENDING:
-            office = axis.directory.resolve(request.copy.office)
+            office, address = axis.directory.resolve(request.office), request.copy.addresses[0]
             if all(copy.office != office for copy in axis.list_copies(change)):
-                axis.deliver(change, request.copy.addresses[0])
+                is_used = any(address in copy.addresses for copy in axis.list_copies(change))
+                axis.deliver(change, office if is_used else address)
 
 
 def apply_update(
@@ -174,31 +180,24 @@ def apply_update(
         ]
         for kind in (ReceiverType.ADDED, ReceiverType.REMOVED)
     )
+    alive = filter(axis.is_alive, axis.list_copies(*list_full_versions(versions)))
+    supplied = {directory.resolve(copy.office) for copy in alive}
+    kept = [code for code in added if versions and not is_removed(axis, versions[0], [code])]
     lacking = [
-        code
-        for code in added
-        if not any(
-            map(
-                axis.is_alive,
-                select_copies(axis, list_full_versions(versions), [directory.resolve(code)]),
-            )
-        )
+        code for code in added if code not in kept or directory.resolve(code) not in supplied
     ]
     latest = next(reversed(list_full_versions(versions)), None)
     if lacking and latest in axis.purged and not envelope.manifest:
         raise ExpectedRefusalError("change.content-purged")
     leaving = select_copies(axis, versions, removed)
     withdraw(axis, update, leaving, removed)
-    addressed = select_copies(axis, versions, envelope.addresses)
+    addressed = select_copies(axis, versions, [*envelope.addresses, *(() if is_relayed else kept)])
     ask(axis, update, (copy for copy in addressed if copy not in leaving))
     for code in lacking:
         was_recipient = bool(select_copies(axis, versions, [code]))
-        is_remote = directory.is_remote(code)
         if latest and latest not in axis.purged and not (was_recipient and envelope.manifest):
-            peer_has_it = any(copy.system == directory.peer for copy in axis.list_copies(latest))
-            if not is_remote or (peer_has_it and any(map(directory.is_remote, envelope.addresses))):
-                _deliver_again(axis, latest, code)
-        if envelope.manifest or is_remote or was_recipient or latest is None:
+            _deliver_again(axis, latest, code)
+        if envelope.manifest or directory.is_remote(code) or was_recipient or latest is None:
             axis.deliver(update, code)
 
 

@@ -109,6 +109,9 @@ def _copy_state(here: ReferenceAxis, there: ReferenceAxis, copy: OfficeCopy) -> 
     for remote in (other for other in copies if copy.addresses[0] in other.addresses):
         if remote.state is State.REDIRECTED:
             target = next(other for other in copies if copy.addresses[0] in other.aliases)
-            here.redirect(copy, target.addresses[0])
+            new = here.redirect(copy, target.addresses[0])
+            new.state, new.is_fetched, new.is_forwarded = State.FETCHED, True, True
+        elif remote.state is State.RECALLED:
+            here.recall(copy)
         elif remote.state in FAILED | {State.CONFIRMED}:
             copy.state = remote.state

@@ -21,6 +21,8 @@ def apply_progress(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     """Apply one of the statuses 01 to 06."""
     code = status.status_code.value
     packages = find_packages(axis, status.response_for, status.response_for.organ_id or "")
+    if not packages and axis.directory.is_remote(status.addresses[0]):
+        return  # the sender's axis decides
     if not packages:
         raise ExpectedRefusalError("status.unknown-document")
     own = [copy for name in packages for copy in _list_own_copies(axis, status, name)]
@@ -70,7 +72,7 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     named = find_packages(axis, status.response_for, status.response_for.organ_id or "")
     about = {name for package in named for name in list_versions(axis, package)}
     reporter = status.sender.organ_id
-    own = [r for r in axis.requests if axis.directory.answers_for(reporter, r.copy.office)]
+    own = [r for r in axis.requests if axis.directory.answers_for(reporter, r.office)]
     requests = [r for r in own if r.change in named or r.copy.package in about]
     if pending := [request for request in requests if request.outcome is Outcome.PENDING]:
         last = pending[-1]

@@ -15,6 +15,7 @@ from adapters.tools.chaos.model.packages import (
 from adapters.tools.chaos.model.reference import changes, statuses
 from adapters.tools.chaos.model.reference.changes import ExpectedRefusalError
 from adapters.tools.chaos.model.reference.transport import FAILED, ReferenceAxis
+from axis.delivery.states import DeliveryState as State
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType, StatusEnvelope
 
 
@@ -63,9 +64,22 @@ def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None
             axis.originals[package] = versions[0]
     elif message.business.doc_type is BusinessType.REPLACE:
         versions = changes.find_target(axis, package)
-        changes.ask(axis, package, changes.select_copies(axis, versions, message.addresses))
+        changes.ask(axis, package, axis.list_copies(*versions))
     _deliver_to_addressees(axis, package, forwarded_to)
     changes.deliver_to_asked(axis, package)
+    if forwarded_to is not None:
+        _stop_unneeded_removals(axis, package)
+
+
+def _stop_unneeded_removals(axis: ReferenceAxis, update: str) -> None:
+    """Withhold a peer's update from the removed offices that never received the document."""
+    asked = {r.office for r in axis.requests if r.change == update and r.copy.is_received}
+    for copy in axis.list_copies(update):
+        is_addressed = copy.addresses[0] in MESSAGES[update].addresses
+        if changes.is_removed(axis, update, copy.addresses) and not (
+            is_addressed or copy.office in asked
+        ):
+            axis.recall(copy)
 
 
 def _deliver_to_addressees(
@@ -120,8 +134,8 @@ def _apply_early_changes(axis: ReferenceAxis, original: str) -> None:
     for update in changes.list_orphans(axis, document.document_id):
         axis.originals[update] = original
         for code in changes.list_receivers(update, ReceiverType.ADDED):
-            if not axis.directory.is_remote(code) and not changes.is_removed(axis, update, [code]):
-                axis.deliver(original, code)
+            if not changes.is_removed(axis, update, [code]):
+                axis.deliver(original, code, is_routed=False)
     for recall in filter(_is_recall, axis.list_accepted()):
         is_unused = all(request.change != recall for request in axis.requests)
         if is_unused and axis.received_at[recall] > axis.received_at[original]:

@@ -32,18 +32,20 @@ class OfficeCopy:
     status: str | None = None
     is_fetched: bool = False
     aliases: frozenset[str] = frozenset()  #: its group, and addresses that were redirected to it
+    withdrawn: frozenset[str] = frozenset()  #: addresses that were recalled after the fetch
     is_forwarded: bool = False  #: the peer has accepted it
     is_resubmission_refused: bool = False
 
     @property
     def is_waiting(self) -> bool:
-        """Whether the office has not fetched the copy yet, but still can."""
-        return self.state in UNFINISHED and not self.is_fetched
+        """Whether the office has not received the copy yet, but still can."""
+        return self.state in UNFINISHED and not self.is_received
 
     @property
     def is_received(self) -> bool:
-        """Whether the office has fetched the copy and has not refused it."""
-        return self.is_fetched and self.state not in {State.REFUSED, State.RECALLED}
+        """Whether the office has fetched the copy or reported on it, and has not refused it."""
+        is_known = self.is_fetched or self.status is not None
+        return is_known and self.state not in {State.REFUSED, State.RECALLED, State.REDIRECTED}
 
 
 @dataclass(slots=True, kw_only=True, eq=False)
@@ -52,6 +54,7 @@ class ReferenceRequest:
 
     change: str
     copy: OfficeCopy
+    office: str  #: the office that must answer
     outcome: Outcome
     is_withdrawal: bool  #: a recall or removal, as opposed to an update or replacement
     is_current: bool = True  #: the copy has not been sent again since
@@ -98,8 +101,13 @@ class ReferenceAxis:
 
     # --- routing ---
 
-    def deliver(self, package: str, address: str, aliases: Iterable[str] = ()) -> None:
-        """Send a package to an address, unless it has been sent there before."""
+    def deliver(
+        self, package: str, address: str, aliases: Iterable[str] = (), *, is_routed: bool = True
+    ) -> None:
+        """Send a package to an address, unless it has been sent there before.
+
+        Without ``is_routed``, it is held until the next scheduler round.
+        """
         if all(address not in copy.addresses for copy in self.list_copies(package)):
             copy = OfficeCopy(
                 package=package,
@@ -109,12 +117,18 @@ class ReferenceAxis:
                 aliases=frozenset(aliases),
             )
             self.copies.append(copy)
-            self.route(copy)
+            if is_routed:
+                self.route(copy)
 
     def reopen(self, copy: OfficeCopy) -> None:
-        """Deliver a copy again from the start."""
+        """Deliver a copy again. An office that still has the package can confirm it late."""
+        has_package = copy.is_fetched and copy.is_received and not self.is_returned(copy)
+        copy.is_fetched = (
+            has_package and copy.system == self._find_system(copy) != self.directory.peer
+        )
         copy.state, copy.status, copy.since = State.HELD, None, self.now
-        copy.is_fetched = copy.is_forwarded = copy.is_resubmission_refused = False
+        copy.is_forwarded = copy.is_resubmission_refused = False
+        copy.withdrawn = frozenset()
         self.purged.discard(copy.package)
         for request in self.requests:
             request.is_current &= request.copy is not copy
@@ -122,23 +136,39 @@ class ReferenceAxis:
 
     def route(self, copy: OfficeCopy) -> None:
         """Put an unfetched copy into its office's mailbox, unless the office has another one."""
-        copy.office = self._resolve(copy, copy.addresses[0])
-        copy.system = self.directory.systems.get(copy.office)
-        if copy.state is State.HELD and copy.system is not None:
+        office, system = self._resolve(copy, copy.addresses[0]), self._find_system(copy)
+        if system is not None and (copy.state is State.HELD or system != copy.system):
             copy.state, copy.since = State.ROUTED, self.now
+        for request in self.requests:
+            if request.copy is copy and request.office == copy.office:
+                request.office = office
+        copy.office, copy.system = office, system
         for other in self.list_copies(copy.package):
             if other is not copy and other.office == copy.office and self.is_alive(other):
                 other.addresses += copy.addresses
                 other.aliases |= copy.aliases
                 self.copies.remove(copy)
-                self.move_requests(copy, other)
+                for request in self.requests:
+                    request.copy = other if request.copy is copy else request.copy
                 return
 
-    def move_requests(self, old: OfficeCopy, new: OfficeCopy) -> None:
-        """Transfer the requests about one copy to another."""
+    def recall(self, copy: OfficeCopy) -> None:
+        """End a copy as recalled, together with the requests that are about it or made by it."""
+        copy.state = State.RECALLED
         for request in self.requests:
-            if request.copy is old:
-                request.copy = new
+            if request.copy is copy and request.outcome is Outcome.PENDING:
+                request.outcome = Outcome.STOPPED if request.is_withdrawal else Outcome.MOOT
+        for request in self._list_pending(copy):
+            request.outcome = Outcome.MOOT
+
+    def _list_pending(self, change: OfficeCopy) -> list[ReferenceRequest]:
+        """Return the requests that a copy of a change asks its office to answer."""
+        return [
+            request
+            for request in self.requests
+            if (request.change, request.office) == (change.package, change.office)
+            and request.outcome is Outcome.PENDING
+        ]
 
     def split(self, copy: OfficeCopy, addresses: Container[str]) -> OfficeCopy:
         """Return a copy that has only the given addresses, separating them if necessary."""
@@ -151,8 +181,14 @@ class ReferenceAxis:
         return part
 
     def _resolve(self, copy: OfficeCopy, address: str) -> str:
-        is_document = not isinstance(MESSAGES[copy.package], DossierRevision)
+        """Return the office for an address. A change stays with an open office that it asks."""
+        if self._list_pending(copy) and copy.office not in self.directory.successors:
+            return copy.office
+        is_document = isinstance(MESSAGES[copy.package], DocumentEnvelope)
         return self.directory.resolve(address, is_document=is_document)
+
+    def _find_system(self, copy: OfficeCopy) -> str | None:
+        return self.directory.systems.get(self._resolve(copy, copy.addresses[0]))
 
     # --- the recipients' systems ---
 
@@ -164,7 +200,7 @@ class ReferenceAxis:
     def confirm(self, system: str) -> None:
         """Confirm everything that a system has fetched, however late."""
         for copy in self.copies:
-            if copy.system == system and copy.is_received:
+            if copy.system == system and copy.is_fetched and copy.is_received:
                 copy.state, copy.is_resubmission_refused = State.CONFIRMED, False
 
     def refuse(self, system: str) -> None:
@@ -184,7 +220,7 @@ class ReferenceAxis:
             elif act == "give-up":
                 copy.state = State.UNDELIVERABLE
             elif act == "release" and copy.state is State.PARKED:
-                copy.state = State.FETCHED if copy.is_fetched else State.HELD
+                copy.state = State.ROUTED if copy.is_fetched else State.HELD
                 copy.since = self.now
                 if not copy.is_fetched:
                     self.route(copy)
@@ -192,11 +228,15 @@ class ReferenceAxis:
                 self.redirect(copy, to)
 
     def redirect(self, copy: OfficeCopy, to: str) -> OfficeCopy:
-        """Replace a copy with one for another office, and return the replacement."""
+        """Replace a copy with one for another office, which then answers in its place."""
         copy.state, copy.is_fetched = State.REDIRECTED, False
         self.deliver(copy.package, to, {*copy.addresses, *copy.aliases})
+        for request in self._list_pending(copy):
+            request.office = to
         new = next(other for other in self.list_copies(copy.package) if to in other.addresses)
-        self.move_requests(copy, new)
+        for request in self.requests:
+            if request.copy is copy and request.outcome is Outcome.PENDING:
+                request.copy = new
         return new
 
     # --- the scheduler ---
@@ -206,7 +246,7 @@ class ReferenceAxis:
         for copy in list(self.copies):
             moved = [code for code in copy.addresses if self._resolve(copy, code) != copy.office]
             if moved and moved != copy.addresses and self.is_alive(copy):
-                self.reopen(self.split(copy, moved))  # their merger was revoked
+                self._undo_merger(copy, set(moved) - copy.withdrawn)
             elif copy.is_waiting and copy.state is not State.PARKED:
                 self.route(copy)
         for copy in self.copies:
@@ -214,6 +254,12 @@ class ReferenceAxis:
             if copy.state in UNFINISHED and self.now - copy.since > lifetime:
                 is_registered = copy.is_fetched and (copy.status or "") >= "03"
                 copy.state = State.CONFIRMED if is_registered else State.EXPIRED
+
+    def _undo_merger(self, copy: OfficeCopy, addresses: set[str]) -> None:
+        if addresses and self.now - copy.since <= timedelta(days=60):
+            part = self.split(copy, addresses)
+            part.is_fetched = False
+            self.reopen(part)
 
     def purge(self) -> None:
         """Delete the content of the finished documents, and the upload unless one refers to it."""
