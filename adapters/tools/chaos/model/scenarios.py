@@ -50,10 +50,9 @@ SCENARIOS: Final = {
             ),
         ),
         ModelScenario(
-            name="given back",
-            start=("send the circular", "the town's system fetches"),
+            name="returned",
+            start=("send the circular", "the town's system fetches", "the town's system confirms"),
             events=(
-                "the town's system confirms",
                 "send status 02 of the town",
                 "send the recall",
                 "send status 15 of the town",

@@ -1,11 +1,14 @@
 """Parts of the model: undo, equal states, simulated time, shortening a history."""
 
+import ast
 import asyncio
+from pathlib import Path
 
 import pytest
 
+from adapters.tools.chaos.model import reference
 from adapters.tools.chaos.model.country import NATIONAL_AXIS
-from adapters.tools.chaos.model.events import EVENTS_BY_NAME
+from adapters.tools.chaos.model.events import EVENTS_BY_NAME, TOWN_SYSTEM
 from adapters.tools.chaos.model.loop import SimulatedLoop
 from adapters.tools.chaos.model.shrinking import shrink_sequence
 from adapters.tools.chaos.model.steps import execute_event
@@ -17,9 +20,10 @@ def test_what_happened_after_a_mark_is_undone(world):
     assert not execute_event(world, EVENTS_BY_NAME["send the circular"])
     world.create_savepoint()
     assert not execute_event(world, EVENTS_BY_NAME["the town's system fetches"])
-    assert len(world.situation.given) == 1
+    assert len(world.list_unconfirmed(NATIONAL_AXIS, TOWN_SYSTEM)) == 1
     world.undo()
-    assert not world.situation.given
+    assert not world.list_unconfirmed(NATIONAL_AXIS, TOWN_SYSTEM)
+    assert not any(copy.is_fetched for copy in world.reference.home.copies)
     assert len(world.get_records(NATIONAL_AXIS).deliveries) == 2
     world.undo()
     assert world.get_state_key() == before
@@ -36,6 +40,19 @@ def test_orders_with_the_same_result_are_one_state(world):
         states.append(world.get_state_key())
         world.undo()
     assert states[0] == states[1]
+
+
+def test_the_reference_imports_no_delivery_rules():
+    imported = {
+        alias.name
+        for path in Path(reference.__file__).parent.glob("*.py")
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
+        if isinstance(node, ast.ImportFrom)
+        and node.module.startswith("axis.")
+        and node.module != "axis.envelope.values"
+        for alias in node.names
+    }
+    assert imported == {"ChangeOutcome", "DeliveryState"}
 
 
 def test_sleeping_on_a_simulated_loop_takes_no_time():

@@ -1,4 +1,4 @@
-"""Mutation tests: each fault that the product once had is put back, and the model finds it."""
+"""Mutation tests: each test plants a fault in the product, and the model must find it."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -7,18 +7,25 @@ import pytest
 import sqlalchemy as sa
 
 from adapters.peer import forwarding, process, progress
+from adapters.tools.chaos.model.invariants import WEBHOOK_INVARIANT
 from adapters.tools.chaos.model.permutations import ExplorationResult, explore_scenario
 from adapters.tools.chaos.model.scenarios import SCENARIOS
-from axis.delivery import changes, rerouting, states, statuses
+from adapters.tools.chaos.model.views import (
+    MAILBOX_ASPECT,
+    REQUEST_ASPECT,
+    STATE_ASPECT,
+    STATUS_ASPECT,
+    VERDICT_ASPECT,
+)
+from axis.delivery import changes, references, states, statuses
 from axis.delivery.admission import admit
-from axis.delivery.documents import DocumentDelivery
+from axis.delivery.document_set import DocumentSet
 from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.services.deliveries import due, notification
+from axis.delivery.status_rules import ChangeOutcome, StatusEffect
+from axis.services.deliveries import due
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
-from axis.services.packages import changes as relay_changes
-from axis.services.packages import commit, urgency, validation
-from axis.store import outcomes, webhooks
-from axis.store.deliveries import lock_deliveries
+from axis.services.packages import urgency, validation
+from axis.store import delivery_changes, webhooks
 from axis.store.engine import transaction
 
 PLANTED = {}
@@ -34,87 +41,110 @@ def planted(scene: str, promise: str) -> Callable:
     return note
 
 
-@planted("update over the link", "no event stops a process")
-def an_update_adds_an_office_that_another_axis_serves(patch):
-    real = relay_changes.plan_change
+@planted("answers", STATE_ASPECT)
+def a_recall_from_one_office_takes_the_document_from_all(patch):
+    real = changes._plan_recall
+
+    def plan_recall(plan, documents, submission, match):
+        everyone = documents.list_deliveries(match.packages)
+        real(plan, documents, submission, replace(match, deliveries=everyone))
+
+    patch.setattr(changes, "_plan_recall", plan_recall)
+
+
+def _skip_in_resubmission(patch, is_skipped):
+    real = DocumentSet.is_missing
     patch.setattr(
-        relay_changes, "plan_change", lambda *a, **words: real(*a, **words | {"reachable": None})
+        DocumentSet, "is_missing", lambda self, d: real(self, d) and not is_skipped(self, d)
     )
 
 
-@planted("rewritten list", "no event stops a process")
-def an_office_that_is_removed_and_added_gets_a_second_delivery(patch):
-    real = relay_changes.plan_change
-
-    def plan_change(envelope, **words):
-        plan = real(envelope, **words)
-        codes = [receiver.organ_id for receiver in envelope.business.receivers]
-        twice = tuple((plan.asked[0].target, code) for code in codes[:1] if codes.count(code) > 1)
-        return replace(plan, added=(*plan.added, *twice))
-
-    patch.setattr(relay_changes, "plan_change", plan_change)
+@planted("second sending", MAILBOX_ASPECT)
+def a_resubmission_skips_an_office_whose_system_refused(patch):
+    _skip_in_resubmission(patch, lambda _, delivery: delivery.state is DeliveryState.REFUSED)
 
 
-@planted("second sending", "a second sending is not in vain")
-def the_same_bytes_again_open_nothing(patch):
-    patch.setattr(commit, "reopen_resent_deliveries", lambda *_a, **_words: [])
+@planted("returned", STATE_ASPECT)
+def a_resubmission_skips_an_office_that_reported_02(patch):
+    _skip_in_resubmission(patch, lambda _, delivery: delivery.status_code == "02")
 
 
-@planted("wrong clock", "nothing ends on weak evidence")
+@planted("returned", STATE_ASPECT)
+def a_resubmission_skips_an_office_that_answered_15(patch):
+    def has_agreed(documents, delivery):
+        return any(r.outcome is ChangeOutcome.AGREED for r in documents.list_withdrawals(delivery))
+
+    _skip_in_resubmission(patch, has_agreed)
+
+
+@planted("statuses", STATUS_ASPECT)
+def a_late_01_overwrites_03(patch):
+    real = statuses.evaluate_status
+
+    def evaluate_status(current, **facts):
+        is_late = (current, facts["comes"]) == ("03", "01")
+        return StatusEffect.ADVANCE if is_late else real(current, **facts)
+
+    patch.setattr(statuses, "evaluate_status", evaluate_status)
+
+
+@planted("answers", REQUEST_ASPECT)
+def status_16_is_recorded_as_agreed(patch):
+    real = statuses.apply_answer
+
+    def apply_answer(documents, request, answer, *others):
+        real(documents, request, replace(answer, status_code="15"), *others)
+
+    patch.setattr(statuses, "apply_answer", apply_answer)
+
+
+@planted("wrong clock", STATE_ASPECT)
 def a_clock_that_is_ahead_ends_everything(patch):
     patch.setattr(due, "compute_next_round", lambda _last, now: due.SchedulerRun(now))
 
 
-@planted("one batch", "a change concerns what was meant")
-def a_recall_takes_back_what_was_sent_after_it(patch):
-    patch.setattr(changes, "_was_received_before", lambda _delivery, _received_at: True)
-
-
-@planted("urgent recall", "who has it can be asked for it")
-def an_urgent_recall_overtakes_its_document(patch):
-    patch.setattr(commit, "apply_early_recalls", lambda *_a, **_words: set())
-    patch.setattr(urgency, "_CHANGE_TYPE_PATTERN", urgency.re.compile(rb"(?!)"))
-
-
-@planted("merger and status 13", "who has it can be asked for it")
-def an_office_stands_only_for_itself(patch):
-    patch.setattr(
-        validation,
-        "find_offices_for_code",
-        lambda directory, code, at: frozenset({directory.resolve(code, at).office_id}),
-    )
-    patch.setattr(validation, "find_inherited_offices", lambda *_a, **_words: frozenset())
-
-
-@planted("new eOffice", "it waits where the office looks")
-def what_waits_stays_with_the_system_before(patch):
+@planted("new eOffice", MAILBOX_ASPECT)
+def pending_deliveries_stay_with_the_former_system(patch):
     patch.setattr(due.DeliveryScheduler, "_reassign", lambda _self: 0)
 
 
-@planted("division", "it waits where the office looks")
-def the_rules_of_a_divided_office_are_not_asked(patch):
+@planted("new eOffice", MAILBOX_ASPECT)
+def the_scheduler_never_reloads_the_directory(patch):
+    patch.setattr(due, "refresh_directory", lambda _connection, directory: directory)
+
+
+@planted("revoked merger", MAILBOX_ASPECT)
+def a_revoked_merger_leaves_the_office_without_its_copy(patch):
+    patch.setattr(due.DeliveryScheduler, "_separate_carried", lambda _self, _directory: None)
+
+
+@planted("same number next year", VERDICT_ASPECT)
+def a_number_matches_the_documents_of_every_year(patch):
+    patch.setattr(references, "_filter_by_issue_date", lambda matches, _day: matches)
+
+
+@planted("dossier", VERDICT_ASPECT)
+def a_successor_inherits_nothing(patch):
+    patch.setattr(validation, "find_inherited_offices", lambda *_a, **_words: frozenset())
+
+
+@planted("division", MAILBOX_ASPECT)
+def the_rules_of_a_divided_office_are_ignored(patch):
     patch.setattr(admit, "get_document_type", lambda _envelope: None)
 
 
-@planted("ward", "a release begins anew")
-def a_release_keeps_the_day_of_the_first_routing(patch):
-    real = rerouting.apply_event
-
-    def move(delivery, event, **words):
-        moved = real(delivery, event, **words)
-        if event is not DeliveryEvent.RELEASE:
-            return moved
-        return replace(moved, delivery=replace(moved.delivery, routed_at=delivery.routed_at))
-
-    patch.setattr(rerouting, "apply_event", move)
+@planted("urgent recall", STATE_ASPECT)
+def an_urgent_recall_overtakes_its_document(patch):
+    patch.setattr(changes, "_recall_from_stub", lambda *_a: None)
+    patch.setattr(urgency, "_CHANGE_TYPE_PATTERN", urgency.re.compile(rb"(?!)"))
 
 
-@planted("new office", "both axes agree")
-def one_address_that_is_not_known_refuses_the_package(patch):
+@planted("new office", VERDICT_ASPECT)
+def one_unknown_address_refuses_a_peers_package(patch):
     patch.setattr(admit, "_UNKNOWN_ADDRESS_ERRORS", ())
 
 
-@planted("proxy", "nothing ends on weak evidence")
+@planted("proxy", STATE_ASPECT)
 def a_404_of_anybody_ends_what_is_on_its_way(patch):
     real = progress.PeerProgressPoller.run_once
 
@@ -136,7 +166,7 @@ def a_404_of_anybody_ends_what_is_on_its_way(patch):
     patch.setattr(progress.PeerProgressPoller, "run_once", round_)
 
 
-@planted("large letter", "both axes agree")
+@planted("large letter", STATE_ASPECT)
 def a_package_that_is_too_large_stops_the_way_back(patch):
     async def one_after_the_other(self, peer):
         return sum([await self._run_direction_once(peer, way) for way in process.LinkDirection])
@@ -145,59 +175,19 @@ def a_package_that_is_too_large_stops_the_way_back(patch):
     patch.setattr(forwarding.PeerForwarder, "_send_or_record_error", forwarding.PeerForwarder.send)
 
 
-@planted("update", "an update reaches whom it adds")
-def who_ever_had_a_delivery_counts_as_having_the_document(patch):
-    patch.setattr(DocumentDelivery, "may_reach_receiver", property(lambda _addressed: True))
+@planted("update", MAILBOX_ASPECT)
+def every_former_recipient_counts_as_having_the_document(patch):
+    patch.setattr(DocumentSet, "may_reach_office", lambda _self, _delivery: True)
 
 
-@planted("silence", "who fetched may confirm")
-def what_was_fetched_is_set_aside_for_silence(patch):
-    real = notification.DeliveryNotifier._record_results
-
-    def record(self, system_id, health, told, results):
-        real(self, system_id, health, told, results)
-        with transaction(self.engine) as connection:
-            locked = lock_deliveries(
-                connection, [notification.delivery.id for notification in told]
-            )
-            silent = [
-                delivery for delivery in locked.values() if delivery.tries >= self.settings.tries
-            ]
-            notification._apply_event_to_all(
-                connection,
-                silent,
-                DeliveryEvent.PARK,
-                self.sealer,
-                self.clock(),
-                reason=notification.REASON_NOT_CONFIRMED,
-            )
-
-    patch.setattr(notification.DeliveryNotifier, "_record_results", record)
-    patch.setattr(notification, "AUTO_RELEASE_REASONS", (notification.REASON_NOT_TAKEN,))
-    _without_confirm(patch, DeliveryState.PARKED)
+@planted("late confirmation", STATE_ASPECT)
+def an_expired_delivery_cannot_be_confirmed(patch):
+    row = dict(states.TRANSITIONS[DeliveryState.EXPIRED])
+    del row[DeliveryEvent.CONFIRM]
+    patch.setitem(states.TRANSITIONS, DeliveryState.EXPIRED, row)
 
 
-@planted("late confirmation", "who fetched may confirm")
-def what_has_expired_cannot_be_confirmed(patch):
-    _without_confirm(patch, DeliveryState.EXPIRED)
-
-
-@planted("group", "who has it can be asked for it")
-def a_recall_goes_to_the_members_of_now(patch):
-    patch.setattr(relay_changes, "find_group_deliveries", lambda *_: {})
-
-
-@planted("redirection", "who has it can be asked for it")
-def a_recall_does_not_follow_a_redirection(patch):
-    real = statuses.filter_by_receivers
-
-    def reached(deliveries, **words):
-        return [delivery for delivery in real(deliveries, **words) if delivery.redirect_of is None]
-
-    patch.setattr(statuses, "filter_by_receivers", reached)
-
-
-@planted("endpoint", "who is served is told")
+@planted("endpoint", WEBHOOK_INVARIANT)
 def an_endpoint_is_not_told_of_what_was_set_aside(patch):
     real = webhooks.save_webhook_pushes
 
@@ -208,27 +198,7 @@ def an_endpoint_is_not_told_of_what_was_set_aside(patch):
         real(connection, system_id, set(delivery_ids) - ended, at=at)
 
     patch.setattr(webhooks, "save_webhook_pushes", note_pushes)
-    patch.setattr(outcomes, "delete_webhook_pushes", lambda *_: None)
-
-
-@planted("purge", "what is offered is there")
-def an_update_offers_what_was_purged(patch):
-    patch.setattr(relay_changes, "filter_purged_packages", lambda *_: ())
-
-
-@planted("one DocumentId", "a change concerns what was meant")
-def a_recall_takes_back_all_that_shares_a_document_id(patch):
-    patch.setattr(changes, "_select_single_document", lambda deliveries, *_: list(deliveries))
-
-
-def _without_confirm(patch, state):
-    """Replace the row: an entry that is deleted and restored would move to its end."""
-    row = {
-        event: after
-        for event, after in states.TRANSITIONS[state].items()
-        if event != DeliveryEvent.CONFIRM
-    }
-    patch.setitem(states.TRANSITIONS, state, row)
+    patch.setattr(delivery_changes, "delete_webhook_pushes", lambda *_: None)
 
 
 @pytest.mark.parametrize("fault", PLANTED)

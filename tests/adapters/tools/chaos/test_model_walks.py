@@ -3,6 +3,7 @@
 import pytest
 
 from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
+from adapters.tools.chaos.model.views import STATE_ASPECT
 from adapters.tools.chaos.model.walks import (
     RandomWalkStep,
     replay_walk,
@@ -128,7 +129,7 @@ def test_rare_histories_keep_all_promises(running, history):
 
 
 def test_a_walk_that_fails_is_shortened(running, monkeypatch):
-    monkeypatch.setattr(commit, "reopen_resent_deliveries", lambda *_a, **_words: [])
+    monkeypatch.setattr(commit, "apply_resubmissions", lambda *_a, **_words: [])
     steps = [
         "send the letter",
         "send the circular",
@@ -138,8 +139,7 @@ def test_a_walk_that_fails_is_shortened(running, monkeypatch):
         "send the circular again",
         "the link works",
     ]
-    promise = "a second sending is not in vain"
-    left = shrink_walk(running, [RandomWalkStep(name) for name in steps], promise)
+    left = shrink_walk(running, [RandomWalkStep(name) for name in steps], STATE_ASPECT)
     assert [step.event for step in left] == [
         "send the circular",
         "the town's system refuses",

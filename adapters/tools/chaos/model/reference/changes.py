@@ -77,6 +77,8 @@ def find_target(axis: ReferenceAxis, change: str) -> list[str]:
     if found and not own:
         is_status = isinstance(message, StatusEnvelope)
         raise ExpectedRefusalError("status.not-sender" if is_status else "change.not-sender")
+    if isinstance(message, DocumentEnvelope):
+        own = [name for name in own if get_document(name).subject == message.subject] or own
     if len(own) > 1:
         raise ExpectedRefusalError("change.ambiguous")
     if own:
@@ -128,21 +130,21 @@ def withdraw(
         if copy.is_waiting or copy.state is State.RECALLED:
             stopped = axis.split(copy, codes) if is_partial else copy
             axis.recall(stopped)
-            _record_request(axis, change, stopped, Outcome.STOPPED, is_withdrawal=True)
+            record_request(axis, change, stopped, Outcome.STOPPED, is_withdrawal=True)
         else:
             copy.withdrawn |= set(codes)
             outcome = Outcome.PENDING if copy.is_received else Outcome.MOOT
-            _record_request(axis, change, copy, outcome, is_withdrawal=True)
+            record_request(axis, change, copy, outcome, is_withdrawal=True)
 
 
 def ask(axis: ReferenceAxis, change: str, copies: Iterable[OfficeCopy]) -> None:
     """Ask the offices to accept an update or replacement."""
     for copy in copies:
         outcome = Outcome.PENDING if copy.is_waiting or copy.is_received else Outcome.MOOT
-        _record_request(axis, change, copy, outcome, is_withdrawal=False)
+        record_request(axis, change, copy, outcome, is_withdrawal=False)
 
 
-def _record_request(
+def record_request(
     axis: ReferenceAxis, change: str, copy: OfficeCopy, outcome: Outcome, *, is_withdrawal: bool
 ) -> None:
     axis.requests = [r for r in axis.requests if r.change != change or r.copy is not copy]

@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from adapters.tools.chaos.model.packages import MESSAGES
 from adapters.tools.chaos.model.reference.changes import (
     ExpectedRefusalError,
     find_packages,
     get_reference,
     list_versions,
+    record_request,
 )
 from adapters.tools.chaos.model.reference.transport import OfficeCopy, ReferenceAxis
 from axis.delivery.states import DeliveryState as State
 from axis.delivery.status_rules import ChangeOutcome as Outcome
 from axis.envelope.values import DocumentEnvelope, StatusEnvelope
 
-_ADVANCE, _REPEAT = "advance", "repeat"
+_ADVANCE: Final = "advance"
+_REPEAT: Final = "repeat"
+_NEVER_GIVEN: Final = frozenset(
+    {State.HELD, State.PARKED, State.RECALLED, State.REDIRECTED, State.UNDELIVERABLE}
+)
 
 
 def apply_progress(axis: ReferenceAxis, status: StatusEnvelope) -> None:
@@ -54,8 +61,7 @@ def _list_own_copies(axis: ReferenceAxis, status: StatusEnvelope, package: str) 
 def _get_effect(copy: OfficeCopy, code: str) -> str:
     """Return the entry of the specification's table of statuses."""
     current = copy.status or "00"
-    never_given = {State.HELD, State.PARKED, State.RECALLED, State.REDIRECTED, State.UNDELIVERABLE}
-    if copy.status is None and copy.state in never_given and not copy.is_fetched:
+    if copy.status is None and copy.state in _NEVER_GIVEN and not copy.is_fetched:
         return "status.never-given"
     if current == "02" and code > "02":
         return "status.refused-before"
@@ -86,24 +92,24 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     elif requests:
         if requests[-1].outcome in {Outcome.AGREED, Outcome.REFUSED} - {answer}:
             raise ExpectedRefusalError("status.answered-before")
-    elif not _has_received_change(axis, status):
+    elif received := _list_received_changes(axis, status):
+        change = received[-1]
+        record_request(axis, change.package, change, answer, is_withdrawal=False)
+    else:
         is_recipient = any(_list_own_copies(axis, status, name) for name in named)
         problem = "no-request" if is_recipient else "not-addressed" if named else "unknown-document"
         raise ExpectedRefusalError(f"status.{problem}")
 
 
-def _has_received_change(axis: ReferenceAxis, status: StatusEnvelope) -> bool:
-    """Return whether the reporter has a copy of a change that the status can be about."""
-    for copy in axis.copies:
-        message = MESSAGES[copy.package]
-        if not axis.directory.answers_for(status.sender.organ_id, copy.office):
-            continue
-        if isinstance(message, DocumentEnvelope) and message.is_change:
-            names = {message.document_id, get_reference(message).document_id}
-        elif isinstance(message, StatusEnvelope) and message.status_code.value == "13":
-            names = {message.response_for.document_id}
-        else:
-            continue
-        if status.response_for.document_id in names:
-            return True
-    return False
+def _list_received_changes(axis: ReferenceAxis, status: StatusEnvelope) -> list[OfficeCopy]:
+    """Return the reporter's copies of the changes that a status can be about."""
+    return [
+        copy
+        for copy in axis.copies
+        if isinstance(change := MESSAGES[copy.package], DocumentEnvelope)
+        and change.is_change
+        and status.response_for.document_id
+        in {change.document_id, get_reference(change).document_id}
+        and axis.directory.answers_for(status.sender.organ_id, copy.office)
+        and (copy.is_fetched or copy.state not in _NEVER_GIVEN)
+    ]
