@@ -74,27 +74,43 @@ def find_target(axis: ReferenceAxis, change: str) -> list[str]:
     earlier = [n for n in axis.list_accepted() if axis.received_at[n] < axis.received_at[change]]
     found = [name for name in find_packages(axis, reference, sender) if name in earlier]
     own = [n for n in found if axis.directory.answers_for(sender, get_document(n).sender.organ_id)]
+    prefix = "status" if isinstance(message, StatusEnvelope) else "change"
     if found and not own:
-        is_status = isinstance(message, StatusEnvelope)
-        raise ExpectedRefusalError("status.not-sender" if is_status else "change.not-sender")
+        raise ExpectedRefusalError(f"{prefix}.not-sender")
     if isinstance(message, DocumentEnvelope):
         own = [name for name in own if get_document(name).subject == message.subject] or own
     if len(own) > 1:
-        raise ExpectedRefusalError("change.ambiguous")
+        own = [name for name in own if _is_outstanding(axis, name, message.addresses)] or own[-1:]
+    if len(own) > 1:
+        raise ExpectedRefusalError(f"{prefix}.ambiguous")
     if own:
         return [name for name in list_versions(axis, own[0]) if name in earlier]
     # Without their original, the updates stand for the document.
-    return [name for name in list_orphans(axis, reference.document_id) if name in earlier]
+    return [name for name in list_orphans(axis, reference.document_id, sender) if name in earlier]
 
 
-def list_orphans(axis: ReferenceAxis, document_id: str | None) -> list[str]:
-    """Return the updates of a document that has not arrived."""
+def _is_outstanding(axis: ReferenceAxis, original: str, codes: Collection[str]) -> bool:
+    """Return whether one of the offices has a document or will get it, and may keep it."""
+    asked = [
+        r.copy
+        for r in axis.requests
+        if r.is_withdrawal and r.is_current and r.outcome is not Outcome.REFUSED
+    ]
+    return any(
+        (copy.is_waiting or copy.is_received) and copy not in asked
+        for copy in select_copies(axis, list_versions(axis, original), codes)
+    )
+
+
+def list_orphans(axis: ReferenceAxis, document_id: str | None, sender: str) -> list[str]:
+    """Return a sender's updates of a document that has not arrived."""
     return [
         name
         for name in axis.list_accepted()
         if isinstance(message := MESSAGES[name], DocumentEnvelope)
         and message.business.doc_type is BusinessType.UPDATE
         and name not in axis.originals
+        and message.sender.organ_id == sender
         and get_reference(message).document_id == document_id
     ]
 
@@ -166,7 +182,8 @@ def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
             office, address = axis.directory.resolve(request.office), request.copy.addresses[0]
             if all(copy.office != office for copy in axis.list_copies(change)):
                 is_used = any(address in copy.addresses for copy in axis.list_copies(change))
-                axis.deliver(change, office if is_used else address)
+                holder = None if is_used or office != request.office else request.copy.system
+                axis.deliver(change, office if is_used else address, system=holder)
 
 
 def apply_update(
@@ -218,8 +235,11 @@ def _deliver_again(axis: ReferenceAxis, package: str, code: str) -> None:
 
 def is_removed(axis: ReferenceAxis, package: str, codes: Iterable[str]) -> bool:
     """Return whether the last update that lists one of the codes has removed it."""
+    original, *updates = list_versions(axis, axis.originals.get(package, package))
     removed, codes = False, set(codes)
-    for update in list_versions(axis, axis.originals.get(package, package))[1:]:
-        removed |= not codes.isdisjoint(list_receivers(update, ReceiverType.REMOVED))
-        removed &= codes.isdisjoint(list_receivers(update, ReceiverType.ADDED))
+    is_addressee = not codes.isdisjoint(MESSAGES[original].addresses)
+    for update in updates:
+        if not is_addressee or axis.received_at[update] > axis.received_at[original]:
+            removed |= not codes.isdisjoint(list_receivers(update, ReceiverType.REMOVED))
+            removed &= codes.isdisjoint(list_receivers(update, ReceiverType.ADDED))
     return removed

@@ -33,8 +33,9 @@ class ReferenceDirectory:
 
     def expand(self, addresses: Iterable[str]) -> list[str]:
         """Replace the group's address with the codes of its members, and drop duplicates."""
-        codes = (self.group if code == GROUP_ADDRESS else (code,) for code in addresses)
-        return list(dict.fromkeys(code for members in codes for code in members))
+        members = [self.resolve(code) for code in self.group]
+        codes = (members if code == GROUP_ADDRESS else (code,) for code in addresses)
+        return list(dict.fromkeys(code for part in codes for code in part))
 
     def resolve(self, code: str, *, is_document: bool = True) -> str:
         """Return the office that a code leads to."""

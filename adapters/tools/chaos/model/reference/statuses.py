@@ -9,6 +9,7 @@ from adapters.tools.chaos.model.reference.changes import (
     ExpectedRefusalError,
     find_packages,
     get_reference,
+    list_orphans,
     list_versions,
     record_request,
 )
@@ -27,8 +28,10 @@ _NEVER_GIVEN: Final = frozenset(
 def apply_progress(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     """Apply one of the statuses 01 to 06."""
     code = status.status_code.value
-    packages = find_packages(axis, status.response_for, status.response_for.organ_id or "")
-    if not packages and axis.directory.is_remote(status.addresses[0]):
+    reference, sender = status.response_for, status.addresses[0]
+    orphans = list_orphans(axis, reference.document_id, sender)
+    packages = find_packages(axis, reference, sender) or orphans
+    if not packages and axis.directory.is_remote(sender):
         return  # the sender's axis decides
     if not packages:
         raise ExpectedRefusalError("status.unknown-document")
@@ -80,6 +83,7 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     reporter = status.sender.organ_id
     own = [r for r in axis.requests if axis.directory.answers_for(reporter, r.office)]
     requests = [r for r in own if r.change in named or r.copy.package in about]
+    changes = _list_change_copies(axis, status)
     if pending := [request for request in requests if request.outcome is Outcome.PENDING]:
         last = pending[-1]
         document = list_versions(axis, axis.originals.get(last.copy.package, last.copy.package))
@@ -92,17 +96,20 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     elif requests:
         if requests[-1].outcome in {Outcome.AGREED, Outcome.REFUSED} - {answer}:
             raise ExpectedRefusalError("status.answered-before")
-    elif received := _list_received_changes(axis, status):
+    elif received := [copy for copy in changes if _is_given_to(axis, copy, reporter)]:
         change = received[-1]
         record_request(axis, change.package, change, answer, is_withdrawal=False)
     else:
-        is_recipient = any(_list_own_copies(axis, status, name) for name in named)
-        problem = "no-request" if is_recipient else "not-addressed" if named else "unknown-document"
+        copies = [*axis.list_copies(*about), *changes]
+        is_recipient = any(axis.directory.answers_for(reporter, copy.office) for copy in copies)
+        problem = (
+            "no-request" if is_recipient else "not-addressed" if copies else "unknown-document"
+        )
         raise ExpectedRefusalError(f"status.{problem}")
 
 
-def _list_received_changes(axis: ReferenceAxis, status: StatusEnvelope) -> list[OfficeCopy]:
-    """Return the reporter's copies of the changes that a status can be about."""
+def _list_change_copies(axis: ReferenceAxis, status: StatusEnvelope) -> list[OfficeCopy]:
+    """Return the copies of the changes that a status can be about."""
     return [
         copy
         for copy in axis.copies
@@ -110,6 +117,9 @@ def _list_received_changes(axis: ReferenceAxis, status: StatusEnvelope) -> list[
         and change.is_change
         and status.response_for.document_id
         in {change.document_id, get_reference(change).document_id}
-        and axis.directory.answers_for(status.sender.organ_id, copy.office)
-        and (copy.is_fetched or copy.state not in _NEVER_GIVEN)
     ]
+
+
+def _is_given_to(axis: ReferenceAxis, copy: OfficeCopy, office: str) -> bool:
+    is_given = copy.is_fetched or copy.state not in _NEVER_GIVEN
+    return is_given and axis.directory.answers_for(office, copy.office)

@@ -44,8 +44,12 @@ def submit(
         error = refusal.args[0]
     axis.verdicts[package] = error
     message = MESSAGES[package]
-    if error is None and isinstance(message, DocumentEnvelope) and not message.is_change:
-        _apply_early_changes(axis, package)
+    if error is None and isinstance(message, DocumentEnvelope):
+        if not message.is_change:
+            _adopt_early_updates(axis, package)
+        for recall in filter(_is_recall, axis.list_accepted()):
+            if axis.received_at[recall] > at:  # it has overtaken the package
+                _repeat_recall(axis, recall)
 
 
 def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None) -> None:
@@ -106,6 +110,8 @@ def _apply_recall(axis: ReferenceAxis, recall: str, forwarded_to: Sequence[str] 
     versions = changes.find_target(axis, recall)
     copies = changes.select_copies(axis, versions, codes)
     is_status = isinstance(MESSAGES[recall], StatusEnvelope)
+    if is_status and not versions:
+        raise ExpectedRefusalError("status.unknown-document")
     if versions and not copies:
         raise ExpectedRefusalError("status.not-addressed" if is_status else "change.not-addressed")
     changes.withdraw(axis, recall, copies, codes)
@@ -128,18 +134,14 @@ def _check_revision(axis: ReferenceAxis, dossier: DossierRevision) -> None:
         raise ExpectedRefusalError("order.revision-early")
 
 
-def _apply_early_changes(axis: ReferenceAxis, original: str) -> None:
-    """Apply the updates that arrived before a document and the recalls that overtook it."""
+def _adopt_early_updates(axis: ReferenceAxis, original: str) -> None:
+    """Send a document to the offices that were added before it arrived."""
     document = changes.get_document(original)
-    for update in changes.list_orphans(axis, document.document_id):
+    for update in changes.list_orphans(axis, document.document_id, document.sender.organ_id):
         axis.originals[update] = original
         for code in changes.list_receivers(update, ReceiverType.ADDED):
             if not changes.is_removed(axis, update, [code]):
                 axis.deliver(original, code, is_routed=False)
-    for recall in filter(_is_recall, axis.list_accepted()):
-        is_unused = all(request.change != recall for request in axis.requests)
-        if is_unused and axis.received_at[recall] > axis.received_at[original]:
-            _repeat_recall(axis, recall)
 
 
 def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
@@ -168,13 +170,14 @@ def _resubmit(
     is_valid: bool,
 ) -> None:
     """Deliver an accepted package to the offices that have missed or returned it."""
+    addressed = set(axis.directory.expand(MESSAGES[package].addresses))
     for copy in axis.list_copies(package):
         is_due = (copy.state in FAILED or axis.is_returned(copy)) and (
             forwarded_to is None or not set(forwarded_to).isdisjoint(copy.addresses)
         )
         if is_due and not changes.is_removed(axis, package, [*copy.addresses, *copy.aliases]):
             if is_valid:
-                axis.reopen(copy)
+                axis.reopen(copy, is_routed=not addressed.isdisjoint(copy.addresses))
             else:
                 copy.is_resubmission_refused = copy.state in FAILED
     if is_valid:

@@ -11,7 +11,7 @@ from adapters.tools.chaos.model.packages import DETACHED_PACKAGE, MESSAGES, Doss
 from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
 from axis.delivery.states import DeliveryState as State
 from axis.delivery.status_rules import ChangeOutcome as Outcome
-from axis.envelope.values import DocumentEnvelope
+from axis.envelope.values import DocumentEnvelope, StatusEnvelope
 
 #: The reference does not distinguish ``offered`` from ``routed``.
 IN_MAILBOX: Final = frozenset({State.ROUTED, State.FETCHED})
@@ -102,11 +102,18 @@ class ReferenceAxis:
     # --- routing ---
 
     def deliver(
-        self, package: str, address: str, aliases: Iterable[str] = (), *, is_routed: bool = True
+        self,
+        package: str,
+        address: str,
+        aliases: Iterable[str] = (),
+        *,
+        is_routed: bool = True,
+        system: str | None = None,
     ) -> None:
         """Send a package to an address, unless it has been sent there before.
 
-        Without ``is_routed``, it is held until the next scheduler round.
+        Without ``is_routed``, it is held until the next scheduler round. With ``system``, it goes
+        to that system until then.
         """
         if all(address not in copy.addresses for copy in self.list_copies(package)):
             copy = OfficeCopy(
@@ -119,8 +126,9 @@ class ReferenceAxis:
             self.copies.append(copy)
             if is_routed:
                 self.route(copy)
+                copy.system = system or copy.system
 
-    def reopen(self, copy: OfficeCopy) -> None:
+    def reopen(self, copy: OfficeCopy, *, is_routed: bool = True) -> None:
         """Deliver a copy again. An office that still has the package can confirm it late."""
         has_package = copy.is_fetched and copy.is_received and not self.is_returned(copy)
         copy.is_fetched = (
@@ -132,7 +140,8 @@ class ReferenceAxis:
         self.purged.discard(copy.package)
         for request in self.requests:
             request.is_current &= request.copy is not copy
-        self.route(copy)
+        if is_routed:
+            self.route(copy)
 
     def route(self, copy: OfficeCopy) -> None:
         """Put an unfetched copy into its office's mailbox, unless the office has another one."""
@@ -225,7 +234,8 @@ class ReferenceAxis:
                 if not copy.is_fetched:
                     self.route(copy)
             elif act == "redirect" and to is not None and not copy.is_fetched:
-                self.redirect(copy, to)
+                if all(other.office != to for other in self.list_copies(copy.package)):
+                    self.redirect(copy, to)
 
     def redirect(self, copy: OfficeCopy, to: str) -> OfficeCopy:
         """Replace a copy with one for another office, which then answers in its place."""
@@ -250,7 +260,8 @@ class ReferenceAxis:
             elif copy.is_waiting and copy.state is not State.PARKED:
                 self.route(copy)
         for copy in self.copies:
-            lifetime = timedelta(days=15 if is_urgent(copy.package) else 60)
+            is_status = isinstance(MESSAGES[copy.package], StatusEnvelope)
+            lifetime = timedelta(days=15 if is_status or is_urgent(copy.package) else 60)
             if copy.state in UNFINISHED and self.now - copy.since > lifetime:
                 is_registered = copy.is_fetched and (copy.status or "") >= "03"
                 copy.state = State.CONFIRMED if is_registered else State.EXPIRED
