@@ -56,7 +56,7 @@ def _list_own_copies(axis: ReferenceAxis, status: StatusEnvelope, package: str) 
     own = [
         copy
         for copy in axis.list_copies(*list_versions(axis, package))
-        if axis.directory.answers_for(reporter, copy.office) or reporter in copy.addresses
+        if axis.directory.answers_for(reporter, copy.office)
     ]
     return [copy for copy in own if copy.package == package] or own
 

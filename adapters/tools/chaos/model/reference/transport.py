@@ -45,7 +45,7 @@ class OfficeCopy:
     def is_received(self) -> bool:
         """Whether the office has fetched the copy or reported on it, and has not refused it."""
         is_known = self.is_fetched or self.status is not None
-        return is_known and self.state not in {State.REFUSED, State.RECALLED, State.REDIRECTED}
+        return is_known and self.state not in {State.REFUSED, State.RECALLED}
 
 
 @dataclass(slots=True, kw_only=True, eq=False)
