@@ -8,10 +8,10 @@ from typing import Any, Final, Self
 from uuid import UUID
 
 import msgspec
-from axis.delivery.reconciliation import show_carried_deliveries
 
 from adapters.client import exchange, flows
 from adapters.tools.chaos.model.records import DatabaseSnapshot
+from axis.delivery.reconciliation import show_carried_deliveries
 from axis.ledger.events import LedgerEvent
 
 #: Adapters are imported by name, because the axis must not depend on them.

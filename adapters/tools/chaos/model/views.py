@@ -6,11 +6,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from axis.delivery.reconciliation import show_carried_deliveries
-
 from adapters.tools.chaos.model.country import OFFICE_LABELS
 from adapters.tools.chaos.model.reference.transport import IN_MAILBOX, ReferenceAxis
 from adapters.tools.chaos.model.world import ModelSimulation
+from axis.delivery.reconciliation import show_carried_deliveries
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ChangeOutcome
 

@@ -22,7 +22,6 @@ from adapters.tools.chaos.model.reference.transport import (
     IN_MAILBOX,
     OfficeCopy,
     ReferenceAxis,
-    is_urgent,
 )
 from axis.delivery.states import DeliveryState as State
 
@@ -62,8 +61,8 @@ class ReferenceCountry:
         self.intake.append((package, self.home.now))
 
     def run_relay(self) -> None:
-        """Validate the queued packages: the urgent ones first, then in the order of arrival."""
-        for package, at in sorted(self.intake, key=lambda entry: not is_urgent(entry[0])):
+        """Validate the queued packages in the order of arrival, which batches must not alter."""
+        for package, at in self.intake:
             axis, system = SYSTEM_BY_OFFICE[get_sender(package)]
             submit(self.axes[axis], package, system, at)
         self.intake.clear()

@@ -28,10 +28,8 @@ _NEVER_GIVEN: Final = frozenset(
 def apply_progress(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     """Apply one of the statuses 01 to 06."""
     code = status.status_code.value
-    reference, sender = status.response_for, status.addresses[0]
-    orphans = list_orphans(axis, reference.document_id, sender)
-    packages = find_packages(axis, reference, sender) or orphans
-    if not packages and axis.directory.is_remote(sender):
+    packages = _find_named(axis, status)
+    if not packages and axis.directory.is_remote(status.addresses[0]):
         return  # the sender's axis decides
     if not packages:
         raise ExpectedRefusalError("status.unknown-document")
@@ -42,12 +40,20 @@ def apply_progress(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     advancing = [copy for copy in own if _get_effect(copy, code) == _ADVANCE]
     if code == "02" and len({copy.package for copy in advancing}) > 1:
         raise ExpectedRefusalError("status.ambiguous")
-    for copy in advancing:
-        if copy.package == advancing[-1].package:
-            copy.status = code
+    if advancing:
+        latest = [copy for copy in advancing if copy.package == advancing[-1].package]
+        max(latest, key=lambda copy: copy.office == status.sender.organ_id).status = code
+        return
     effects = [_get_effect(copy, code) for copy in own]
     if _REPEAT not in effects:
         raise ExpectedRefusalError(effects[-1])
+
+
+def _find_named(axis: ReferenceAxis, status: StatusEnvelope) -> list[str]:
+    """Return the packages that a status names, or the updates that stand for their original."""
+    reference, sender = status.response_for, status.addresses[0]
+    orphans = list_orphans(axis, reference.document_id, sender)
+    return find_packages(axis, reference, sender) or orphans
 
 
 def _list_own_copies(axis: ReferenceAxis, status: StatusEnvelope, package: str) -> list[OfficeCopy]:
@@ -78,12 +84,17 @@ def _get_effect(copy: OfficeCopy, code: str) -> str:
 def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     """Apply status 15 or 16, which names either the change or its target."""
     answer = Outcome.AGREED if status.status_code.value == "15" else Outcome.REFUSED
-    named = find_packages(axis, status.response_for, status.response_for.organ_id or "")
+    named = _find_named(axis, status)
     about = {name for package in named for name in list_versions(axis, package)}
     reporter = status.sender.organ_id
     own = [r for r in axis.requests if axis.directory.answers_for(reporter, r.office)]
     requests = [r for r in own if r.change in named or r.copy.package in about]
-    changes = _list_change_copies(axis, status)
+    since = min((axis.received_at[name] for name in named), default=None)
+    changes = [
+        copy
+        for copy in _list_change_copies(axis, status)
+        if since is None or copy.package in about or axis.received_at[copy.package] > since
+    ]
     if pending := [request for request in requests if request.outcome is Outcome.PENDING]:
         last = pending[-1]
         document = list_versions(axis, axis.originals.get(last.copy.package, last.copy.package))

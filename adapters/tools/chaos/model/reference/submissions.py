@@ -15,7 +15,6 @@ from adapters.tools.chaos.model.packages import (
 from adapters.tools.chaos.model.reference import changes, statuses
 from adapters.tools.chaos.model.reference.changes import ExpectedRefusalError
 from adapters.tools.chaos.model.reference.transport import FAILED, ReferenceAxis
-from axis.delivery.states import DeliveryState as State
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType, StatusEnvelope
 
 
@@ -44,12 +43,8 @@ def submit(
         error = refusal.args[0]
     axis.verdicts[package] = error
     message = MESSAGES[package]
-    if error is None and isinstance(message, DocumentEnvelope):
-        if not message.is_change:
-            _adopt_early_updates(axis, package)
-        for recall in filter(_is_recall, axis.list_accepted()):
-            if axis.received_at[recall] > at:  # it has overtaken the package
-                _repeat_recall(axis, recall)
+    if error is None and isinstance(message, DocumentEnvelope) and not message.is_change:
+        _adopt_early_updates(axis, package)
 
 
 def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None) -> None:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from adapters.tools.chaos.model.packages import DETACHED_PACKAGE, MESSAGES, DossierRevision
+from adapters.tools.chaos.model.packages import DETACHED_PACKAGE, MESSAGES
 from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
 from axis.delivery.states import DeliveryState as State
 from axis.delivery.status_rules import ChangeOutcome as Outcome
@@ -175,7 +175,8 @@ class ReferenceAxis:
         return [
             request
             for request in self.requests
-            if (request.change, request.office) == (change.package, change.office)
+            if request.change == change.package
+            and self.directory.answers_for(change.office, request.office)
             and request.outcome is Outcome.PENDING
         ]
 
@@ -234,7 +235,8 @@ class ReferenceAxis:
                 if not copy.is_fetched:
                     self.route(copy)
             elif act == "redirect" and to is not None and not copy.is_fetched:
-                if all(other.office != to for other in self.list_copies(copy.package)):
+                offices = {other.office for other in self.list_copies(copy.package)}
+                if to not in offices:
                     self.redirect(copy, to)
 
     def redirect(self, copy: OfficeCopy, to: str) -> OfficeCopy:
@@ -257,12 +259,10 @@ class ReferenceAxis:
             moved = [code for code in copy.addresses if self._resolve(copy, code) != copy.office]
             if moved and moved != copy.addresses and self.is_alive(copy):
                 self._undo_merger(copy, set(moved) - copy.withdrawn)
-            elif copy.is_waiting and copy.state is not State.PARKED:
+            elif copy.state in {State.HELD, State.ROUTED} and not copy.is_fetched:
                 self.route(copy)
         for copy in self.copies:
-            is_status = isinstance(MESSAGES[copy.package], StatusEnvelope)
-            lifetime = timedelta(days=15 if is_status or is_urgent(copy.package) else 60)
-            if copy.state in UNFINISHED and self.now - copy.since > lifetime:
+            if copy.state in UNFINISHED and self.now - copy.since > _get_lifetime(copy.package):
                 is_registered = copy.is_fetched and (copy.status or "") >= "03"
                 copy.state = State.CONFIRMED if is_registered else State.EXPIRED
 
@@ -284,7 +284,8 @@ class ReferenceAxis:
         self.has_upload &= DETACHED_PACKAGE in documents.keys() - self.purged
 
 
-def is_urgent(package: str) -> bool:
-    """Return whether a package has a priority above normal."""
+def _get_lifetime(package: str) -> timedelta:
+    """Return how long the deliveries of a package may stay unconfirmed."""
     message = MESSAGES[package]
-    return isinstance(message, DocumentEnvelope) and bool(message.other_info.priority)
+    has_priority = isinstance(message, DocumentEnvelope) and message.other_info.priority
+    return timedelta(days=15 if has_priority or isinstance(message, StatusEnvelope) else 60)
