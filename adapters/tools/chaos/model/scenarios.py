@@ -23,7 +23,7 @@ SCENARIOS: Final = {
             name="recall",
             start=("send the circular",),
             events=(
-                *_TOWN_RECEIVE_EVENTS,
+                "the town's system fetches",
                 "send the recall",
                 "send status 13 to the town",
                 "send status 15 of the town",
@@ -131,7 +131,7 @@ SCENARIOS: Final = {
             name="merger and status 13",
             start=("send the circular",),
             events=(
-                *_TOWN_RECEIVE_EVENTS,
+                "the town's system fetches",
                 "the town is merged into the city",
                 "send the recall from the city",
                 "send status 13 to the town",
@@ -291,7 +291,6 @@ SCENARIOS: Final = {
             events=(
                 _REMOTE_REDIRECT_EVENT,
                 "the link works",
-                "the far office's system fetches",
                 "send the recall of the letter",
             ),
         ),
@@ -320,8 +319,8 @@ SCENARIOS: Final = {
         ),
         ModelScenario(
             name="same number next year",
+            start=("send the circular",),
             events=(
-                "send the circular",
                 "send next year's circular",
                 "send the recall by number",
                 "send status 03 of the town by number",
@@ -344,7 +343,6 @@ SCENARIOS: Final = {
                 "the city's system fetches",
                 "the clock does what is due",
                 "the merger is revoked",
-                "1 day passes",
             ),
         ),
         ModelScenario(
