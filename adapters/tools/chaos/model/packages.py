@@ -44,7 +44,8 @@ from axis.envelope.values import (
     compose_document_id,
 )
 from axis.envelope.writer import encode_package
-from axis.trust.sign import SignatureShape, Signer, sign_package
+from axis.trust.sign import Signer, sign_package
+from axis.trust.values import SignatureShape
 
 GROUP_ADDRESS: Final = "nhom.cac-tinh"
 LARGE_PACKAGE: Final = "the large letter"

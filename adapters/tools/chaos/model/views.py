@@ -41,7 +41,7 @@ def describe_product(world: ModelSimulation, axis: str) -> VisibleState:
     directory = world.reference.axes[axis].directory
     return _describe(
         verdicts={
-            names[key]: None if package.accepted else package.refusal and package.refusal.code
+            names[key]: package.refusal.code if package.refusal and not package.accepted else None
             for key, package in records.packages.items()
         },
         deliveries=(

@@ -67,17 +67,17 @@ def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None
     _deliver_to_addressees(axis, package, forwarded_to)
     changes.deliver_to_asked(axis, package)
     if forwarded_to is not None:
-        _stop_unneeded_removals(axis, package)
+        _withhold_change(axis, package)
 
 
-def _stop_unneeded_removals(axis: ReferenceAxis, update: str) -> None:
-    """Withhold a peer's update from the removed offices that never received the document."""
-    asked = {r.office for r in axis.requests if r.change == update and r.copy.is_received}
-    for copy in axis.list_copies(update):
-        is_addressed = copy.addresses[0] in MESSAGES[update].addresses
-        if changes.is_removed(axis, update, copy.addresses) and not (
-            is_addressed or copy.office in asked
-        ):
+def _withhold_change(axis: ReferenceAxis, change: str) -> None:
+    """Stop a peer's recall or removal for the unaddressed offices that never got the document."""
+    withdrawals = [r for r in axis.requests if r.change == change and r.is_withdrawal]
+    unreached = {r.office for r in withdrawals} - {
+        r.office for r in withdrawals if r.copy.is_received
+    }
+    for copy in axis.list_copies(change):
+        if copy.office in unreached and copy.addresses[0] not in MESSAGES[change].addresses:
             axis.recall(copy)
 
 
