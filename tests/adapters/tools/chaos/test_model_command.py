@@ -21,6 +21,6 @@ def test_a_walk_that_breaks_a_promise_exits_1_and_prints_its_history(monkeypatch
     done = CliRunner().invoke(axis, ["chaos", "model", "--seed", "1", "--length", "8"])
     assert done.exit_code == 1
     (report,) = map(json.loads, done.stdout.splitlines())
-    assert report["promise"] == "whoever hands something over gets a verdict"
+    assert report["promise"] == "verdicts match the reference"
     assert report["seed"] == 1
     assert len(report["history"]) == 1

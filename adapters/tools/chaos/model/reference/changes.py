@@ -128,13 +128,13 @@ def select_copies(
     axis: ReferenceAxis, packages: Sequence[str], codes: Collection[str]
 ) -> list[OfficeCopy]:
     """Return the copies for the offices that the codes name."""
-    codes = {*codes, *axis.directory.expand(codes)}
-    return [
-        copy
-        for copy in axis.list_copies(*packages)
-        if codes
-        & {*copy.addresses, *copy.aliases, copy.office, axis.directory.resolve(copy.office)}
-    ]
+    named = {*codes, *axis.directory.expand(codes)}
+
+    def is_named(copy: OfficeCopy) -> bool:
+        offices = {copy.office, *copy.aliases}
+        return bool(named & {*copy.addresses, *offices, *map(axis.directory.resolve, offices)})
+
+    return list(filter(is_named, axis.list_copies(*packages)))
 
 
 def withdraw(
@@ -178,12 +178,21 @@ def record_request(
 def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
     """Send a change to the offices that must answer it, even if it does not address them."""
     for request in axis.requests:
-        if request.change == change and request.outcome is Outcome.PENDING:
-            office, address = axis.directory.resolve(request.office), request.copy.addresses[0]
-            if all(copy.office != office for copy in axis.list_copies(change)):
-                is_used = any(address in copy.addresses for copy in axis.list_copies(change))
-                holder = None if is_used or office != request.office else request.copy.system
-                axis.deliver(change, office if is_used else address, system=holder)
+        if request.change != change or request.outcome is not Outcome.PENDING:
+            continue
+        copies, address = axis.list_copies(change), request.copy.addresses[0]
+        is_used = any(address in copy.addresses for copy in copies)
+        is_divided = len(axis.directory.successors.get(request.office, ())) > 1
+        stays = is_divided and not is_used
+        office = request.office if stays else axis.directory.resolve(request.office)
+        if any(copy.office == office for copy in copies):
+            continue
+        if is_used or office != request.office or request.copy.system is None:
+            axis.deliver(change, office if is_used else address)
+        else:  # it follows the document until the next scheduler round
+            axis.deliver(change, address, is_routed=False)
+            copy = axis.copies[-1]
+            copy.office, copy.system, copy.state = office, request.copy.system, State.ROUTED
 
 
 def apply_update(

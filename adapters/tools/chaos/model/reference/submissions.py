@@ -44,7 +44,7 @@ def submit(
     axis.verdicts[package] = error
     message = MESSAGES[package]
     if error is None and isinstance(message, DocumentEnvelope) and not message.is_change:
-        _adopt_early_updates(axis, package)
+        _adopt_early_updates(axis, package, is_relayed=forwarded_to is not None)
 
 
 def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None) -> None:
@@ -129,13 +129,14 @@ def _check_revision(axis: ReferenceAxis, dossier: DossierRevision) -> None:
         raise ExpectedRefusalError("order.revision-early")
 
 
-def _adopt_early_updates(axis: ReferenceAxis, original: str) -> None:
+def _adopt_early_updates(axis: ReferenceAxis, original: str, *, is_relayed: bool) -> None:
     """Send a document to the offices that were added before it arrived."""
     document = changes.get_document(original)
     for update in changes.list_orphans(axis, document.document_id, document.sender.organ_id):
         axis.originals[update] = original
         for code in changes.list_receivers(update, ReceiverType.ADDED):
-            if not changes.is_removed(axis, update, [code]):
+            is_elsewhere = is_relayed and axis.directory.is_remote(code)
+            if not is_elsewhere and not changes.is_removed(axis, update, [code]):
                 axis.deliver(original, code, is_routed=False)
 
 

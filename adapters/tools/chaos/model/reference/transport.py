@@ -108,12 +108,10 @@ class ReferenceAxis:
         aliases: Iterable[str] = (),
         *,
         is_routed: bool = True,
-        system: str | None = None,
     ) -> None:
         """Send a package to an address, unless it has been sent there before.
 
-        Without ``is_routed``, it is held until the next scheduler round. With ``system``, it goes
-        to that system until then.
+        Without ``is_routed``, it is held until the next scheduler round.
         """
         if all(address not in copy.addresses for copy in self.list_copies(package)):
             copy = OfficeCopy(
@@ -126,7 +124,6 @@ class ReferenceAxis:
             self.copies.append(copy)
             if is_routed:
                 self.route(copy)
-                copy.system = system or copy.system
 
     def reopen(self, copy: OfficeCopy, *, is_routed: bool = True) -> None:
         """Deliver a copy again. An office that still has the package can confirm it late."""
