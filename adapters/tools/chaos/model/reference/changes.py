@@ -163,12 +163,16 @@ def ask(axis: ReferenceAxis, change: str, copies: Iterable[OfficeCopy]) -> None:
 def record_request(
     axis: ReferenceAxis, change: str, copy: OfficeCopy, outcome: Outcome, *, is_withdrawal: bool
 ) -> None:
+    office, message = copy.office, MESSAGES[change]
+    if axis.directory.is_divided(office) and office in message.addresses:
+        # The successor that receives the change answers it.
+        office = axis.directory.resolve(office, is_document=isinstance(message, DocumentEnvelope))
     axis.requests = [r for r in axis.requests if r.change != change or r.copy is not copy]
     axis.requests.append(
         ReferenceRequest(
             change=change,
             copy=copy,
-            office=copy.office,
+            office=office,
             outcome=outcome,
             is_withdrawal=is_withdrawal,
         )
@@ -182,8 +186,7 @@ def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
             continue
         copies, address = axis.list_copies(change), request.copy.addresses[0]
         is_used = any(address in copy.addresses for copy in copies)
-        is_divided = len(axis.directory.successors.get(request.office, ())) > 1
-        stays = is_divided and not is_used
+        stays = axis.directory.is_divided(request.office) and not is_used
         office = request.office if stays else axis.directory.resolve(request.office)
         if any(copy.office == office for copy in copies):
             continue

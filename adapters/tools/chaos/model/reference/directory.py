@@ -45,6 +45,10 @@ class ReferenceDirectory:
         """Return whether an office is the other office or one of its successors."""
         return office == former or office in self.successors.get(former, ())
 
+    def is_divided(self, office: str) -> bool:
+        """Return whether an office has several successors."""
+        return len(self.successors.get(office, ())) > 1
+
     def is_remote(self, code: str) -> bool:
         """Return whether a code leads to an office of the peer."""
         return self.systems.get(self.resolve(code)) == self.peer
