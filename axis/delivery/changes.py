@@ -182,11 +182,11 @@ def _plan_additions(
     version = versions[-1] if versions else None
     is_purged = version is not None and version.id in documents.purged
     for route in admission.added:
-        if route.address in served or route.office_id in served:
+        is_former = route.address in former
+        if route.address in served or (route.office_id in served and not is_former):
             continue
         if is_purged and not (has_content or admission.from_peer):
             raise AxisError("change.content-purged", address=route.address)
-        is_former = route.address in former
         # A peer needs the signed update before it can give the document to an added office.
         is_relayed = route.to_peer or admission.from_peer
         plan.additions.append(

@@ -9,7 +9,6 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.envelope.values import STATUS_MESSAGE_TYPE
 from axis.ledger.entry import parse_leaf
 from axis.store.bulk import prefer_indexes
 from axis.store.tables.delivery import PACKAGE
@@ -61,7 +60,7 @@ def filter_packages_without_document(connection: sa.Connection, ids: Collection[
     """Return those accepted packages that should be part of a document but are not."""
     prefer_indexes(connection)
     c, link = PACKAGE.c, DOCUMENT_LINK.c
-    query = sa.select(c.id).where(c.id.in_(ids), c.accepted, c.kind != STATUS_MESSAGE_TYPE)
+    query = sa.select(c.id).where(c.id.in_(ids), c.accepted, c.status_code.is_(None))
     first = sa.select(DOCUMENT.c.id).where(DOCUMENT.c.id.in_(ids))
     later = sa.select(link.package_id).where(link.package_id.in_(ids), link.is_part)
     found = set(connection.scalars(query))

@@ -25,6 +25,7 @@ from axis.store.retention import filter_purged_packages
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.documents import DOCUMENT, DOCUMENT_LINK, RECIPIENT
+from axis.structs import prepare_struct_type
 
 _DOCUMENT_COLUMNS: Final = {
     "id": "uuid",
@@ -36,7 +37,7 @@ _DOCUMENT_COLUMNS: Final = {
 }
 _RECIPIENT_COLUMNS: Final = {"document_id": "uuid", "office_id": "varchar", "addresses": "text"}
 _ENCODER: Final = msgspec.json.Encoder()
-_ADDRESS_DECODER: Final = msgspec.json.Decoder(tuple[RecipientAddress, ...])
+_ADDRESS_DECODER: Final = msgspec.json.Decoder(prepare_struct_type(tuple[RecipientAddress, ...]))
 
 _IDS: Final[Any] = sa.bindparam("ids", expanding=True)
 #: Selects the documents that packages or documents with the given ids belong to or change.

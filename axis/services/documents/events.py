@@ -17,7 +17,6 @@ from axis.delivery.document_set import DocumentSet
 from axis.delivery.reconciliation import reconcile
 from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery
-from axis.envelope.values import STATUS_MESSAGE_TYPE
 from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.quarantine import quarantine_deliveries
 from axis.services.documents.migration import adopt_packages
@@ -47,7 +46,7 @@ def load_documents(
         package.id
         for package in documents.packages.values()
         if package.accepted
-        and package.kind != STATUS_MESSAGE_TYPE
+        and package.status_code is None
         and package.id not in linked
         and documents.get_owner(package.id) is None
     ]

@@ -45,6 +45,10 @@ class ReferenceDirectory:
         """Return whether an office is the other office or one of its successors."""
         return office == former or office in self.successors.get(former, ())
 
+    def inherits_from(self, office: str, former: str) -> bool:
+        """Return whether an office is the other office or its default successor."""
+        return office in {former, self.resolve(former, is_document=False)}
+
     def is_divided(self, office: str) -> bool:
         """Return whether an office has several successors."""
         return len(self.successors.get(office, ())) > 1
@@ -53,9 +57,16 @@ class ReferenceDirectory:
         """Return whether a code leads to an office of the peer."""
         return self.systems.get(self.resolve(code)) == self.peer
 
-    def check_sender(self, office: str, system: str, now: datetime) -> str | None:
-        """Return the error code if a system may not send for an office."""
+    def check_sender(
+        self, office: str, system: str, now: datetime, *, is_report: bool
+    ) -> str | None:
+        """Return the error code if a system may not send for an office.
+
+        A successor can always report statuses under the code of a closed office.
+        """
         if now - self.closed_at.get(office, now) > GRACE_PERIOD:
-            return "sender.closed"
+            if not is_report:
+                return "sender.closed"
+            office = self.resolve(office, is_document=False)
         allowed = {self.systems.get(code) for code in (office, *self.successors.get(office, ()))}
         return None if system in allowed else "sender.not-of-system"

@@ -62,7 +62,7 @@ def _list_own_copies(axis: ReferenceAxis, status: StatusEnvelope, package: str) 
     own = [
         copy
         for copy in axis.list_copies(*list_versions(axis, package))
-        if axis.directory.answers_for(reporter, copy.office)
+        if axis.directory.inherits_from(reporter, copy.office)
     ]
     return [copy for copy in own if copy.package == package] or own
 
@@ -87,7 +87,7 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     named = _find_named(axis, status)
     about = {name for package in named for name in list_versions(axis, package)}
     reporter = status.sender.organ_id
-    own = [r for r in axis.requests if axis.directory.answers_for(reporter, r.office)]
+    own = [r for r in axis.requests if axis.directory.inherits_from(reporter, r.office)]
     requests = [r for r in own if r.change in named or r.copy.package in about]
     since = min((axis.received_at[name] for name in named), default=None)
     changes = [
@@ -112,7 +112,7 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
         record_request(axis, change.package, change, answer, is_withdrawal=False)
     else:
         copies = [*axis.list_copies(*about), *changes]
-        is_recipient = any(axis.directory.answers_for(reporter, copy.office) for copy in copies)
+        is_recipient = any(axis.directory.inherits_from(reporter, copy.office) for copy in copies)
         problem = (
             "no-request" if is_recipient else "not-addressed" if copies else "unknown-document"
         )
@@ -133,4 +133,4 @@ def _list_change_copies(axis: ReferenceAxis, status: StatusEnvelope) -> list[Off
 
 def _is_given_to(axis: ReferenceAxis, copy: OfficeCopy, office: str) -> bool:
     is_given = copy.is_fetched or copy.state not in _NEVER_GIVEN
-    return is_given and axis.directory.answers_for(office, copy.office)
+    return is_given and axis.directory.inherits_from(office, copy.office)

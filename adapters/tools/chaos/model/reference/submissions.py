@@ -15,6 +15,7 @@ from adapters.tools.chaos.model.packages import (
 from adapters.tools.chaos.model.reference import changes, statuses
 from adapters.tools.chaos.model.reference.changes import ExpectedRefusalError
 from adapters.tools.chaos.model.reference.transport import FAILED, ReferenceAxis
+from axis.delivery.states import DeliveryState as State
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType, StatusEnvelope
 
 
@@ -29,7 +30,8 @@ def submit(
 
     ``forwarded_to`` lists the addresses for which the peer has submitted it.
     """
-    error = axis.directory.check_sender(get_sender(package), system, at)
+    is_report = isinstance(MESSAGES[package], StatusEnvelope) and not _is_recall(package)
+    error = axis.directory.check_sender(get_sender(package), system, at, is_report=is_report)
     if package == DETACHED_PACKAGE and not axis.has_upload:
         error = error or "attachment.missing"
     if package in axis.list_accepted():
@@ -137,7 +139,9 @@ def _adopt_early_updates(axis: ReferenceAxis, original: str, *, is_relayed: bool
         for code in changes.list_receivers(update, ReceiverType.ADDED):
             is_elsewhere = is_relayed and axis.directory.is_remote(code)
             if not is_elsewhere and not changes.is_removed(axis, update, [code]):
-                axis.deliver(original, code, is_routed=False)
+                for copy in changes.select_copies(axis, [update], [code]):  # after redirections
+                    address = code if code in copy.addresses else copy.addresses[0]
+                    axis.deliver(original, address, is_routed=False)
 
 
 def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
@@ -168,7 +172,8 @@ def _resubmit(
     """Deliver an accepted package to the offices that have missed or returned it."""
     addressed = set(axis.directory.expand(MESSAGES[package].addresses))
     for copy in axis.list_copies(package):
-        is_due = (copy.state in FAILED or axis.is_returned(copy)) and (
+        is_returned = copy.state in {State.FETCHED, State.CONFIRMED} and axis.is_returned(copy)
+        is_due = (copy.state in FAILED or is_returned) and (
             forwarded_to is None or not set(forwarded_to).isdisjoint(copy.addresses)
         )
         if is_due and not changes.is_removed(axis, package, [*copy.addresses, *copy.aliases]):
