@@ -19,7 +19,7 @@ from axis.delivery.document import is_change
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import get_priority_lane
-from axis.delivery.states import UNDELIVERED_STATES, DeliveryEvent, DeliveryState
+from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import ChangeOutcome
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, Package
@@ -224,8 +224,9 @@ def _combine_copies(
         and delivery.state is not DeliveryState.PARKED
         and delivery.held_reason != SENT_AGAIN_REASON
     ]
-    live.sort(key=lambda d: (d.fetched_at is None, d.state is DeliveryState.HELD, d.id in indirect))
-    carried = [d for d in live[1:] if d.state in UNDELIVERED_STATES and d.fetched_at is None]
+    received = {d.id for d in live if d.fetched_at is not None or d.status_code is not None}
+    live.sort(key=lambda d: (d.id not in received, d.state is DeliveryState.HELD, d.id in indirect))
+    carried = [d for d in live[1:] if d.id not in received]
     for delivery in carried:
         ended = apply_event(
             delivery,

@@ -151,6 +151,9 @@ class ReferenceAxis:
         copy.office, copy.system = office, system
         for other in self.list_copies(copy.package):
             if other is not copy and other.office == copy.office and self.is_alive(other):
+                if copy.status is not None and other.is_received:
+                    continue
+                other.status = other.status or copy.status
                 other.addresses += copy.addresses
                 other.aliases |= copy.aliases
                 self.copies.remove(copy)
