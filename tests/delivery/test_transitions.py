@@ -10,12 +10,11 @@ import pytest
 
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import TRANSITIONS, DeliveryEvent, DeliveryState
-from axis.delivery.transitions import LEDGER_EVENTS, apply_event
+from axis.delivery.transitions import LEDGER_EVENTS, apply_event, assign_ordered_times
 from axis.delivery.values import Delivery
 from axis.errors import AxisError
-from axis.ledger.entry import EntrySealer
+from tests.delivery.builders import SEALER, build_delivery, refused
 
-SEALER = EntrySealer(b"k" * 32)
 
 
 def delivery(now, state: DeliveryState = DeliveryState.ROUTED, *, fetched_at=None) -> Delivery:
@@ -103,3 +102,50 @@ def test_what_was_held_waits_from_the_instant_of_its_release(now) -> None:
         assert moved.delivery.routed_at == later
     told_again = apply_event(delivery(now), DeliveryEvent.RELEASE, sealer=SEALER, now=later)
     assert told_again.delivery.routed_at == now
+
+
+@pytest.mark.parametrize(
+    ("state", "status_code", "is_fetch_kept"),
+    [("expired", "01", True), ("expired", "02", False), ("confirmed", "03", False)],
+)
+def test_a_reopened_delivery_starts_afresh(now, state, status_code, is_fetch_kept) -> None:
+    later = now + timedelta(days=1)
+    times = dict.fromkeys(("offered_at", "fetched_at", "confirmed_at", "ended_at"), now)
+    before = build_delivery(state, status_code=status_code, tries=3, carried_by=UUID(int=9), **times)
+    after = apply_event(before, DeliveryEvent.SEND_AGAIN, sealer=SEALER, now=later).delivery
+    assert after == build_delivery(
+        routed_at=later, last_entry=after.last_entry, fetched_at=now if is_fetch_kept else None
+    )
+
+
+def test_a_release_resets_the_notifications(now) -> None:
+    before = build_delivery("offered", tries=3, offered_at=now)
+    after = apply_event(before, DeliveryEvent.RELEASE, sealer=SEALER, now=now, reason="rule").delivery
+    assert after == build_delivery(last_entry=after.last_entry)
+
+
+@pytest.mark.parametrize(("routed_after", "has_entry"), [(0, False), (1, True)])
+def test_only_the_first_fetch_after_routing_is_recorded(now, routed_after, has_entry) -> None:
+    before = build_delivery(fetched_at=now, routed_at=now + timedelta(hours=routed_after))
+    moved = apply_event(before, DeliveryEvent.FETCH, sealer=SEALER, now=now + timedelta(days=1))
+    assert (moved.event, moved.entry is not None) == (DeliveryEvent.FETCH, has_entry)
+
+
+@pytest.mark.parametrize(("cause", "has_entry"), [("by-operator", True), ("quarantined", False)])
+def test_a_parked_delivery_enters_quarantine_once(now, cause, has_entry) -> None:
+    before = build_delivery("parked", held_reason=cause)
+    moved = apply_event(before, DeliveryEvent.PARK, sealer=SEALER, now=now, reason="quarantined")
+    assert (moved.delivery.held_reason, moved.entry is not None) == ("quarantined", has_entry)
+
+
+@pytest.mark.parametrize(("state", "code"), [("routed", "transition"), ("expired", "over")])
+def test_an_unfetched_delivery_cannot_be_confirmed(now, state, code) -> None:
+    with refused(f"delivery.{code}", state=state, event="confirm"):
+        apply_event(build_delivery(state), DeliveryEvent.CONFIRM, sealer=SEALER, now=now)
+
+
+def test_deliveries_that_are_released_together_keep_their_order(now) -> None:
+    older, newer = build_delivery(), build_delivery(id=UUID(int=1), routed_at=now + timedelta(1))
+    step = timedelta(microseconds=1)
+    assert assign_ordered_times([newer, older], now) == [(older, now), (newer, now + step)]
+    assert assign_ordered_times([older], now, first=2) == [(older, now + 2 * step)]

@@ -1,0 +1,140 @@
+"""Each office gets one copy of a package, however many addresses lead to it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from uuid import UUID
+
+import pytest
+
+from axis.delivery.document import RecipientAddress
+from axis.delivery.reconciliation import show_carried_deliveries
+from axis.delivery.rerouting import is_still_carried, separate_delivery
+from axis.delivery.routing import NO_ROUTING_FACTS
+from tests.delivery.builders import NOW, build_delivery, build_directory, document, recall, update
+
+MERGED = {"B": "A", "C": "A"}
+
+
+@pytest.mark.parametrize("is_merged_first", [True, False])
+def test_the_offices_own_address_carries_those_of_its_predecessors(exchange, is_merged_first) -> None:
+    exchange.reorganise(closed=MERGED if is_merged_first else {})
+    original = exchange.send(document("B A C D"))
+    exchange.reorganise(closed=MERGED)
+    assert exchange.carriers(original) == {"B": "A", "C": "A"}
+    assert exchange.last_entry(original, "B") == {
+        "event": "ConsignmentRedirected",
+        "reason": "same-office",
+        "served": "A",
+    }
+    codes = {key: {a.code for a in known} for key, known in exchange.addresses(original).items()}
+    assert codes == {"a": {"A", "B", "C"}, "d": {"D"}}
+
+
+def test_a_fetched_copy_carries_the_others_and_is_never_carried(exchange) -> None:
+    exchange.reorganise(systems={"B": "sys-a", "C": "sys-a"})
+    original = exchange.send(document("A B C"))
+    exchange.advance(original, "B C", "fetch")
+    exchange.reorganise(closed=MERGED, systems={"B": "sys-a", "C": "sys-a"}, retired="sys-a")
+    assert exchange.carriers(original) == {"A": "B"}
+
+
+@pytest.mark.parametrize("events", [("park",), ("expire",), ("fetch", "expire")])
+def test_a_stuck_or_failed_copy_carries_nothing(exchange, events) -> None:
+    original = exchange.send(document("A B"))
+    exchange.advance(original, "A", *events)
+    exchange.reorganise(closed=MERGED)
+    assert (exchange.carriers(original), exchange.states(original)["B"]) == ({}, "routed")
+
+
+def test_a_routed_copy_carries_a_held_one(exchange) -> None:
+    original = exchange.send(document("A B"))
+    exchange.advance(original, "A", "hold")
+    exchange.reorganise(closed=MERGED)
+    assert exchange.carriers(original) == {"A": "B"}
+
+
+def test_copies_of_different_changes_are_not_combined(exchange) -> None:
+    exchange.reorganise(closed=MERGED)
+    exchange.send(document())
+    changes = [exchange.send(update("A B")) for _ in range(2)]
+    assert [exchange.carriers(change) for change in changes] == [{"B": "A"}] * 2
+
+
+def test_the_recall_of_the_carriers_address_leaves_the_office_one_copy(exchange) -> None:
+    exchange.reorganise(closed=MERGED)
+    original = exchange.send(document("B C"))
+    exchange.send(recall("B"))
+    assert exchange.states(original) == {"B": "recalled", "C": "routed"}
+    assert exchange.last_entry(original, "C") == {"event": "ContentConsignment", "system": "sys-a"}
+
+
+def test_an_office_that_has_fetched_its_copy_is_asked_about_the_carrier(exchange) -> None:
+    exchange.reorganise(closed=MERGED)
+    exchange.deliver(document("A B"))
+    assert exchange.asked(exchange.send(recall("B"))) == {"A": "recall pending"}
+
+
+def test_an_update_asks_about_the_carrier_and_a_removal_stops_the_address(exchange) -> None:
+    exchange.reorganise(closed=MERGED)
+    exchange.send(document("A B C"))
+    change = exchange.send(update("B", remove="C"))
+    assert exchange.asked(change) == {"A": "update pending", "C": "removal stopped"}
+
+
+def test_an_address_gets_its_own_delivery_when_its_carrier_moves_away(exchange) -> None:
+    exchange.reorganise(closed=MERGED)
+    original = exchange.send(document("B C"))
+    exchange.reorganise()
+    separated = exchange.get(original, "C")
+    assert (separated.state, separated.held_reason, separated.system_id) == ("held", "sent-again", None)
+    assert exchange.addresses(original) == {"a": [RecipientAddress("C")], "b": [RecipientAddress("B")]}
+
+
+def test_a_pending_request_moves_with_the_delivery_of_its_change(exchange) -> None:
+    exchange.deliver(document("B D"))
+    change = exchange.send(recall("B D"))
+    exchange.reorganise(closed=MERGED)
+    assert [request.office_id for request in exchange.list_requests(change)] == ["a", "d"]
+    assert list(exchange.addresses(change)) == ["d", "a"]
+
+
+def test_an_address_stays_with_an_office_that_has_another_version(exchange) -> None:
+    original = exchange.deliver(document("B"))
+    exchange.send(update("B"))
+    exchange.reorganise(closed=MERGED)
+    assert exchange.addresses(original) == {key: [RecipientAddress("B")] for key in "ab"}
+
+
+@pytest.mark.parametrize(
+    ("closed", "address", "is_carried"),
+    [(MERGED, "B", True), ({}, "B", False), ({}, "A", True), ({}, "unknown", True)],
+)
+def test_an_address_is_carried_until_its_merger_is_revoked(closed, address, is_carried) -> None:
+    delivery, directory = build_delivery(address=address), build_directory(closed=closed)
+    assert is_still_carried(delivery, directory, NOW, NO_ROUTING_FACTS) is is_carried
+
+
+@pytest.mark.parametrize(("obstacle", "state"), [("", "held"), ("purge", "redirected"), ("recall", "redirected")])
+def test_a_separated_address_is_served_if_it_is_wanted_and_stored(exchange, obstacle, state) -> None:
+    exchange.reorganise(closed=MERGED)
+    original = exchange.deliver(document("A B"))
+    if obstacle == "purge":
+        exchange.purged.add(original.id)
+    elif obstacle == "recall":
+        exchange.send(recall("B"))
+    with exchange.event() as documents:
+        separate_delivery(documents, exchange.get(original, "B"), exchange.now)
+    assert exchange.states(original)["B"] == state
+
+
+def test_the_sender_sees_a_carried_address_in_the_state_of_its_carrier() -> None:
+    carrier = build_delivery("redirected")
+    target = build_delivery("confirmed", id=UUID(int=5), address="C", redirect_of=carrier.id)
+    own = {"id": UUID(int=4), "position": 1, "address": "B", "carried_by": carrier.id}
+    carried = build_delivery("redirected", **own)
+    shown = replace(target, redirect_of=None, **own)
+    assert show_carried_deliveries([carrier, carried, target]) == [carrier, shown, target]
+    assert show_carried_deliveries([carried], [build_delivery("fetched"), target])[0].state == "fetched"
+    assert show_carried_deliveries([carried], [carrier]) == [carried]
+    assert show_carried_deliveries([carried]) == [carried]
