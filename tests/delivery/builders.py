@@ -65,7 +65,9 @@ def build_directory(
         standings.append(facts.StandingFact(key, level, "closed", end, _ALWAYS[1]))
         heirs = closed[code].lower().split()
         kind = ("close", "merge", "split")[len(heirs)]
-        successions += [facts.SuccessionFact(key, key, kind, h, end, "law") for h in heirs or [None]]
+        successions += [
+            facts.SuccessionFact(key, key, kind, h, end, "law") for h in heirs or [None]
+        ]
         if kind == "split":
             rules.append(facts.RuleFact(key, "document-type", "decision", heirs[-1], *_ALWAYS))
     return Directory.build(
@@ -86,7 +88,9 @@ def build_directory(
                 for key in {*_SYSTEMS.values(), *acting.values()}
                 if key
             ],
-            actings=[facts.ActingFact(c.lower(), key, *_ALWAYS) for c, key in acting.items() if key],
+            actings=[
+                facts.ActingFact(c.lower(), key, *_ALWAYS) for c, key in acting.items() if key
+            ],
             successions=successions,
             rules=rules,
         ),

@@ -100,7 +100,9 @@ class Exchange:
         self.deliveries |= {delivery.id: delivery for delivery in records.deliveries}
         self.entries |= {entry.entry_id: entry for entry in records.entries}
         routes = validated.admission.routes
-        self._save(documents, {derive_delivery_id(package.id, r.address) for r in routes if r.served})
+        self._save(
+            documents, {derive_delivery_id(package.id, r.address) for r in routes if r.served}
+        )
         return package
 
     def resend(self, *packages: Package, is_valid: bool = True, **fields: Any) -> list[Package]:
@@ -309,7 +311,9 @@ class Exchange:
                 del self.documents[key].recipients[office_id]
         self.deliveries |= changes.added | changes.updated
         self.requests |= changes.requests
-        assert self.requests == {(r.package_id, r.delivery_id): r for r in documents.iter_requests()}
+        assert self.requests == {
+            (r.package_id, r.delivery_id): r for r in documents.iter_requests()
+        }
         for request in changes.requests.values():
             assert request.target_package_id == self.deliveries[request.delivery_id].package_id
         self._append_entries(changes)

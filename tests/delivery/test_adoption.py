@@ -49,9 +49,20 @@ def test_a_later_resubmission_or_addition_cancels_a_withdrawal(exchange) -> None
 
 
 def test_changes_of_an_unknown_document_get_one_stub_for_each_sender(exchange) -> None:
-    envelopes = (recall("A"), replacement("B"), recall("A", sender="C"), recall(number=90, of="lost"))
+    envelopes = (
+        recall("A"),
+        replacement("B"),
+        recall("A", sender="C"),
+        recall(number=90, of="lost"),
+    )
     first, second, third, _ = map(exchange.send, envelopes)
     adopt(exchange, {package.id: "doc-1" for package in (first, second, third)})
     own, other = (d for d in exchange.documents.values() if d.is_stub)
-    assert (own.name, own.change_ids, other.change_ids) == ("doc-1", [first.id, second.id], [third.id])
-    assert [r.addresses for r in own.recipients.values()] == [(RecipientAddress("A", recalled_by=first.id),)]
+    assert (own.name, own.change_ids, other.change_ids) == (
+        "doc-1",
+        [first.id, second.id],
+        [third.id],
+    )
+    assert [r.addresses for r in own.recipients.values()] == [
+        (RecipientAddress("A", recalled_by=first.id),)
+    ]

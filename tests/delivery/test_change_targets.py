@@ -52,7 +52,13 @@ def test_the_target_is_the_named_or_answered_or_own_document_id(
 
 @pytest.mark.parametrize(
     "change",
-    [recall(), update(), replacement(), recall(of=None, name="doc-1"), update(of=None, name="doc-1")],
+    [
+        recall(),
+        update(),
+        replacement(),
+        recall(of=None, name="doc-1"),
+        update(of=None, name="doc-1"),
+    ],
 )
 def test_only_the_sender_or_its_successor_changes_a_document(exchange, change) -> None:
     original = exchange.deliver(document(sender="B"))

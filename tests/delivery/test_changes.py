@@ -26,9 +26,21 @@ def test_a_recall_stops_or_asks_only_the_offices_that_it_addresses(exchange) -> 
     exchange.advance(original, "B", "fetch")
     exchange.advance(original, "C", "expire")
     change = exchange.send(recall("A B C"))
-    assert exchange.asked(change) == {"A": "recall stopped", "B": "recall pending", "C": "recall moot"}
-    assert exchange.states(original) == {"A": "recalled", "B": "fetched", "C": "expired", "D": "routed"}
-    assert exchange.last_entry(original, "A") == {"event": "ConsignmentRecalled", "reason": "recalled"}
+    assert exchange.asked(change) == {
+        "A": "recall stopped",
+        "B": "recall pending",
+        "C": "recall moot",
+    }
+    assert exchange.states(original) == {
+        "A": "recalled",
+        "B": "fetched",
+        "C": "expired",
+        "D": "routed",
+    }
+    assert exchange.last_entry(original, "A") == {
+        "event": "ConsignmentRecalled",
+        "reason": "recalled",
+    }
     assert exchange.last_entry(original, "B") == {
         "event": "ChangeRequest",
         "reason": "pending",
@@ -64,7 +76,7 @@ def test_a_recall_with_the_id_of_its_target_is_part_of_the_document(exchange) ->
 
 
 def test_a_regenerated_recall_joins_the_first_one(exchange) -> None:
-    exchange.send(document("A B"))
+    exchange.send(document("all"))
     first, second = exchange.send(recall("A")), exchange.send(recall("all"))
     assert exchange.owner(first).package_ids == [first.id, second.id]
     assert exchange.addresses(first) == {
@@ -199,7 +211,9 @@ def test_an_added_office_also_gets_an_update_that_it_needs(exchange, sender, add
 
 @pytest.mark.parametrize("attachments", [(), (FILE,)])
 @pytest.mark.parametrize("loss", ["expire", "refuse", "removal", "02", "15"])
-def test_a_former_recipient_that_is_added_gets_the_content_again(exchange, loss, attachments) -> None:
+def test_a_former_recipient_that_is_added_gets_the_content_again(
+    exchange, loss, attachments
+) -> None:
     original = exchange.send(document("A B"))
     if loss in {"expire", "refuse"}:
         exchange.advance(original, "B", loss)
@@ -272,7 +286,9 @@ def test_the_recall_of_an_update_removes_the_offices_that_it_added(exchange, to,
     added = exchange.send(update("A B C", add="C D"))
     change = exchange.send(recall(to, of="doc-92"), received_at=added.received_at)
     assert exchange.asked(change, original) == dict.fromkeys(stopped, "recall stopped")
-    removed = [a.code for (a,) in exchange.addresses(original).values() if a.removed_by == change.id]
+    removed = [
+        a.code for (a,) in exchange.addresses(original).values() if a.removed_by == change.id
+    ]
     assert removed == list(stopped)
 
 

@@ -30,7 +30,9 @@ def report(exchange, package, state, cause=None) -> None:
 def follow(exchange, package, holder):
     with exchange.event() as documents:
         delivery = exchange.get(package, "P")
-        return follow_peer_redirection(documents, delivery, holder, exchange.directory, exchange.now)
+        return follow_peer_redirection(
+            documents, delivery, holder, exchange.directory, exchange.now
+        )
 
 
 def test_a_change_waits_until_the_peer_has_its_document(exchange) -> None:
@@ -51,9 +53,17 @@ def test_the_link_fetches_in_the_name_of_the_peer(exchange) -> None:
     original = exchange.send(document("P"))
     assert forward(exchange, original).state == "fetched"
     body = f"sha256:{original.digest.hex()}"
-    assert exchange.last_entry(original, "P") == {"event": "ContentFetch", "system": "peer", "body": body}
+    assert exchange.last_entry(original, "P") == {
+        "event": "ContentFetch",
+        "system": "peer",
+        "body": body,
+    }
     report(exchange, original, "confirmed", "expired")
-    assert exchange.last_entry(original, "P") == {"event": "ContentHandover", "system": "peer", "body": body}
+    assert exchange.last_entry(original, "P") == {
+        "event": "ContentHandover",
+        "system": "peer",
+        "body": body,
+    }
 
 
 @pytest.mark.parametrize(
@@ -84,8 +94,13 @@ def test_the_peer_stops_a_forwarded_document(exchange) -> None:
     report(exchange, original, "recalled")
     assert not is_being_withdrawn(exchange.load(), delivery)
     assert exchange.asked(change) == {"P": "recall stopped"}
-    assert (exchange.states(original), exchange.get(original, "P").fetched_at) == ({"P": "recalled"}, None)
-    assert [describe_entry(entry)["reason"] for entry in exchange.changes.entries] == ["recalled"] * 2
+    assert (exchange.states(original), exchange.get(original, "P").fetched_at) == (
+        {"P": "recalled"},
+        None,
+    )
+    assert [describe_entry(entry)["reason"] for entry in exchange.changes.entries] == [
+        "recalled"
+    ] * 2
 
 
 def test_a_peers_redirection_moves_the_status_and_the_pending_requests(exchange) -> None:
@@ -95,14 +110,23 @@ def test_a_peers_redirection_moves_the_status_and_the_pending_requests(exchange)
     change = exchange.send(recall("P"))
     target = follow(exchange, original, "Q")
     assert (target.address, target.state, target.status_code) == ("Q", "fetched", "01")
-    assert (exchange.states(original)["P"], exchange.get(original, "P").status_code) == ("redirected", None)
+    assert (exchange.states(original)["P"], exchange.get(original, "P").status_code) == (
+        "redirected",
+        None,
+    )
     assert exchange.asked(change) == {"P": "recall moot", "Q": "recall pending"}
     parked, redirected, *_ = map(describe_entry, exchange.changes.entries)
-    assert (parked["reason"], redirected["who"], "why" in redirected) == ("redirected", "peer", True)
+    assert (parked["reason"], redirected["who"], "why" in redirected) == (
+        "redirected",
+        "peer",
+        True,
+    )
 
 
 @pytest.mark.parametrize(("holder", "is_fetched"), [("A", True), ("unknown", True), ("Q", False)])
-def test_a_redirection_that_cannot_be_repeated_changes_nothing(exchange, holder, is_fetched) -> None:
+def test_a_redirection_that_cannot_be_repeated_changes_nothing(
+    exchange, holder, is_fetched
+) -> None:
     original = exchange.send(document("P"))
     before = forward(exchange, original) if is_fetched else exchange.get(original, "P")
     assert (follow(exchange, original, holder), exchange.changes.updated) == (before, {})

@@ -9,7 +9,12 @@ import pytest
 from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.document import RecipientAddress
 from axis.delivery.ids import derive_delivery_id
-from axis.delivery.operator_actions import ActionContext, ActionRequest, OperatorAction, apply_action
+from axis.delivery.operator_actions import (
+    ActionContext,
+    ActionRequest,
+    OperatorAction,
+    apply_action,
+)
 from axis.delivery.routing import RoutingFacts
 from tests.delivery.builders import (
     NOW,
@@ -45,7 +50,12 @@ def act(action: str, delivery, **chosen) -> DeliveryChanges:
         ("park", build_delivery(), "parked", {"reason": "by-operator"}),
         ("retry", build_delivery("offered", system_id="old"), "routed", {"system": "old"}),
         ("release", build_delivery("held", system_id=None), "routed", {"system": "sys-a"}),
-        ("retry", build_delivery("parked", address="C"), "routed", {"system": "sys-b", "served": "B"}),
+        (
+            "retry",
+            build_delivery("parked", address="C"),
+            "routed",
+            {"system": "sys-b", "served": "B"},
+        ),
     ],
 )
 def test_an_action_is_recorded_in_the_operators_name(action, before, after, fields) -> None:
@@ -69,7 +79,8 @@ def test_a_held_delivery_is_neither_parked_nor_released_without_a_route() -> Non
 
 
 @pytest.mark.parametrize(
-    ("action", "chosen"), [("retry", {"ids": 1}), ("release", {"office": "A"}), ("release", {"cause": "rule"})]
+    ("action", "chosen"),
+    [("retry", {"ids": 1}), ("release", {"office": "A"}), ("release", {"cause": "rule"})],
 )
 def test_a_broad_action_leaves_a_quarantine_in_place(action, chosen) -> None:
     with refused("dispatch.quarantined", address="A"):
@@ -88,16 +99,20 @@ def test_a_redirection_replaces_a_delivery(exchange) -> None:
     original = exchange.send(document("all"))
     before = exchange.get(original)
     target = exchange.redirect(original, "A", "C")
-    assert target == exchange.get(original, "C") == replace(
-        before,
-        id=derive_delivery_id(original.id, "C"),
-        position=2,
-        address="C",
-        office_id="d",
-        system_id="sys-d",
-        routed_at=exchange.now,
-        last_entry=target.last_entry,
-        redirect_of=before.id,
+    assert (
+        target
+        == exchange.get(original, "C")
+        == replace(
+            before,
+            id=derive_delivery_id(original.id, "C"),
+            position=2,
+            address="C",
+            office_id="d",
+            system_id="sys-d",
+            routed_at=exchange.now,
+            last_entry=target.last_entry,
+            redirect_of=before.id,
+        )
     )
     assert list(map(describe_entry, exchange.changes.entries)) == [
         {"event": "ConsignmentRedirected", "reason": "redirected", "served": "C"} | SIGNED,

@@ -58,7 +58,10 @@ def test_a_regenerated_package_joins_its_document(exchange, number, other, is_sa
     second = exchange.send(document("A B", number=number, **other))
     assert (exchange.owner(first) is exchange.owner(second)) is is_same
     assert exchange.states(second) == dict.fromkeys("AB", "routed")
-    assert exchange.addresses(second) == {"a": [RecipientAddress("A")], "b": [RecipientAddress("B")]}
+    assert exchange.addresses(second) == {
+        "a": [RecipientAddress("A")],
+        "b": [RecipientAddress("B")],
+    }
 
 
 def test_custom_messages_and_old_packages_have_an_identity(exchange) -> None:
@@ -95,7 +98,12 @@ def test_a_recall_stops_a_document_that_it_has_overtaken(exchange, change) -> No
     assert exchange.asked(early) == {"A": "recall stopped"}
     assert exchange.addresses(original)["a"] == [RecipientAddress("A", recalled_by=early.id)]
     owner = exchange.owner(original)
-    assert (owner.name, owner.sign, owner.issued_on, exchange.stubs()) == ("doc-1", "1/CV", TODAY, [])
+    assert (owner.name, owner.sign, owner.issued_on, exchange.stubs()) == (
+        "doc-1",
+        "1/CV",
+        TODAY,
+        [],
+    )
 
 
 @pytest.mark.parametrize(
@@ -135,7 +143,11 @@ def test_an_early_recall_to_a_closed_office_spares_its_successors_own_copy(excha
 
 @pytest.mark.parametrize(
     ("change", "kind"),
-    [(recall(), "recall"), (update("B", remove="A"), "removal"), (status("13", "S", to="A"), "take-back")],
+    [
+        (recall(), "recall"),
+        (update("B", remove="A"), "removal"),
+        (status("13", "S", to="A"), "take-back"),
+    ],
 )
 def test_a_withdrawal_stops_only_the_copies_that_arrived_before_it(exchange, change, kind) -> None:
     exchange.send(document("A B"))
@@ -174,9 +186,14 @@ def test_offices_that_an_early_update_added_get_the_original(exchange) -> None:
 
 @pytest.mark.parametrize(
     ("change", "original"),
-    [(update(add="B"), document(number="NA", name="doc-1")), (update(add="B", name="doc-1"), document())],
+    [
+        (update(add="B"), document(number="NA", name="doc-1")),
+        (update(add="B", name="doc-1"), document()),
+    ],
 )
-def test_an_earlier_update_does_not_claim_a_document_that_reuses_an_id(exchange, change, original) -> None:
+def test_an_earlier_update_does_not_claim_a_document_that_reuses_an_id(
+    exchange, change, original
+) -> None:
     exchange.send(change)
     assert exchange.states(exchange.send(original)) == {"A": "routed"}
 

@@ -27,7 +27,13 @@ def find(code: str | None) -> AttachmentFinding | None:
         (LENIENT, "executable", "not-scanned", "executable", True),
         (LENIENT, None, "malware", "malware", True),
         (QuarantinePolicy(blocked=frozenset({b"file"})), None, "malware", "blocked", True),
-        (QuarantinePolicy(quarantines_executables=False, blocked=frozenset({b"member"})), None, None, "blocked", True),
+        (
+            QuarantinePolicy(quarantines_executables=False, blocked=frozenset({b"member"})),
+            None,
+            None,
+            "blocked",
+            True,
+        ),
     ],
 )
 def test_the_most_serious_finding_decides(policy, screened, scanned, finding, stops) -> None:

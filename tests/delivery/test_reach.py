@@ -28,10 +28,15 @@ def ago(minutes: int | None):
         (True, {"at": 1, "checked_at": 10, "answered_at": 10}, "reached", 1),
     ],
 )
-def test_a_system_is_reachable_if_it_was_active_and_missed_no_check(answers_checks, times, state, active) -> None:
+def test_a_system_is_reachable_if_it_was_active_and_missed_no_check(
+    answers_checks, times, state, active
+) -> None:
     moments = {name: ago(minutes) for name, minutes in times.items()}
     activity = LastSystemActivity(door="rest", answers_checks=answers_checks, **moments)
-    assert compute_reachability(activity, now=NOW, patience=timedelta(minutes=10)) == (state, ago(active))
+    assert compute_reachability(activity, now=NOW, patience=timedelta(minutes=10)) == (
+        state,
+        ago(active),
+    )
 
 
 def test_a_system_that_never_called_is_unknown() -> None:

@@ -17,7 +17,9 @@ MERGED = {"B": "A", "C": "A"}
 
 
 @pytest.mark.parametrize("is_merged_first", [True, False])
-def test_the_offices_own_address_carries_those_of_its_predecessors(exchange, is_merged_first) -> None:
+def test_the_offices_own_address_carries_those_of_its_predecessors(
+    exchange, is_merged_first
+) -> None:
     exchange.reorganise(closed=MERGED if is_merged_first else {})
     original = exchange.send(document("B A C D"))
     exchange.reorganise(closed=MERGED)
@@ -87,8 +89,15 @@ def test_an_address_gets_its_own_delivery_when_its_carrier_moves_away(exchange) 
     original = exchange.send(document("B C"))
     exchange.reorganise()
     separated = exchange.get(original, "C")
-    assert (separated.state, separated.held_reason, separated.system_id) == ("held", "sent-again", None)
-    assert exchange.addresses(original) == {"a": [RecipientAddress("C")], "b": [RecipientAddress("B")]}
+    assert (separated.state, separated.held_reason, separated.system_id) == (
+        "held",
+        "sent-again",
+        None,
+    )
+    assert exchange.addresses(original) == {
+        "a": [RecipientAddress("C")],
+        "b": [RecipientAddress("B")],
+    }
 
 
 def test_a_pending_request_moves_with_the_delivery_of_its_change(exchange) -> None:
@@ -115,8 +124,12 @@ def test_an_address_is_carried_until_its_merger_is_revoked(closed, address, is_c
     assert is_still_carried(delivery, directory, NOW, NO_ROUTING_FACTS) is is_carried
 
 
-@pytest.mark.parametrize(("obstacle", "state"), [("", "held"), ("purge", "redirected"), ("recall", "redirected")])
-def test_a_separated_address_is_served_if_it_is_wanted_and_stored(exchange, obstacle, state) -> None:
+@pytest.mark.parametrize(
+    ("obstacle", "state"), [("", "held"), ("purge", "redirected"), ("recall", "redirected")]
+)
+def test_a_separated_address_is_served_if_it_is_wanted_and_stored(
+    exchange, obstacle, state
+) -> None:
     exchange.reorganise(closed=MERGED)
     original = exchange.deliver(document("A B"))
     if obstacle == "purge":
@@ -135,6 +148,9 @@ def test_the_sender_sees_a_carried_address_in_the_state_of_its_carrier() -> None
     carried = build_delivery("redirected", **own)
     shown = replace(target, redirect_of=None, **own)
     assert show_carried_deliveries([carrier, carried, target]) == [carrier, shown, target]
-    assert show_carried_deliveries([carried], [build_delivery("fetched"), target])[0].state == "fetched"
+    assert (
+        show_carried_deliveries([carried], [build_delivery("fetched"), target])[0].state
+        == "fetched"
+    )
     assert show_carried_deliveries([carried], [carrier]) == [carried]
     assert show_carried_deliveries([carried]) == [carried]

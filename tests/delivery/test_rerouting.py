@@ -53,10 +53,14 @@ def test_an_overdue_delivery_expires_unless_it_was_registered(delivery, state, r
         ("unknown", {}, "a", "sys-a", None, "no-successor"),
     ],
 )
-def test_an_address_leads_to_a_system_or_is_held(address, changes, office, system, served, held) -> None:
+def test_an_address_leads_to_a_system_or_is_held(
+    address, changes, office, system, served, held
+) -> None:
     delivery = build_delivery(address=address)
     routed = replace(delivery, office_id=office, system_id=system)
-    assert route_delivery(delivery, build_directory(**changes), NOW) == RoutingResult(routed, served, held)
+    assert route_delivery(delivery, build_directory(**changes), NOW) == RoutingResult(
+        routed, served, held
+    )
 
 
 @pytest.mark.parametrize(
@@ -71,9 +75,13 @@ def test_an_address_leads_to_a_system_or_is_held(address, changes, office, syste
         ("A", {"A": "C"}, {"a": True}, "c"),
     ],
 )
-def test_a_change_stays_with_the_office_that_has_its_document(address, closed, asked, office) -> None:
+def test_a_change_stays_with_the_office_that_has_its_document(
+    address, closed, asked, office
+) -> None:
     facts = RoutingFacts(asked=asked, document_type="Decision")
-    route = find_current_route(build_delivery(address=address), build_directory(closed=closed), NOW, facts)
+    route = find_current_route(
+        build_delivery(address=address), build_directory(closed=closed), NOW, facts
+    )
     assert (route.delivery.office_id, route.delivery.system_id) == (office, f"sys-{office}")
     assert route.held_reason is None
 
@@ -99,7 +107,11 @@ def test_a_delivery_is_held_when_its_office_loses_its_system() -> None:
 def test_the_deadline_restarts_only_for_another_system(system, routed_at) -> None:
     (moved,) = reroute(build_delivery(), closed={"A": "B"}, systems={"B": system})
     assert (moved.delivery.office_id, moved.delivery.routed_at) == ("b", routed_at)
-    assert describe_entry(moved.entry) == {"event": "ConsignmentReleased", "system": system, "served": "B"}
+    assert describe_entry(moved.entry) == {
+        "event": "ConsignmentReleased",
+        "system": system,
+        "served": "B",
+    }
 
 
 @pytest.mark.parametrize("gone", ["retired", "disconnected"])
@@ -119,9 +131,13 @@ def test_a_fetched_delivery_moves_when_its_system_is_gone(gone) -> None:
     ],
 )
 def test_a_held_delivery_is_released_or_gets_its_current_cause(closed, steps) -> None:
-    held = build_delivery("held", address="N", office_id="n", system_id=None, held_reason="no-system")
+    held = build_delivery(
+        "held", address="N", office_id="n", system_id=None, held_reason="no-system"
+    )
     directory, facts = build_directory(closed=closed), RoutingFacts(document_type="Decision")
-    results = [step.delivery for step in release_held_delivery(held, directory, SEALER, LATER, facts)]
+    results = [
+        step.delivery for step in release_held_delivery(held, directory, SEALER, LATER, facts)
+    ]
     assert [(d.state, d.held_reason, d.system_id) for d in results] == steps
 
 
@@ -135,6 +151,8 @@ def test_a_held_delivery_is_released_or_gets_its_current_cause(closed, steps) ->
         (None, None, None, False),
     ],
 )
-def test_only_the_queue_of_the_current_system_is_notified(system, routed, held, is_notified) -> None:
+def test_only_the_queue_of_the_current_system_is_notified(
+    system, routed, held, is_notified
+) -> None:
     route = RoutingResult(build_delivery(system_id=routed), held_reason=held)
     assert is_notified_through(system, route, build_directory()) is is_notified

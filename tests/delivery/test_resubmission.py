@@ -167,13 +167,18 @@ def test_a_peer_resubmits_a_package_for_the_added_offices_that_it_lists(exchange
     original = exchange.send(document("D", sender="P"))
     exchange.groups = build_group("A N")
     exchange.resend(original, change, forwarded_to=("B",))
-    assert [(d.package_id, d.address) for d in exchange.changes.added.values()] == [(original.id, "B")]
+    assert [(d.package_id, d.address) for d in exchange.changes.added.values()] == [
+        (original.id, "B")
+    ]
 
 
 @pytest.mark.parametrize(
-    ("events", "outcome", "state"), [((), "stopped", "recalled"), (("fetch",), "pending", "fetched")]
+    ("events", "outcome", "state"),
+    [((), "stopped", "recalled"), (("fetch",), "pending", "fetched")],
 )
-def test_a_resubmitted_recall_applies_to_the_reopened_document(exchange, events, outcome, state) -> None:
+def test_a_resubmitted_recall_applies_to_the_reopened_document(
+    exchange, events, outcome, state
+) -> None:
     original, change = exchange.send(document()), exchange.deliver(recall())
     exchange.resend(original)
     exchange.advance(original, "A", *events)
@@ -181,7 +186,10 @@ def test_a_resubmitted_recall_applies_to_the_reopened_document(exchange, events,
     exchange.resend(change, routed_at=change.decided_at)
     assert exchange.changes.requests == {}
     exchange.resend(change, routed_at=exchange.now)
-    assert (exchange.asked(change), exchange.states(original)) == ({"A": f"recall {outcome}"}, {"A": state})
+    assert (exchange.asked(change), exchange.states(original)) == (
+        {"A": f"recall {outcome}"},
+        {"A": state},
+    )
     assert exchange.addresses(original) == {"a": [RecipientAddress("A", recalled_by=change.id)]}
     assert exchange.states(change) == {"A": "routed" if events else "confirmed"}
     assert exchange.changes.restored == ({change.id} if events else set())

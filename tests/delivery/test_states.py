@@ -30,7 +30,7 @@ refused        -        -          -          confirmed  refused  -        -    
 expired        -        -          -          confirmed  -        -        -         -           -       -              -     routed
 recalled       -        -          -          -          -        -        recalled  -           -       -              -     routed
 undeliverable  -        -          -          confirmed  -        -        -         -           -       undeliverable  -     routed
-redirected     -        -          -          confirmed  -        -        -         -           -       -              -     routed
+redirected     -        -          -          confirmed  -        -        recalled  -           -       -              -     routed
 parked         routed   -          -          confirmed  -        expired  recalled  redirected  parked  undeliverable  -     -
 """  # noqa: E501
 _HEAD, *_ROWS = TABLE.strip().splitlines()
@@ -78,7 +78,9 @@ def test_the_axis_waits_for_nobody_in_a_final_state() -> None:
 def test_what_is_not_delivered_can_be_recalled_and_what_was_given_out_cannot() -> None:
     for state in DeliveryState:
         recallable = TRANSITIONS[state].get(DeliveryEvent.RECALL) is DeliveryState.RECALLED
-        assert recallable == (state in UNDELIVERED_STATES or state is DeliveryState.RECALLED)
+        # A redirected delivery can be recalled while another one carries it.
+        is_unfetched = state in {DeliveryState.RECALLED, DeliveryState.REDIRECTED}
+        assert recallable == (state in UNDELIVERED_STATES or is_unfetched)
 
 
 @pytest.mark.parametrize(

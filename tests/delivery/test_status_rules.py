@@ -14,13 +14,14 @@ from axis.delivery.status_rules import (
     STATUS_RULES,
     ChangeKind,
     ChangeOutcome,
-    ChangeRequest,
+    ChangeRequestRecord,
     StatusEffect,
     evaluate_change_answer,
     evaluate_status,
     get_initial_outcome,
 )
 from axis.errors import AxisError
+from tests.delivery.builders import NOW
 
 #: Rows: the current status; columns: the incoming one. Cells: advance, repeat, or the error code.
 TABLE = """
@@ -55,12 +56,14 @@ ANSWER_CELLS = [
 ]
 
 
-def request(outcome: str, number: int = 1) -> ChangeRequest:
+def request(outcome: str, number: int = 1) -> ChangeRequestRecord:
     package_id = UUID(int=number)
-    return ChangeRequest(
+    return ChangeRequestRecord(
         package_id=package_id,
         target_package_id=package_id,
         delivery_id=package_id,
+        office_id="a",
+        asked_at=NOW,
         kind=ChangeKind.RECALL,
         outcome=ChangeOutcome(outcome),
     )

@@ -9,7 +9,7 @@ import pytest
 
 from axis.delivery.document import RecipientAddress
 from axis.delivery.status_rules import StatusEffect
-from tests.delivery.builders import NOW, document, recall, refused, status, update
+from tests.delivery.builders import NOW, document, recall, refused, replacement, status, update
 
 
 @pytest.mark.parametrize("code", ["01", "02", "03"])
@@ -58,7 +58,9 @@ def test_a_parked_delivery_has_statuses_only_if_it_was_fetched(exchange) -> None
     exchange.advance(original, "A", "fetch", "park")
     exchange.advance(original, "B", "park")
     assert exchange.send(status("03", "A")).about_package_id == original.id
-    with refused("status.never-given", document_id="doc-1", reporter="B", status="03", state="parked"):
+    with refused(
+        "status.never-given", document_id="doc-1", reporter="B", status="03", state="parked"
+    ):
         exchange.send(status("03", "B"))
 
 
@@ -74,7 +76,10 @@ def test_the_number_is_used_if_the_document_id_is_unknown(exchange, name) -> Non
     exchange.deliver(document(name="older", issued_on=date(2025, 1, 1)))
     stated = date(2025, 1, 1) if name and "," in name else date(2026, 1, 1)
     exchange.send(status("03", about=name, number="1/CV", on=stated))
-    assert (exchange.match.delivery.package_id, exchange.match.document_id) == (original.id, "doc-1")
+    assert (exchange.match.delivery.package_id, exchange.match.document_id) == (
+        original.id,
+        "doc-1",
+    )
 
 
 def test_a_placeholder_number_identifies_no_document(exchange) -> None:
@@ -86,7 +91,12 @@ def test_a_placeholder_number_identifies_no_document(exchange) -> None:
 def test_a_status_applies_to_the_latest_package_that_it_advances(exchange) -> None:
     first, latest = exchange.deliver(document()), exchange.deliver(update(name="doc-1"))
     reports = [exchange.send(status(code)) for code in ("03", "02", "04", "01")]
-    assert [report.about_package_id for report in reports] == [latest.id, first.id, latest.id, latest.id]
+    assert [report.about_package_id for report in reports] == [
+        latest.id,
+        first.id,
+        latest.id,
+        latest.id,
+    ]
 
 
 def test_an_update_with_its_own_id_has_its_own_statuses(exchange) -> None:
@@ -117,7 +127,9 @@ def test_a_successor_reports_on_the_delivery_whose_code_it_uses(exchange, addres
     original = exchange.deliver(document(addresses))
     exchange.reorganise(closed={"B": "A"})
     for code in "BA":
-        assert exchange.send(status("03", code)).about_delivery_id == exchange.get(original, code).id
+        assert (
+            exchange.send(status("03", code)).about_delivery_id == exchange.get(original, code).id
+        )
 
 
 def test_a_successor_reports_on_its_predecessors_delivery(exchange) -> None:
@@ -205,7 +217,9 @@ def test_a_status_that_only_the_peer_can_judge_is_relayed(exchange) -> None:
 
 
 @pytest.mark.parametrize("about", ["doc-1", "doc-91"])
-@pytest.mark.parametrize(("code", "other", "outcome"), [("15", "16", "agreed"), ("16", "15", "refused")])
+@pytest.mark.parametrize(
+    ("code", "other", "outcome"), [("15", "16", "agreed"), ("16", "15", "refused")]
+)
 def test_an_answer_settles_the_request_to_its_office(exchange, about, code, other, outcome) -> None:
     original = exchange.deliver(document("A B"))
     change = exchange.send(recall("A B"))
@@ -225,7 +239,12 @@ def test_one_answer_settles_all_withdrawals_of_the_same_document(exchange) -> No
     exchange.deliver(document(number=2))
     changes = [
         exchange.deliver(envelope)
-        for envelope in (update(), recall(), recall(of="doc-2", number=90), status("13", "S", to="A"))
+        for envelope in (
+            update(),
+            recall(),
+            recall(of="doc-2", number=90),
+            status("13", "S", to="A"),
+        )
     ]
     exchange.send(status("15"))
     outcomes = [{r.outcome.value for r in exchange.list_requests(change)} for change in changes]
@@ -265,7 +284,7 @@ def test_an_office_answers_a_change_of_a_paper_document(exchange, build, about) 
 
 
 def test_the_latest_change_of_a_paper_document_is_answered(exchange) -> None:
-    first, second = exchange.send(update()), exchange.send(recall())
+    first, second = exchange.send(replacement()), exchange.send(recall())
     exchange.send(status("15"))
     assert (exchange.asked(first), exchange.asked(second)) == ({}, {"A": "recall agreed"})
 

@@ -16,7 +16,6 @@ from axis.errors import AxisError
 from tests.delivery.builders import SEALER, build_delivery, refused
 
 
-
 def delivery(now, state: DeliveryState = DeliveryState.ROUTED, *, fetched_at=None) -> Delivery:
     return Delivery(
         id=UUID(int=2),
@@ -111,7 +110,9 @@ def test_what_was_held_waits_from_the_instant_of_its_release(now) -> None:
 def test_a_reopened_delivery_starts_afresh(now, state, status_code, is_fetch_kept) -> None:
     later = now + timedelta(days=1)
     times = dict.fromkeys(("offered_at", "fetched_at", "confirmed_at", "ended_at"), now)
-    before = build_delivery(state, status_code=status_code, tries=3, carried_by=UUID(int=9), **times)
+    before = build_delivery(
+        state, status_code=status_code, tries=3, carried_by=UUID(int=9), **times
+    )
     after = apply_event(before, DeliveryEvent.SEND_AGAIN, sealer=SEALER, now=later).delivery
     assert after == build_delivery(
         routed_at=later, last_entry=after.last_entry, fetched_at=now if is_fetch_kept else None
@@ -120,7 +121,9 @@ def test_a_reopened_delivery_starts_afresh(now, state, status_code, is_fetch_kep
 
 def test_a_release_resets_the_notifications(now) -> None:
     before = build_delivery("offered", tries=3, offered_at=now)
-    after = apply_event(before, DeliveryEvent.RELEASE, sealer=SEALER, now=now, reason="rule").delivery
+    after = apply_event(
+        before, DeliveryEvent.RELEASE, sealer=SEALER, now=now, reason="rule"
+    ).delivery
     assert after == build_delivery(last_entry=after.last_entry)
 
 

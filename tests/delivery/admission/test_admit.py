@@ -50,7 +50,12 @@ def admit(envelope, signature=SIGNATURE, **options) -> AdmissionResult:
 
 def route(address, office, system, served=None, held=None, **fields) -> DeliveryRoute:
     return DeliveryRoute(
-        address=address, office_id=office, system_id=system, served=served, held_reason=held, **fields
+        address=address,
+        office_id=office,
+        system_id=system,
+        served=served,
+        held_reason=held,
+        **fields,
     )
 
 
@@ -91,8 +96,12 @@ RESTRICTED_TYPES = build_types(
 def test_an_admitted_package_has_its_sender_evidence_and_routes() -> None:
     envelope, registry = document("A B C N P", priority=1), Certificates("s")
     registry.path = replace(registry.path, sources=("crl",), weak=True)
-    inspection = PackageInspection(envelope=envelope, signature=SIGNATURE, attachments=("screened",))
-    result = admit_package(inspection, system_id="sys-s", directory=MERGED, registry=registry, now=NOW)
+    inspection = PackageInspection(
+        envelope=envelope, signature=SIGNATURE, attachments=("screened",)
+    )
+    result = admit_package(
+        inspection, system_id="sys-s", directory=MERGED, registry=registry, now=NOW
+    )
     assert result == AdmissionResult(
         envelope=envelope,
         sender_office="s",
@@ -113,8 +122,12 @@ def test_an_admitted_package_has_its_sender_evidence_and_routes() -> None:
 
 def test_a_tolerated_unsigned_package_has_no_certificate() -> None:
     weak = build_signature(certificate_sha256=b"", weak=SignatureWeakness.UNSIGNED)
-    inspection = PackageInspection(envelope=document(), signature=AxisError("policy.denied"), weak=weak)
-    result = admit_package(inspection, system_id="sys-s", directory=MERGED, registry=Certificates(), now=NOW)
+    inspection = PackageInspection(
+        envelope=document(), signature=AxisError("policy.denied"), weak=weak
+    )
+    result = admit_package(
+        inspection, system_id="sys-s", directory=MERGED, registry=Certificates(), now=NOW
+    )
     assert (result.sender_office, result.certificate, result.lists) == ("s", None, ())
     assert result.weak is SignatureWeakness.UNSIGNED
 
@@ -133,7 +146,12 @@ def test_the_document_type_and_the_connection_decide_the_route() -> None:
         (document(sender="A"), {}, "sender.not-of-system", {"sender": "A", "system_id": "sys-s"}),
         (document(sender="B"), {"system_id": "sys-b"}, "sender.closed", {}),
         (status("13", "B"), {"system_id": "sys-a"}, "sender.closed", {}),
-        (document(), {"registry": Certificates("a")}, "certificate.not-bound", {"office": "s"}),
+        (
+            document(),
+            {"registry": Certificates("a")},
+            "certificate.not-for-office",
+            {"office": "s"},
+        ),
         (document("X"), {}, "recipient.unknown", {}),
         (document("all"), {"groups": build_group("S")}, "recipient.unknown", {"code": "all"}),
         (
@@ -142,12 +160,22 @@ def test_the_document_type_and_the_connection_decide_the_route() -> None:
             "recipient.not-here",
             {"system_id": "peer", "addresses": "Q, X1, X2, X3, X4"},
         ),
-        (status("03", "P", to="Q"), {"system_id": "peer", "forwarded_to": ["A"]}, "recipient.not-here", {}),
+        (
+            status("03", "P", to="Q"),
+            {"system_id": "peer", "forwarded_to": ["A"]},
+            "recipient.not-here",
+            {},
+        ),
         (
             update(add="D"),
             {"policy": parse_policy(["deny update from office=S to office=D"])},
             "policy.denied",
-            {"sender": "S", "recipient": "D", "type": "update", "rule": "deny update from office=S to office=D"},
+            {
+                "sender": "S",
+                "recipient": "D",
+                "type": "update",
+                "rule": "deny update from office=S to office=D",
+            },
         ),
     ],
 )
@@ -165,7 +193,9 @@ def test_an_unauthorized_or_unroutable_package_is_refused(envelope, options, cod
         (status("03", "B"), "sys-a", timedelta(0), "a"),
     ],
 )
-def test_a_merged_office_or_its_successor_uses_the_old_code(envelope, system, grace, office) -> None:
+def test_a_merged_office_or_its_successor_uses_the_old_code(
+    envelope, system, grace, office
+) -> None:
     assert admit(envelope, system_id=system, grace=grace).sender_office == office
 
 
@@ -173,7 +203,7 @@ def test_a_successor_may_report_with_the_certificate_of_the_merged_office() -> N
     directory = build_directory(closed={"B": "A"}, systems={"B": "sys-a"})
     options = {"system_id": "sys-a", "directory": directory, "grace": GRACE}
     assert admit(status("03", "B"), registry=Certificates("b"), **options).sender_office == "a"
-    with refused("certificate.not-bound", office="a"):
+    with refused("certificate.not-for-office", office="a"):
         admit(status("03", "B"), registry=Certificates(""), **options)
 
 
@@ -189,7 +219,9 @@ def test_a_peers_package_is_routed_only_to_local_offices() -> None:
         groups=build_group("D Q"),
         forwarded_to=["A", "D", "S", "Q", "all"],
     )
-    addresses = [[r.address for r in routes] for routes in (result.routes, result.added, result.unnamed)]
+    addresses = [
+        [r.address for r in routes] for routes in (result.routes, result.added, result.unnamed)
+    ]
     assert (addresses, result.from_peer) == ([["A"], ["D"], ["S"]], True)
 
 
@@ -199,14 +231,22 @@ def test_detached_attachments_must_be_uploaded_and_are_listed_in_manifest_order(
         for key in "cba"
     )
     manifest = tuple(
-        ManifestReference(content_id=key, attachment_name=f"{key}.pdf", content_type="pdf") for key in "ab"
+        ManifestReference(content_id=key, attachment_name=f"{key}.pdf", content_type="pdf")
+        for key in "ab"
     )
     envelope, signature = document(manifest=manifest), build_signature(attachments=signed)
-    uploads = {("sha256", s.digest): UploadedAttachmentInfo(sha256=s.digest, size_bytes=7) for s in signed}
+    uploads = {
+        ("sha256", s.digest): UploadedAttachmentInfo(sha256=s.digest, size_bytes=7) for s in signed
+    }
     expected = [("a", "a.pdf", "pdf"), ("b", "b.pdf", "pdf"), ("c", None, None)]
     assert admit(envelope, signature, parts=uploads).parts == tuple(
         AdmittedAttachment(
-            content_id=key, position=position, name=name, content_type=kind, sha256=key.encode(), size_bytes=7
+            content_id=key,
+            position=position,
+            name=name,
+            content_type=kind,
+            sha256=key.encode(),
+            size_bytes=7,
         )
         for position, (key, name, kind) in enumerate(expected)
     )
@@ -228,7 +268,9 @@ def test_statuses_and_urgent_messages_without_revisions_go_express(envelope, lan
 
 
 def test_a_recipient_must_have_declared_that_it_accepts_a_type() -> None:
-    with refused("type.not-accepted", recipient="P", type="dossier/1", accepts="document/1.0, status/1.0"):
+    with refused(
+        "type.not-accepted", recipient="P", type="dossier/1", accepts="document/1.0, status/1.0"
+    ):
         admit(message("A P"), types=OPEN_TYPES)
 
 
@@ -240,7 +282,9 @@ def test_a_recipient_must_have_declared_that_it_accepts_a_type() -> None:
         (message("P S"), "receiver", "S", "central", "dossier/1", "commune, district"),
     ],
 )
-def test_a_type_restricts_the_levels_of_its_offices(envelope, code, office, level, name, expected) -> None:
+def test_a_type_restricts_the_levels_of_its_offices(
+    envelope, code, office, level, name, expected
+) -> None:
     system = f"sys-{envelope.sender.organ_id.lower()}"
     with refused(f"type.{code}-level", office=office, level=level, type=name, expected=expected):
         admit(envelope, system_id=system, types=RESTRICTED_TYPES)
