@@ -323,3 +323,49 @@ def test_a_peers_update_reaches_an_office_that_an_earlier_update_added(exchange)
 def test_a_peers_change_that_concerns_no_local_office_is_refused(exchange) -> None:
     with refused("recipient.not-here", system_id="peer", addresses="Q"):
         exchange.send(recall("Q", sender="P"))
+
+
+def test_an_office_that_has_the_document_does_not_hide_the_next_added_one(exchange) -> None:
+    original = exchange.deliver(document())
+    exchange.purged.add(original.id)
+    with refused("change.content-purged"):
+        exchange.send(update(add="A B"))
+
+
+def test_a_successor_is_added_under_the_address_of_its_removed_predecessor(exchange) -> None:
+    original = exchange.send(document("D B"))
+    exchange.send(update("D", number=90, remove="B"))
+    exchange.reorganise(closed={"B": "A"})
+    change = exchange.send(update("D", add="B"))
+    assert exchange.get(original, "B").office_id == "a"
+    assert exchange.addresses(original)["a"] == [RecipientAddress("B", added_by=change.id)]
+
+
+def test_an_update_adds_an_office_again_whose_delivery_was_redirected(exchange) -> None:
+    original = exchange.send(document("A B"))
+    exchange.redirect(original, "B", "C")
+    exchange.send(update(add="B"))
+    assert exchange.states(original) == dict.fromkeys("ABC", "routed")
+
+
+def test_a_peer_gets_a_delivery_of_an_update_for_each_added_office_that_it_lists(exchange) -> None:
+    exchange.deliver(document("A B C", sender="P"))
+    change = exchange.send(update("A", sender="P", add="B"), forwarded_to=("A", "B"))
+    assert exchange.states(change) == dict.fromkeys("AB", "routed")
+
+
+def test_a_peers_removal_is_delivered_to_an_office_that_has_the_document(exchange) -> None:
+    exchange.deliver(document("A B", sender="P"))
+    change = exchange.send(update("A", sender="P", remove="B"))
+    assert exchange.states(change) == dict.fromkeys("AB", "routed")
+
+
+def test_a_recall_to_an_office_without_a_system_is_held(exchange) -> None:
+    original = exchange.send(document("all D"))
+    exchange.advance(original, "B", "fetch", "park")
+    exchange.deliveries[exchange.get(original, "B").id] = replace(
+        exchange.get(original, "B"), system_id=None
+    )
+    exchange.groups = build_group("A")
+    held = exchange.get(exchange.send(recall("all")), "B")
+    assert (held.state, held.held_reason) == ("held", "no-system")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from axis.delivery.change_requests import request_change
 from axis.delivery.forwarding import (
     PeerDeliveryReport,
     apply_peer_outcome,
@@ -12,7 +13,8 @@ from axis.delivery.forwarding import (
     is_being_withdrawn,
     list_blocked_deliveries,
 )
-from tests.delivery.builders import describe_entry, document, recall, status, update
+from axis.delivery.status_rules import ChangeKind
+from tests.delivery.builders import describe_entry, document, recall, replacement, status, update
 
 
 def forward(exchange, package):
@@ -130,3 +132,39 @@ def test_a_redirection_that_cannot_be_repeated_changes_nothing(
     original = exchange.send(document("P"))
     before = forward(exchange, original) if is_fetched else exchange.get(original, "P")
     assert (follow(exchange, original, holder), exchange.changes.updated) == (before, {})
+
+
+def test_a_confirmed_delivery_stays_confirmed(exchange) -> None:
+    original = exchange.deliver(document("P"))
+    report(exchange, original, "expired")
+    assert exchange.states(original) == {"P": "confirmed"}
+
+
+def test_a_stop_at_the_peer_settles_only_the_requests_since_the_last_routing(exchange) -> None:
+    original = exchange.send(document("P"))
+    exchange.advance(original, "P", "expire")
+    old = exchange.send(recall("P"))
+    exchange.resend(original)
+    forward(exchange, original)
+    withheld = exchange.send(recall("P", number=90))
+    forward(exchange, withheld)
+    report(exchange, withheld, "recalled")
+    assert exchange.asked(withheld) == {"P": "recall moot"}
+    report(exchange, original, "recalled")
+    assert [exchange.asked(c)["P"] for c in (old, withheld)] == ["recall moot", "recall stopped"]
+
+
+def test_a_later_update_does_not_wait_for_the_update_that_added_the_office(exchange) -> None:
+    exchange.send(document("A"))
+    added = exchange.send(update("A", add="P"))
+    later = exchange.send(replacement("P", name="doc-1", of={"doc-1": "A"}))
+    waiting = {exchange.get(package, "P").id for package in (added, later)}
+    assert list_blocked_deliveries(exchange.load(), waiting) == set()
+
+
+def test_an_update_and_the_document_that_it_changes_never_wait_for_each_other(exchange) -> None:
+    original, change = exchange.send(document("A")), exchange.send(update("A", add="P"))
+    first, second = (exchange.get(package, "P").id for package in (original, change))
+    documents = exchange.load()
+    request_change(documents, first, kind=ChangeKind.UPDATE, by_package=change.id, now=exchange.now)
+    assert list_blocked_deliveries(documents, {first, second}) == {second}

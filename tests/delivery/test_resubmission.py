@@ -221,3 +221,53 @@ def test_a_resubmitted_removal_reaches_an_office_that_has_the_document_again(exc
     assert exchange.states(removal) == dict.fromkeys("AB", "routed")
     assert exchange.last_entry(removal, "B")["facts"] == {"receiver": "holder"}
     assert exchange.addresses(original)["b"][0].removed_by == removal.id
+
+
+def test_a_failure_after_a_withdrawal_counts_from_the_end_of_the_delivery(exchange) -> None:
+    original = exchange.send(document())
+    exchange.send(recall())
+    exchange.resend(original)
+    retried_at = exchange.now
+    exchange.advance(original, "A", "expire")
+    exchange.resend(original, received_at=retried_at)
+    assert exchange.states(original) == {"A": "expired"}
+
+
+def test_a_group_that_a_later_update_removed_gains_no_members(exchange) -> None:
+    exchange.send(document("D"))
+    added = exchange.send(update("D", add="all"))
+    exchange.send(update("D", number=94, remove="all"))
+    exchange.groups = build_group("A B C")
+    exchange.resend(added)
+    assert exchange.changes.added == {}
+
+
+def test_a_peer_forwards_a_stored_package_for_an_office_that_was_added_later(exchange) -> None:
+    original = exchange.send(document("A", sender="P"))
+    exchange.send(update("A", sender="P", number=90, attachments=(FILE,)))
+    exchange.send(update("A", sender="P", add="B C"))
+    exchange.resend(original, forwarded_to=("B", "D"))
+    assert exchange.states(original) == dict.fromkeys("AB", "routed")
+
+
+def test_a_resubmitted_recall_goes_to_the_successor_that_must_answer(exchange) -> None:
+    original = exchange.deliver(document("B"))
+    exchange.reorganise(closed={"B": "A"})
+    change = exchange.deliver(recall("A"))
+    exchange.send(status("15"))
+    exchange.resend(original)
+    exchange.advance(original, "B", "fetch")
+    exchange.resend(change)
+    (request,) = exchange.list_requests(change)
+    assert (request.office_id, request.outcome) == ("a", "pending")
+    assert (exchange.states(change), exchange.get(change).system_id) == ({"A": "routed"}, "sys-a")
+
+
+def test_a_resubmitted_recall_follows_its_address_to_the_next_office(exchange) -> None:
+    original, change = exchange.send(document("D B")), exchange.send(recall("D B"))
+    exchange.reorganise(closed={"B": "A"})
+    exchange.resend(original)
+    exchange.advance(original, "B", "fetch")
+    exchange.resend(change)
+    assert exchange.asked(change) == {"D": "recall stopped", "B": "recall pending"}
+    assert [request.office_id for request in exchange.list_requests(change)] == ["d", "a"]

@@ -9,7 +9,16 @@ import pytest
 
 from axis.delivery.document import RecipientAddress
 from axis.delivery.status_rules import StatusEffect
-from tests.delivery.builders import NOW, document, recall, refused, replacement, status, update
+from tests.delivery.builders import (
+    NOW,
+    document,
+    recall,
+    refer,
+    refused,
+    replacement,
+    status,
+    update,
+)
 
 
 @pytest.mark.parametrize("code", ["01", "02", "03"])
@@ -291,5 +300,62 @@ def test_the_latest_change_of_a_paper_document_is_answered(exchange) -> None:
 
 def test_a_change_that_was_not_handed_over_cannot_be_answered(exchange) -> None:
     exchange.advance(exchange.send(recall()), "A", "park")
+    with refused("status.no-request"):
+        exchange.send(status("15"))
+
+
+def test_an_answer_about_an_update_ignores_the_changes_of_the_original(exchange) -> None:
+    exchange.deliver(replacement())
+    exchange.send(status("16"))
+    exchange.deliver(update())
+    exchange.send(status("15", about="doc-92"))
+    with refused("status.answered-before"):
+        exchange.send(status("16", about="doc-92"))
+
+
+def test_a_status_that_repeats_an_earlier_package_is_accepted(exchange) -> None:
+    first = exchange.deliver(document())
+    for code in ("03", "04"):
+        exchange.send(status(code))
+    exchange.deliver(document())
+    assert exchange.send(status("04")).about_package_id == first.id
+    assert exchange.match.effect is StatusEffect.REPEAT
+
+
+def test_one_answer_settles_a_recall_of_several_documents(exchange) -> None:
+    for number in (1, 2):
+        exchange.deliver(document(number=number))
+    change = exchange.send(recall(of=None, response_for=(refer("doc-1"), refer("doc-2"))))
+    exchange.send(status("15"))
+    assert [request.outcome for request in exchange.list_requests(change)] == ["agreed"] * 2
+
+
+def test_a_repeated_answer_is_not_taken_for_an_answer_to_the_same_change(exchange) -> None:
+    original = exchange.deliver(document())
+    change = exchange.deliver(recall())
+    reports = [exchange.send(status("15")) for _ in range(2)]
+    assert [report.about_package_id for report in reports] == [original.id] * 2
+    assert exchange.targets(change) == {original}
+
+
+def test_the_latest_of_several_pending_updates_is_answered_first(exchange) -> None:
+    exchange.deliver(document())
+    changes = [exchange.deliver(update(number=number)) for number in (92, 94, 95)]
+    for code in ("16", "15"):
+        exchange.send(status(code))
+    outcomes = [{r.outcome.value for r in exchange.list_requests(change)} for change in changes]
+    assert outcomes == [{"pending"}, {"agreed"}, {"refused"}]
+
+
+def test_a_peer_vouches_for_the_answer_of_an_office_that_was_not_addressed(exchange) -> None:
+    exchange.deliver(document("P"))
+    change = exchange.deliver(recall("P"))
+    exchange.send(status("15", "Q"), reports_for="P")
+    assert exchange.asked(change) == {"P": "recall agreed"}
+
+
+def test_an_office_that_has_one_of_several_documents_is_a_recipient(exchange) -> None:
+    exchange.deliver(document("A"))
+    exchange.deliver(document("B", subject="Other"))
     with refused("status.no-request"):
         exchange.send(status("15"))
