@@ -154,3 +154,13 @@ def test_the_sender_sees_a_carried_address_in_the_state_of_its_carrier() -> None
     )
     assert show_carried_deliveries([carried], [carrier]) == [carried]
     assert show_carried_deliveries([carried]) == [carried]
+
+
+def test_a_carrier_that_is_carried_itself_hands_over_its_addresses(exchange) -> None:
+    exchange.reorganise(closed={"C": "B"})
+    original = exchange.send(document("A B C"))
+    with exchange.event() as documents:
+        for address in "BC":
+            before = exchange.get(original, address)
+            documents.changes.update(replace(before, office_id="a"))
+    assert exchange.carriers(original) == {"B": "A", "C": "A"}
