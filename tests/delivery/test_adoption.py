@@ -58,6 +58,7 @@ def test_changes_of_an_unknown_document_get_one_stub_for_each_sender(exchange) -
     first, second, third, _ = map(exchange.send, envelopes)
     adopt(exchange, {package.id: "doc-1" for package in (first, second, third)})
     own, other = (d for d in exchange.documents.values() if d.is_stub)
+    assert list(own.recipients) == ["a"]
     assert (own.name, own.change_ids, other.change_ids) == (
         "doc-1",
         [first.id, second.id],

@@ -205,3 +205,29 @@ def test_a_peer_forwards_an_original_only_to_offices_that_an_update_added(exchan
     original = exchange.send(document("Q", sender="P", priority=1), forwarded_to=("A", "C"))
     assert exchange.states(original) == {"A": "routed"}
     assert exchange.get(original).lane == "express"
+
+
+def test_an_update_adds_offices_to_an_original_that_overtook_it(exchange) -> None:
+    original = exchange.send(document("A C"))
+    exchange.send(document(subject="Other"))
+    change = exchange.send(update(add="B C"), received_at=NOW)
+    assert exchange.owner(change) is exchange.owner(original)
+    assert exchange.states(original) == dict.fromkeys("ABC", "routed")
+    assert exchange.states(change) == {"A": "routed"}
+    assert exchange.load().list_packages(exchange.owner(original)) == [original, change]
+
+
+@pytest.mark.parametrize(
+    ("original", "change"),
+    [
+        (document(number="NA", name="doc-1"), update(add="B")),
+        (document(), update(add="B", name="doc-1")),
+        (document(sender="C"), update(add="B")),
+    ],
+)
+def test_an_update_does_not_claim_a_later_document_that_reuses_an_id(
+    exchange, original, change
+) -> None:
+    package = exchange.send(original)
+    exchange.send(change, received_at=NOW)
+    assert (exchange.states(package), exchange.stubs()) == ({"A": "routed"}, ["doc-1"])

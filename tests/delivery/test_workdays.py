@@ -107,3 +107,11 @@ def test_a_reminder_comes_before_the_holidays() -> None:
     assert WorkdayCalendar().add_working_days(monday, 3) == datetime(
         2027, 2, 11, 10, tzinfo=VIETNAM_TIMEZONE
     )
+
+
+def test_a_deadline_counts_from_the_date_in_vietnam() -> None:
+    tuesday_morning = datetime.fromisoformat("2026-03-02T18:00Z")
+    due = compute_delivery_deadline(
+        PriorityLane.NORMAL, tuesday_morning, express=timedelta(0), days=WorkdayCalendar()
+    )
+    assert due == datetime(2026, 3, 4, 12, tzinfo=VIETNAM_TIMEZONE)

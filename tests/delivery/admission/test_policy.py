@@ -138,3 +138,8 @@ def test_a_line_that_is_no_rule_is_refused_whole(line: str) -> None:
         parse_policy(["allow any from any to any", line])
     assert caught.value.code == "policy.syntax"
     assert caught.value.facts["number"] == 2
+
+
+def test_a_rule_names_custom_types() -> None:
+    (rule,) = parse_policy(["deny type=dossier,new from any to any"]).rules
+    assert rule.types == {"type=dossier", "new"}
