@@ -10,7 +10,7 @@ from msgspec import structs
 
 from axis.delivery.operator_actions import OperatorAction
 from axis.directory.values import ReceiveMethod
-from axis.envelope.values import BusinessType
+from axis.envelope.values import BusinessInfo, BusinessType, ReplacementInfo
 from axis.envelope.writer import encode_package
 from axis.services.packages.results import find_verdict
 from axis.services.retention.classes import build_retention_rules
@@ -241,3 +241,12 @@ def test_a_status_loads_only_the_deliveries_of_its_own_office(world, monkeypatch
     by, to = (MINISTRY, PROVINCE) if code == "13" else (PROVINCE, MINISTRY)
     assert world.answer(world.report(code, paper, by=by, to=to)) == "accepted"
     assert loaded == {PROVINCE}
+
+
+def test_an_office_that_has_the_document_on_paper_can_answer_its_replacement(world):
+    paper = document(to=(OTHER,))
+    world.send(paper)
+    replaced = ReplacementInfo(document_id=paper.document_id, organ_ids=(PROVINCE,))
+    business = BusinessInfo(doc_type=BusinessType.REPLACE, replacements=(replaced,))
+    world.send(structs.replace(document(99, to=(PROVINCE,)), business=business))
+    assert world.answer(world.report("15", paper, by=PROVINCE)) == "accepted"
