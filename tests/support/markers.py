@@ -30,5 +30,7 @@ def mark_test(item: pytest.Function) -> None:
             markers.add("system")
     if any(item.path.is_relative_to(folder) for folder in _SYSTEM_FOLDERS):
         markers.add("system")
+    if item.path.is_relative_to(CHECKOUT / "tests/system/deploy"):
+        markers.add("deploy")
     for name in markers:
         item.add_marker(name)

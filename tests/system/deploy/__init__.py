@@ -1,0 +1,1 @@
+"""The shipped deployment files, run with the real programs."""
