@@ -28,6 +28,7 @@ from axis.errors import AxisError, FaultCategory, Lang
 COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     "demo": "adapters.tools.demo.command:demo",
     "ready": "adapters.tools.ready.command:ready",
+    "init": "axis.commands.init:init",
     "serve": "axis.commands.serve:serve",
     "send": "axis.commands.send:send",
     "inbox": "axis.commands.mailbox:inbox",
@@ -308,6 +309,7 @@ SECTIONS: Final[Mapping[str, Mapping[str, str]]] = {
         "console": "Manage the web console for administrators and auditors.",
     },
     "Operate": {
+        "init": "Create the tables, keys and queues of an installation.",
         "serve": "Run all axis processes in a single process tree.",
         "doctor": "Check the installation for problems and suggest fixes.",
         "alert": "Manage alerts about the axis and its dependencies.",

@@ -24,7 +24,7 @@ _CACHE_TTL_S: Final = 1.0
 #: The database counts as unavailable after this time (s).
 _DATABASE_TIMEOUT_S: Final = 3.0
 #: Refusals that do not depend on this process: another gateway would give the same answer.
-_CLUSTER_WIDE_REASONS: Final = frozenset({"queue", "witnesses", "notary"})
+_CLUSTER_WIDE_REASONS: Final = frozenset({"queue", "witnesses", "notary", "database-restored"})
 _LOOPBACK_PREFIXES: Final = ("127.", "::1", "::ffff:127.")
 
 

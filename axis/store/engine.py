@@ -34,6 +34,14 @@ from axis.trust.file_modes import restrict_to_owner
 #: A connection that has been idle for this long is checked before its next use.
 IDLE_CHECK_AFTER_S: Final = 1.0
 _LAST_USED_KEY: Final = "axis used at"
+#: With these, PostgreSQL ends the session of a machine that has vanished within about 12 seconds,
+#: and releases its locks. With the operating system's defaults, that takes two hours.
+_DEAD_CLIENT_PARAMETERS: Final = {
+    "tcp_keepalives_idle": "5",
+    "tcp_keepalives_interval": "2",
+    "tcp_keepalives_count": "3",
+    "tcp_user_timeout": "12000",
+}
 _FILE_CREATION_LOCK: Final = threading.Lock()
 
 
@@ -64,7 +72,24 @@ def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
         pool_use_lifo=True,
     )
     _install_idle_check(engine)
+    _set_session_parameters(engine, _DEAD_CLIENT_PARAMETERS)
     return engine
+
+
+def _set_session_parameters(engine: sa.Engine, parameters: Mapping[str, str]) -> None:
+    """Set parameters in each new PostgreSQL session.
+
+    They are not sent as startup options, which would replace those in the URL. A session that is
+    read-only from the start would also be rejected by ``target_session_attrs=read-write``.
+    """
+    statement = "select " + ", ".join("set_config(%s, %s, false)" for _ in parameters)
+    values = [text for pair in parameters.items() for text in pair]
+
+    def prepare(connection: Any, _record: object) -> None:
+        connection.execute(statement, values)
+        connection.commit()
+
+    sa.event.listen(engine, "connect", prepare)
 
 
 def _install_idle_check(engine: sa.Engine) -> None:
@@ -103,13 +128,15 @@ def open_read_only_engine(url: str, *, answer_s: float = 4.0) -> sa.Engine:
         )
         sa.event.listen(engine, "connect", _prepare_sqlite_reader)
         return engine
-    options = f"-c default_transaction_read_only=on -c statement_timeout={int(answer_s * 1000)}"
-    return sa.create_engine(
+    engine = sa.create_engine(
         url,
         hide_parameters=True,
         pool_size=8,
-        connect_args={"connect_timeout": max(2, int(answer_s)), "options": options},
+        connect_args={"connect_timeout": max(2, int(answer_s))},
     )
+    limits = {"default_transaction_read_only": "on", "statement_timeout": f"{answer_s * 1000:.0f}"}
+    _set_session_parameters(engine, _DEAD_CLIENT_PARAMETERS | limits)
+    return engine
 
 
 @contextmanager

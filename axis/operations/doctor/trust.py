@@ -22,6 +22,7 @@ from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.certificates.registry import CertificatePathChecker
 from axis.services.certificates.trust_source import TrustSource
 from axis.services.ledger.cosigning import parse_witness
+from axis.services.ledger.rollback import find_rollback
 from axis.services.ledger.witness_monitor import require_cosignatures
 from axis.store.access import select_tokens
 from axis.store.checkpoints import find_cosigned_size, find_first_checkpoint_above
@@ -279,6 +280,9 @@ def check_notary(context: CheckContext, findings: CheckFindings) -> None:
         unsigned=behind.entries,
         signed_at=behind.signed_at.isoformat(timespec="seconds") if behind.signed_at else None,
     )
+    if rollback := find_rollback(context.engine, context.settings):
+        findings.add(rollback)
+        return
     if not is_role_lock_held(context.engine, "notary"):
         findings.add(AxisError("doctor.process-away", process="notary"))
     if behind.oldest is not None:

@@ -1,20 +1,25 @@
-"""Stop the intake while the ledger lacks witness cosignatures or the notary's signature.
+"""Stop the intake while the ledger cannot be continued, or lacks signatures or cosignatures.
 
-Both checks are optional (``[notary] witness_strict``, ``stop_after_s``) and off by default.
-Accepted packages are in the database either way, and are signed when the notary works again.
+A database that is older than a signed checkpoint always stops the intake. The other checks are
+optional (``[notary] witness_strict``, ``stop_after_s``), because accepted packages are signed as
+soon as the notary works again.
 """
 
 from __future__ import annotations
 
 import logging
+import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
+from axis.errors import AxisError
 from axis.ledger.errors import CosignersOverdueError
+from axis.services.ledger.rollback import find_rollback
 from axis.services.ledger.witness_monitor import require_cosignatures
 from axis.settings import Settings
 from axis.store.checkpoints import find_last_checkpoint
@@ -23,6 +28,8 @@ from axis.store.errors import DatabaseUnavailableError
 from axis.store.ledger import find_latest_log, find_log_size, has_inbox_entries
 
 _LOG: Final = logging.getLogger(__name__)
+
+_ROLLBACK_CHECK_TIMEOUT_S: Final = 2.0
 
 
 def _get_current_time() -> datetime:
@@ -53,16 +60,20 @@ class LedgerHealth:
         self._now = now
         self._elapsed = elapsed
         self._behind: tuple[int | None, int, float] | None = None
+        self._is_rolled_back = False
+        self._rollback_check: threading.Thread | None = None
 
     def find_stop_reason(self) -> str | None:
         """Return the reason to stop accepting packages, or None if the ledger is healthy.
 
-        The reason is ``witnesses``, ``notary`` or ``database-away``.
+        The reason is ``database-restored``, ``witnesses``, ``notary`` or ``database-away``.
 
         The notary counts as unable to sign if entries waited for ``stop_after_s`` and nothing was
         signed in that time. The timestamps of the entries are ignored, because a queue that is
         processed late produces old entries.
         """
+        if self._check_rollback():
+            return "database-restored"
         notary = self._settings.notary
         strict = notary.witness_strict and notary.witness_quorum > 0
         if not strict and notary.stop_after_s <= 0:
@@ -79,6 +90,19 @@ class LedgerHealth:
         except DatabaseUnavailableError:
             return "database-away"  # the ledger's state cannot be determined
         return None
+
+    def _check_rollback(self) -> bool:
+        """Return the latest result. A database that does not respond must not stop the intake."""
+
+        def check() -> None:
+            with suppress(AxisError):
+                self._is_rolled_back = find_rollback(self._engine, self._settings) is not None
+
+        if self._rollback_check is None or not self._rollback_check.is_alive():
+            self._rollback_check = threading.Thread(target=check, daemon=True)
+            self._rollback_check.start()
+            self._rollback_check.join(_ROLLBACK_CHECK_TIMEOUT_S)
+        return self._is_rolled_back
 
     def _read_progress(self) -> _SigningProgress:
         with transaction(self._engine) as connection:

@@ -20,6 +20,7 @@ from axis.broker.topology import declare_topology
 from axis.errors import Refusal
 from axis.formats.sanitizing import to_single_line
 from axis.metrics import start_metrics
+from axis.services.ledger.rollback import find_rollback
 from axis.settings import Settings
 from axis.store.bodies.errors import BodyStoreFullError
 from axis.store.bodies.opening import check_bucket_safety
@@ -66,10 +67,36 @@ def initialize_process(
     if settings.telemetry.endpoint:
         start_tracing(settings.telemetry.endpoint, process)
     wait_for_database(settings, process, sleep=sleep)
+    if process.startswith("relay"):
+        _wait_for_current_database(settings, process, sleep)
     with suppress(BodyStoreFullError):  # an outage is reported when the store is used
         check_bucket_safety(settings)
     with suppress(BusUnavailableError, TimeoutError):
         asyncio.run(check_queues(settings))
+
+
+def _wait_for_current_database(
+    settings: Settings, process: str, sleep: Callable[[float], None]
+) -> None:
+    """Wait while the database is older than a signed checkpoint.
+
+    Packages that are still in the queues would get a verdict that the notary cannot sign.
+    """
+    engine, is_waiting = open_engine(settings.database_url), False
+    try:
+        while True:
+            try:
+                problem = find_rollback(engine, settings)
+            except DatabaseUnavailableError as error:
+                problem = error
+            if problem is None:
+                return
+            if not is_waiting:
+                _print_error_line(process, "waiting", problem.refusal)
+            is_waiting = True
+            sleep(_MAX_RETRY_DELAY_S)
+    finally:
+        engine.dispose()
 
 
 async def check_queues(settings: Settings) -> None:

@@ -1,0 +1,41 @@
+"""``axis init``: prepare an installation for its first start, or for a new version."""
+
+from __future__ import annotations
+
+import click
+
+from axis.commands.support.output import print_message
+from axis.commands.support.session import CommandSession
+
+
+@click.command
+@click.option(
+    "--wait",
+    "wait_s",
+    type=click.FloatRange(min=0),
+    default=0,
+    metavar="SECONDS",
+    help="Keep trying for this long if the database or RabbitMQ is unavailable.",
+)
+@click.pass_obj
+def init(session: CommandSession, wait_s: float) -> None:
+    """Create the tables, keys, folders and queues that the installation is missing.
+
+    The command also upgrades the database schema. It never replaces a key, and you can run it again
+    at any time, also on several machines at once.
+
+    \b
+    Examples:
+      axis init
+      axis init --wait 120
+    """
+    from axis.workers.process import restrict_file_permissions
+    from axis.workers.serve.initialization import initialize_installation
+
+    restrict_file_permissions()
+    keys = initialize_installation(session.load_configured_settings(), wait_s=wait_s)
+    for path in keys:
+        print_message("made {path}", path=path)
+    if keys:
+        print_message("back up the new keys now, because they cannot be recreated")
+    print_message("the tables, keys and queues are ready")

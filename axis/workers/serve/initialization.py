@@ -1,0 +1,75 @@
+"""Initialise an installation's database, keys and queues in one step that can be repeated."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from pathlib import Path
+from typing import Final
+
+from axis.broker.errors import BusUnavailableError
+from axis.errors import AxisError
+from axis.ledger.errors import NotaryBusyError
+from axis.services.ledger.signing import has_signing_key
+from axis.settings import Settings
+from axis.store.engine import open_engine, select_current_revision, transaction
+from axis.store.errors import DatabaseUnavailableError
+from axis.store.ledger import find_latest_log
+from axis.store.lock import hold_role_lock
+from axis.workers.serve.prepare import prepare_installation
+from axis.workers.serve.startup import check_queues
+
+_RETRY_DELAY_S: Final = 0.5
+
+
+def initialize_installation(settings: Settings, *, wait_s: float = 0) -> list[Path]:
+    """Create everything that an installation is missing, and return the new key files.
+
+    Raises:
+        DatabaseUnavailableError, BusUnavailableError: a server was unavailable for ``wait_s``.
+        AxisError: ``ledger.key-lost``: the database has a ledger, but its keys are missing.
+        AxisError: ``store.unsafe``: the database could lose a commit.
+        UnsafeQueueError: an existing queue could lose messages.
+    """
+    names = (
+        settings.notary.key,
+        settings.notary.salt_key,
+        settings.access.key,
+        settings.courier.key,
+    )
+    missing = [path for path in map(settings.path, names) if not path.exists()]
+    deadline = time.monotonic() + wait_s
+    while True:
+        try:
+            _prepare_exclusively(settings)
+            _declare_queues(settings)
+        except NotaryBusyError:  # another process is initialising the installation
+            time.sleep(_RETRY_DELAY_S)
+        except (DatabaseUnavailableError, BusUnavailableError):
+            if time.monotonic() >= deadline:
+                raise
+            time.sleep(_RETRY_DELAY_S)
+        else:
+            return [path for path in missing if path.exists()]
+
+
+def _prepare_exclusively(settings: Settings) -> None:
+    engine = open_engine(settings.database_url)
+    try:
+        with hold_role_lock(engine, "init"):
+            with transaction(engine) as connection:
+                has_ledger = select_current_revision(connection) and find_latest_log(connection)
+            salt = settings.path(settings.notary.salt_key)
+            if has_ledger and not (salt.exists() and has_signing_key(settings)):
+                lost = settings.path(settings.notary.key) if salt.exists() else salt
+                raise AxisError("ledger.key-lost", path=str(lost))
+            prepare_installation(settings)
+    finally:
+        engine.dispose()
+
+
+def _declare_queues(settings: Settings) -> None:
+    try:
+        asyncio.run(check_queues(settings))
+    except TimeoutError as error:
+        raise BusUnavailableError(reason="the request timed out") from error
