@@ -26,7 +26,7 @@ groups:
           summary: "RabbitMQ is unavailable or is blocking publishers, so senders are asked to retry later"
           action: "Run `axis doctor --only broker --only broker-alarms`."
       - alert: AxisNoRelay
-        expr: min(max by (queue) (axis_queue_consumers{queue=~"axis\\.intake.*"})) == 0
+        expr: min(max by (queue) (axis_queue_consumers{queue=~"axis\\.intake(\\.express)?"})) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -70,7 +70,7 @@ groups:
       - alert: AxisDiskFullSoon
         expr: >-
           predict_linear(axis_disk_free_bytes[6h], 4 * 24 * 3600) < 0
-          and min by (instance, place) (axis_disk_free_bytes) < 100e9
+          and on (instance, place) min by (instance, place) (axis_disk_free_bytes) < 100e9
         for: 1h
         labels: {severity: warning}
         annotations:

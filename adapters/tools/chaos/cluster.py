@@ -3,58 +3,57 @@
 Each machine runs a RabbitMQ node, a PostgreSQL server (one is the primary) and a Swift node. Two
 machines also run a gateway, a relay, a webhook sender, a notary and a scheduler. One notary and one
 scheduler are active, and the others stand by. All run as separate processes in the network
-namespace of their machine.
+namespace of their machine, with the configuration files of ``deploy/cluster``.
 """
 
 from __future__ import annotations
 
 import shutil
+import ssl
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from time import monotonic, sleep
+from time import monotonic
 from typing import Final
 
+import httpx
 import msgspec
 
-from adapters.tools.chaos.endpoint import SimulatedWebhookEndpoint
+from adapters.tools.chaos.endpoint import SimulatedWebhookEndpoint, create_endpoint_certificate
 from adapters.tools.chaos.errors import ClusterError
 from adapters.tools.chaos.installation import SYSTEM_BY_COMMUNE, ChaosInstallation, prepare_offices
 from adapters.tools.chaos.network import EXTERNAL_ADDRESS, SimulatedMachine, SimulatedNetwork
 from adapters.tools.chaos.nodes import (
-    SERVER_USER,
+    START_TIMEOUT_S,
     PostgreSQLNode,
     RabbitMQNode,
     generate_password,
     wait_for_condition,
 )
 from adapters.tools.chaos.reform import ReorganisationSimulator
+from adapters.tools.chaos.shipped_files import find_haproxy, read_shipped_file
 from adapters.tools.chaos.units import MachineSupervisor
 from adapters.tools.servers.swift import PrivateSwift
 from axis.operations.embedded.errors import ServerCommandError
-from axis.sections import BodiesSettings, MetricSettings
 from axis.settings import (
-    AmqpSettings,
-    DatabaseSettings,
-    GatewaySettings,
-    RelaySettings,
     SchedulerSettings,
     Settings,
     WebhookSenderSettings,
 )
 from axis.store.engine import open_engine
-from axis.workers.serve.prepare import prepare_installation
+from axis.structs import prepare_struct_type
+from axis.workers.serve.initialization import initialize_installation
 
 MACHINE_NAMES: Final = ("m1", "m2", "m3")
 #: Machines with processes of the axis; the third one only gives the servers a majority.
 WORKER_MACHINES: Final = ("m1", "m2")
 PROCESS_NAMES: Final = ("gateway", "relay", "courier", "notary", "clock")
-GATEWAY_PORT: Final = 8080
+GATEWAY_PORT: Final = 8040
 _SWIFT_PORT: Final = 6208
-_BALANCER_PORT: Final = 6300
-_BUCKET: Final = "axis"
+_STORAGE_TLS_PORT: Final = 6443
+_BUCKET: Final = "axis-bodies"
 
 
 @dataclass(slots=True, kw_only=True)
@@ -68,6 +67,7 @@ class SimulatedCluster(ChaosInstallation):
     swift: dict[str, PrivateSwift]
     units: dict[str, MachineSupervisor]
     primary: str  #: machine of the PostgreSQL primary
+    failover_s: float | None = None  #: set by a fault that measures the failover of one role
 
     def get_machine(self, name: str) -> SimulatedMachine:
         """Return the machine with this name."""
@@ -151,6 +151,7 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
         NoRabbitMQError, NoPostgreSQLError, NoSwiftError: the server is not installed.
         ClusterError: a server does not start.
     """
+    find_haproxy()
     home.chmod(0o755)  # the account of PostgreSQL must be able to enter it
     with ExitStack() as stack:
         network = stack.enter_context(SimulatedNetwork(MACHINE_NAMES))
@@ -195,21 +196,26 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
         wait_for_condition(
             lambda: all(node.is_ready() for node in rabbitmq.values()), "RabbitMQ", machines[0]
         )
-        settings = _build_shared_settings(network, password, home / "outside")
-        _start_outside_balancer(stack, network, home / "outside")
+        certificates = _create_certificates(home / "tls")
+        for machine in machines:
+            _start_storage_tls(stack, machine, home / machine.name / "storage", certificates)
+        settings = _build_shared_settings(password, home / "outside")
         endpoint = SimulatedWebhookEndpoint(home / "endpoint", 8443, host=EXTERNAL_ADDRESS)
         settings = msgspec.structs.replace(
             settings,
             courier=msgspec.structs.replace(settings.courier, ca=str(endpoint.certificate)),
         )
         swift[primary].write_credentials(settings.path("s3.credentials"))
-        prepare_installation(settings)
+        _start_haproxy(
+            stack, ExternalHost(), home / "balancer", _build_haproxy_config(certificates)
+        )
+        initialize_installation(settings, wait_s=START_TIMEOUT_S)
         engine = open_engine(settings.database_url, pool_size=10)
         stack.callback(engine.dispose)
         signer, tokens = prepare_offices(engine, settings, endpoint)
         units = {}
         for name in WORKER_MACHINES:
-            units[name] = _configure_machine(network, name, settings)
+            units[name] = _configure_machine(network, name, settings, certificates)
             stack.callback(units[name].close)
         cluster = SimulatedCluster(
             settings=settings,
@@ -234,6 +240,7 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
         cluster.wait_until_healthy()
         for unit in units.values():
             unit.start()
+        wait_for_condition(partial(_is_balancer_ready, certificates), "HAProxy", machines[0])
         yield cluster
 
 
@@ -245,34 +252,15 @@ def _try_create_bucket(server: PrivateSwift) -> bool:
     return True
 
 
-def _build_shared_settings(network: SimulatedNetwork, password: str, home: Path) -> Settings:
-    """Return the base settings shared by all machines in the cluster.
-
-    Each machine adds its own folder and addresses.
-    """
+def _build_shared_settings(password: str, home: Path) -> Settings:
+    """Return the shipped settings, with shorter retry intervals and without a rate limit."""
     home.mkdir(parents=True)
-    addresses = [machine.address for machine in network.machines.values()]
-    hosts = "&".join(f"host={address}:5432" for address in addresses)
-    # With these options a server that vanished is noticed within seconds, not minutes.
-    timeouts = (
-        "target_session_attrs=read-write&connect_timeout=2&tcp_user_timeout=6000"
-        "&keepalives_idle=3&keepalives_interval=1&keepalives_count=3"
-    )
-    return Settings(
-        home=str(home),
-        database=DatabaseSettings(
-            url=f"postgresql://{SERVER_USER}:{password}@/axis?{hosts}&{timeouts}"
-        ),
-        amqp=AmqpSettings(url=_build_amqp_url(addresses, password), publish_timeout_s=5),
-        bodies=BodiesSettings(
-            url=f"s3://{_BUCKET}/bodies",
-            endpoint=f"http://127.0.0.1:{_BALANCER_PORT}",
-            credentials="s3.credentials",
-            timeout_s=10,
-        ),
-        relay=RelaySettings(batch=50),
-        gateway=GatewaySettings(port=GATEWAY_PORT, rate="1000000/minute"),
-        metrics=MetricSettings(port=0),
+    text = read_shipped_file("axis.toml", {"MAT-KHAU": password, "/var/lib/axis": str(home)})
+    # Not load_settings, because the environment may point to a real installation.
+    shipped = msgspec.toml.decode(text, type=prepare_struct_type(Settings))
+    return msgspec.structs.replace(
+        shipped,
+        gateway=msgspec.structs.replace(shipped.gateway, rate="1000000/minute"),
         courier=WebhookSenderSettings(
             allow=(f"{EXTERNAL_ADDRESS}/32",), lease_s=5, retry_first_s=1, retry_most_s=5
         ),
@@ -287,55 +275,76 @@ def _build_shared_settings(network: SimulatedNetwork, password: str, home: Path)
     )
 
 
-def _build_amqp_url(addresses: list[str], password: str) -> str:
-    hosts = ",".join(f"{address}:5672" for address in addresses)
-    return f"amqp://{SERVER_USER}:{password}@{hosts}/?heartbeat=6"
-
-
 def _configure_machine(
-    network: SimulatedNetwork, name: str, outside: Settings
+    network: SimulatedNetwork, name: str, outside: Settings, certificates: Path
 ) -> MachineSupervisor:
     """Write a machine's settings and give it the shared keys and certificates."""
     machine = network.machines[name]
     home = Path(outside.home).parent / name / "axis"
     shutil.copytree(outside.home, home)
-    # The servers of this machine come first; others are used only if these do not answer.
-    addresses = [
-        machine.address,
-        *(other.address for other in network.machines.values() if other is not machine),
-    ]
-    password = outside.amqp.url.split(":")[2].partition("@")[0]
+    # The RabbitMQ node of this machine comes first; others are used only if it does not answer.
+    own, first = f"{machine.address}:", f"{network.machines[MACHINE_NAMES[0]].address}:"
+    url = own.join(part.replace(own, first) for part in outside.amqp.url.split(first))
     settings = msgspec.structs.replace(
         outside,
         home=str(home),
-        amqp=msgspec.structs.replace(outside.amqp, url=_build_amqp_url(addresses, password)),
+        amqp=msgspec.structs.replace(outside.amqp, url=url),
         gateway=msgspec.structs.replace(outside.gateway, host=machine.address),
     )
-    written = home / "axis.toml"
-    written.touch(mode=0o600)
-    written.write_bytes(msgspec.toml.encode(settings))
-    return MachineSupervisor(
-        machine, home, PROCESS_NAMES, {"balancer": _build_balancer_command(addresses)}
+    (home / "axis.toml").touch(mode=0o600)
+    (home / "axis.toml").write_bytes(msgspec.toml.encode(settings))
+    haproxy = _write_haproxy_config(home, _build_haproxy_config(certificates))
+    return MachineSupervisor(machine, home, (*PROCESS_NAMES, "metrics"), {"haproxy": haproxy})
+
+
+def _create_certificates(folder: Path) -> Path:
+    """Create one TLS certificate with its key, which all storage nodes and balancers present."""
+    files = create_endpoint_certificate(folder, EXTERNAL_ADDRESS)
+    combined = folder / "combined.pem"
+    combined.write_bytes(b"".join(path.read_bytes() for path in files))
+    return combined
+
+
+def _build_haproxy_config(certificates: Path) -> str:
+    nodes = {f"s3-{n}.storage.example:443": f"10.0.0.1{n}:{_STORAGE_TLS_PORT}" for n in (1, 2, 3)}
+    files = dict.fromkeys(("/etc/axis/storage-ca.pem", "/etc/axis/doors.pem"), str(certificates))
+    return read_shipped_file("haproxy.cfg", nodes | files)
+
+
+def _start_storage_tls(
+    stack: ExitStack, machine: SimulatedMachine, folder: Path, certificates: Path
+) -> None:
+    """Put TLS in front of a machine's Swift node, as a storage service would have."""
+    config = (
+        f"listen tls\n bind :{_STORAGE_TLS_PORT} ssl crt {certificates}\n timeout connect 1s\n"
+        f" timeout client 75s\n timeout server 75s\n server swift {machine.address}:{_SWIFT_PORT}\n"
     )
+    _start_haproxy(stack, machine, folder, config)
 
 
-def _build_balancer_command(addresses: list[str]) -> tuple[str, ...]:
-    servers = (f"{address}:{_SWIFT_PORT}" for address in addresses)
-    return ("-m", "adapters.tools.chaos.balancer", str(_BALANCER_PORT), *servers)
+def _write_haproxy_config(folder: Path, config: str) -> tuple[str, ...]:
+    """Write a configuration file for HAProxy, and return the command that runs it."""
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / "haproxy.cfg").write_text(config)
+    return find_haproxy(), "-db", "-n", "1000", "-f", str(folder / "haproxy.cfg")
 
 
-def _start_outside_balancer(stack: ExitStack, network: SimulatedNetwork, home: Path) -> None:
-    """Start a load balancer that lets offices outside the cluster read the body store."""
-    outside = ExternalHost()
-    beside = {
-        "balancer": _build_balancer_command(
-            [machine.address for machine in network.machines.values()]
-        )
-    }
-    units = MachineSupervisor(outside, home, (), beside)
+def _start_haproxy(stack: ExitStack, machine: SimulatedMachine, folder: Path, config: str) -> None:
+    units = MachineSupervisor(
+        machine, folder, (), {"haproxy": _write_haproxy_config(folder, config)}
+    )
     stack.callback(units.close)
     units.start()
-    sleep(1)
+
+
+def _is_balancer_ready(certificates: Path) -> bool:
+    """Return whether a gateway responds through the load balancer and TLS."""
+    context = ssl.create_default_context(cafile=certificates)
+    try:
+        with httpx.Client(verify=context, trust_env=False) as client:
+            return client.get(f"https://{EXTERNAL_ADDRESS}/ready").is_success
+    except httpx.HTTPError:
+        return False
 
 
 class ExternalHost(SimulatedMachine):

@@ -9,8 +9,12 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Callable, Mapping
+from datetime import UTC, datetime
 from pathlib import Path
+from time import monotonic
 from typing import Final
+
+import sqlalchemy as sa
 
 from adapters.tools.chaos.cluster import (
     MACHINE_NAMES,
@@ -21,7 +25,10 @@ from adapters.tools.chaos.cluster import (
 from adapters.tools.chaos.nodes import ServerNode, wait_for_condition
 from adapters.tools.chaos.units import SOURCE_ROOT
 from adapters.tools.servers.swift import PrivateSwift
+from axis.store.engine import transaction
 from axis.store.lock import find_lock_holder_address, is_role_lock_held
+from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.webhooks import WEBHOOK_PUSH
 
 #: Repairs a fault; returns whether the fault really happened.
 RepairFunction = Callable[[], bool]
@@ -154,7 +161,10 @@ def disconnect_primary(cluster: SimulatedCluster) -> RepairFunction:
 
 def crash_worker_machine(cluster: SimulatedCluster) -> RepairFunction:
     """Simulate a power failure by killing all processes on a worker machine."""
-    name = next(name for name in WORKER_MACHINES if name != cluster.primary)
+    return _crash_machine(cluster, next(m for m in WORKER_MACHINES if m != cluster.primary))
+
+
+def _crash_machine(cluster: SimulatedCluster, name: str) -> RepairFunction:
     cluster.units[name].kill_all()
     for server in (cluster.rabbitmq[name], cluster.postgresql[name], cluster.swift[name]):
         server.kill()
@@ -168,6 +178,71 @@ def crash_worker_machine(cluster: SimulatedCluster) -> RepairFunction:
         return gone
 
     return repair
+
+
+def create_vanishing_fault(process: str) -> Callable[[SimulatedCluster], RepairFunction]:
+    """Return a fault in which a process's machine vanishes without closing its connections.
+
+    The fault measures how long it takes until the other machine has taken over the role.
+    """
+
+    def happen(cluster: SimulatedCluster) -> RepairFunction:
+        name, other = sorted(WORKER_MACHINES, key=lambda machine: machine == cluster.primary)
+        machine = cluster.get_machine(name)
+        if process in SINGLETON_PROCESSES and find_active_machine(cluster, process) != name:
+            cluster.units[other].kill(process, stay=True)
+            wait_for_condition(lambda: _holds_lock(cluster, process, name), process, machine)
+            cluster.units[other].start(process)
+        wait_for_condition(lambda: _has_sessions(cluster, name), process, machine)
+        machine.disconnect()
+        began, since = monotonic(), datetime.now(UTC)
+        restart = _crash_machine(cluster, name)
+        wait_for_condition(
+            lambda: (
+                _holds_lock(cluster, process, other)
+                if process in SINGLETON_PROCESSES
+                else _has_worked(cluster, process, since) and not _has_sessions(cluster, name)
+            ),
+            f"the failover of the {process}",
+            cluster.get_machine(other),
+        )
+        cluster.failover_s = monotonic() - began
+
+        def repair() -> bool:
+            machine.reconnect()
+            return restart()
+
+        return repair
+
+    return happen
+
+
+def _holds_lock(cluster: SimulatedCluster, process: str, name: str) -> bool:
+    return find_lock_holder_address(cluster.engine, process) == cluster.get_machine(name).address
+
+
+def _has_sessions(cluster: SimulatedCluster, name: str) -> bool:
+    """Return whether PostgreSQL still has sessions of a machine, which may hold row locks."""
+    query = "select host(client_addr) from pg_stat_activity where backend_type = 'client backend'"
+    return (cluster.get_machine(name).address,) in cluster.postgresql[cluster.primary].execute(
+        query
+    )
+
+
+def _has_worked(cluster: SimulatedCluster, process: str, since: datetime) -> bool:
+    """Return whether a role has completed any work that began after a given time."""
+    submitted = PACKAGE.c.received_at > since
+    evidence = {
+        "gateway": sa.exists().where(submitted, PACKAGE.c.door == "rest"),
+        "relay": sa.exists().where(submitted),
+        "courier": sa.exists().where(
+            DELIVERY.c.routed_at > since,
+            WEBHOOK_PUSH.c.delivery_id == DELIVERY.c.id,
+            WEBHOOK_PUSH.c.told_at.is_not(None),
+        ),
+    }
+    with transaction(cluster.engine) as connection:
+        return bool(connection.scalar(sa.select(evidence[process])))
 
 
 def crash_primary_machine(cluster: SimulatedCluster) -> RepairFunction:
@@ -271,6 +346,7 @@ CLUSTER_FAULTS: Final[Mapping[str, Callable[[SimulatedCluster], RepairFunction]]
     "minority cut off": disconnect_minority,
     "machine of the primary cut off": disconnect_primary,
     "machine lost": crash_worker_machine,
+    **{f"machine of the {name} vanishes": create_vanishing_fault(name) for name in PROCESS_NAMES},
     "machine of the primary lost": crash_primary_machine,
     "rolling restart": run_rolling_restart,
     "rolling upgrade": run_rolling_upgrade,

@@ -7,8 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import random
-import subprocess
-import sys
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass, field
@@ -32,7 +30,6 @@ from adapters.tools.chaos.soak import (
     count_unfinished,
     evaluate_run,
 )
-from adapters.tools.chaos.units import SOURCE_ROOT
 from axis.services.ledger.signing import get_tile_folder
 from axis.store.checkpoints import find_last_checkpoint
 from axis.store.engine import transaction
@@ -56,6 +53,7 @@ class FaultOutcome:
     )  #: until a document that was sent after the fault arrived; None: never
     stalled_s: float  #: longest time without an arrival, from the fault to full recovery
     whole_s: float  #: from the start of the repair until the cluster was healthy
+    failover_s: float | None = None  #: until another machine had taken over the affected role
 
     def to_json(self) -> dict[str, Any]:
         """Return the outcome as a JSON object."""
@@ -153,6 +151,7 @@ def run_cluster_drill(
         report.minutes = (time.monotonic() - began) / 60
         evaluate_run(cluster, offices, report)
         _verify_ledger(cluster, report)
+        _run_doctor(cluster, report)
     return report
 
 
@@ -220,6 +219,7 @@ async def _run_fault(
 ) -> FaultOutcome:
     since = time.monotonic()
     sent = len(offices.truth.sent)
+    cluster.failover_s = None
     happening = asyncio.create_task(asyncio.to_thread(CLUSTER_FAULTS[name], cluster))
     recovered = await _wait_for_new_arrival(offices, arrivals, since, sent=sent)
     repair = await happening
@@ -235,7 +235,12 @@ async def _run_fault(
         recovered_s=None if recovered is None else round(recovered, 1),
         stalled_s=round(arrivals.find_longest_pause(since, whole + (through or 0)), 1),
         whole_s=round(whole - repaired_at, 1),
+        failover_s=_get_failover_time(cluster),
     )
+
+
+def _get_failover_time(cluster: SimulatedCluster) -> float | None:
+    return None if cluster.failover_s is None else round(cluster.failover_s, 1)
 
 
 async def _wait_for_new_arrival(
@@ -262,10 +267,11 @@ async def _wait_for_new_arrival(
 def _format_outcome(outcome: FaultOutcome) -> str:
     recovered = "never" if outcome.recovered_s is None else f"{outcome.recovered_s:.1f} s"
     happened = "" if outcome.happened else " (the fault did NOT take effect)"
+    failover = "" if outcome.failover_s is None else f"; failover: {outcome.failover_s:.1f} s"
     return (
         f"{outcome.fault}{happened}: time until a new document was delivered: {recovered}; "
         f"longest pause: {outcome.stalled_s:.1f} s; time from repair to full recovery: "
-        f"{outcome.whole_s:.1f} s"
+        f"{outcome.whole_s:.1f} s{failover}"
     )
 
 
@@ -279,24 +285,25 @@ def _verify_ledger(cluster: SimulatedCluster, report: DrillReport) -> None:
             "publication of the latest checkpoint",
             cluster.get_machine(name),
         )
-        done = subprocess.run(
-            cluster.get_machine(name).wrap_command(
-                sys.executable, "-m", "cli", "ledger", "verify", "--bodies"
-            ),
-            env={
-                "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
-                "AXIS_CONFIG": str(cluster.units[name].home / "axis.toml"),
-                "PYTHONPATH": str(SOURCE_ROOT),
-            },
-            capture_output=True,
-            text=True,
-            check=False,
-        )
+        done = cluster.units[name].run_command("ledger", "verify", "--bodies")
         if done.returncode:
             report.figures["ledger_verified"] = False
             report.wrong.append(
                 f"ledger verification failed on {name}: {done.stdout}{done.stderr}"[:500]
             )
+
+
+def _run_doctor(cluster: SimulatedCluster, report: DrillReport) -> None:
+    """Run ``axis doctor`` on each machine, and record its exit codes."""
+    results = {
+        name: cluster.units[name].run_command("doctor", "--quiet") for name in WORKER_MACHINES
+    }
+    report.figures["doctor_exit_code"] = max(done.returncode for done in results.values())
+    report.wrong += [
+        f"axis doctor failed on {name}: {done.stdout}{done.stderr}"[:3000]
+        for name, done in results.items()
+        if done.returncode
+    ]
 
 
 def _has_last_checkpoint(cluster: SimulatedCluster, name: str) -> bool:

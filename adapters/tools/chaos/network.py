@@ -18,9 +18,9 @@ from axis.errors import AxisError
 
 _CLONE_NEWNET: Final = 0x40000000
 _BRIDGE: Final = "axis"
-#: A private range.
-_ADDRESS_PREFIX: Final = "10.77.0."
-EXTERNAL_ADDRESS: Final = f"{_ADDRESS_PREFIX}1"  #: address of the simulated offices
+#: The addresses of the shipped cluster files. They exist only inside the namespaces.
+_ADDRESS_PREFIX: Final = "10.0.0."
+EXTERNAL_ADDRESS: Final = f"{_ADDRESS_PREFIX}10"  #: the load balancer and the offices
 
 
 class SimulatedMachine:

@@ -21,6 +21,7 @@ from typing import Any, Final
 
 from adapters.tools.chaos.errors import ClusterError
 from adapters.tools.chaos.network import SimulatedMachine
+from adapters.tools.chaos.shipped_files import read_shipped_file
 from adapters.tools.servers.postgresql import find_postgresql
 from axis.operations.embedded.lease import ProgramSpec, ServerLease
 from axis.operations.embedded.rabbitmq import find_epmd, find_rabbitmq
@@ -29,38 +30,12 @@ START_TIMEOUT_S: Final = 120.0
 _PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 SERVER_USER: Final = "axis"
 
-_RABBITMQ_CONFIG: Final = """\
-listeners.tcp.default = {address}:5672
-default_user = {user}
-default_pass = {password}
-disk_free_limit.absolute = 50MB
-log.file.level = info
-log.console = false
-max_message_size = 4194304
-cluster_partition_handling = pause_minority
-cluster_formation.peer_discovery_backend = classic_config
-{nodes}
-cluster_formation.target_cluster_size_hint = {count}
-net_ticktime = 10
-"""
-_POSTGRESQL_CONFIG: Final = """\
-listen_addresses = '{address}'
-port = 5432
-unix_socket_directories = ''
-max_connections = 150
-fsync = on
-full_page_writes = on
-synchronous_commit = on
-wal_keep_size = '512MB'
-dynamic_shared_memory_type = mmap
-wal_log_hints = on
-hot_standby = on
-wal_receiver_status_interval = 1
-wal_receiver_timeout = 5000
-wal_sender_timeout = 5000
-timezone = 'UTC'
-log_timezone = 'UTC'
-"""
+#: In place of the guide's ``rabbitmqctl add_user`` and ``add_vhost``.
+_RABBITMQ_ACCOUNT: Final = (
+    "default_user = {user}\ndefault_pass = {password}\ndefault_vhost = axis\n"
+)
+#: The three servers share one file system, on which a killed server must leave nothing behind.
+_POSTGRESQL_PATHS: Final = "unix_socket_directories = ''\ndynamic_shared_memory_type = mmap\n"
 
 
 def wait_for_condition(condition: Callable[[], bool], what: str, machine: SimulatedMachine) -> None:
@@ -168,21 +143,13 @@ class RabbitMQNode(ServerNode):
         secret = folder / "home" / ".erlang.cookie"
         secret.write_text(cookie)
         secret.chmod(0o400)
-        nodes = "\n".join(
-            f"cluster_formation.classic_config.nodes.{number} = {_get_node_name(peer)}"
-            for number, peer in enumerate(peers, 1)
-        )
+        names = {f"rabbit@axis{n}": _get_node_name(peer) for n, peer in enumerate(peers, 1)}
         (folder / "rabbitmq.conf").write_text(
-            _RABBITMQ_CONFIG.format(
-                address=machine.address,
-                user=SERVER_USER,
-                password=password,
-                nodes=nodes,
-                count=len(peers),
-            )
+            read_shipped_file("rabbitmq.conf", names)
+            + _RABBITMQ_ACCOUNT.format(user=SERVER_USER, password=password)
         )
         (folder / "environment.conf").touch()
-        (folder / "enabled_plugins").write_text("[].\n")
+        (folder / "enabled_plugins").write_text("[rabbitmq_management].\n")
 
     def is_ready(self) -> bool:
         """Return whether the node responds on its AMQP port."""
@@ -268,8 +235,7 @@ class PostgreSQLNode(ServerNode):
             "--data-checksums",
         )
         with (self.data / "pg_hba.conf").open("a") as rules:
-            rules.write("host all all 10.77.0.0/24 scram-sha-256\n")
-            rules.write("host replication all 10.77.0.0/24 scram-sha-256\n")
+            rules.write("host all,replication axis 10.0.0.0/24 scram-sha-256\n")
         self._configure()
 
     def clone_primary(self, primary: PostgreSQLNode) -> None:
@@ -361,7 +327,7 @@ class PostgreSQLNode(ServerNode):
 
     def _configure(self) -> None:
         with (self.data / "postgresql.conf").open("a") as configuration:
-            configuration.write(_POSTGRESQL_CONFIG.format(address=self.machine.address))
+            configuration.write(read_shipped_file("postgresql.conf", {}) + _POSTGRESQL_PATHS)
 
     def _run_as_postgres(self, program: str, *arguments: str) -> None:
         self._run(

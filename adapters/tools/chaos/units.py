@@ -42,7 +42,7 @@ class MachineSupervisor:
         machine: where the processes run.
         home: folder with ``axis.toml``, for logs too.
         names: processes of the axis, by the name of their command.
-        beside: other Python programs: name → arguments.
+        beside: other programs: name → command line.
     """
 
     def __init__(
@@ -56,7 +56,9 @@ class MachineSupervisor:
         self.home = home
         self.names = names
         self.source = SOURCE_ROOT
-        self._units = {name: _SupervisedProcess(("-m", "cli", name)) for name in names}
+        self._units = {
+            name: _SupervisedProcess((sys.executable, "-m", "cli", name)) for name in names
+        }
         self._units |= {name: _SupervisedProcess(argv) for name, argv in beside.items()}
         self._over = threading.Event()
         # --pdeathsig kills a process when the thread that started it ends, so one thread that lives
@@ -135,16 +137,29 @@ class MachineSupervisor:
                     unit.starts += 1
                     unit.due = 0.0
 
-    def _spawn(self, name: str, unit: _SupervisedProcess) -> subprocess.Popen[bytes]:
-        environment = {
+    def run_command(self, *words: str) -> subprocess.CompletedProcess[str]:
+        """Run a command of the axis on the machine, and return its result."""
+        return subprocess.run(
+            self.machine.wrap_command(sys.executable, "-m", "cli", *words),
+            env=self._build_environment(),
+            cwd=self.home,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+
+    def _build_environment(self) -> dict[str, str]:
+        return {
             **{key: value for key, value in os.environ.items() if not key.startswith("AXIS_")},
             "AXIS_CONFIG": str(self.home / "axis.toml"),
             "PYTHONPATH": str(self.source),
         }
+
+    def _spawn(self, name: str, unit: _SupervisedProcess) -> subprocess.Popen[bytes]:
         with (self.home / f"{name}.log").open("ab") as log:
             return subprocess.Popen(
-                self.machine.wrap_command(*_KILL_WITH_PARENT, sys.executable, *unit.argv),
-                env=environment,
+                self.machine.wrap_command(*_KILL_WITH_PARENT, *unit.argv),
+                env=self._build_environment(),
                 cwd=self.home,
                 stdin=subprocess.DEVNULL,
                 stdout=log,

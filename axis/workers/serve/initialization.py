@@ -72,4 +72,4 @@ def _declare_queues(settings: Settings) -> None:
     try:
         asyncio.run(check_queues(settings))
     except TimeoutError as error:
-        raise BusUnavailableError(reason="the request timed out") from error
+        raise BusUnavailableError(reason="timed out waiting for a response") from error

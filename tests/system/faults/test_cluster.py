@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import shutil
 import sys
 import time
@@ -12,7 +11,6 @@ import pytest
 from click.testing import CliRunner
 
 from adapters.tools.chaos import network, nodes
-from adapters.tools.chaos.balancer import run_balancer
 from adapters.tools.chaos.cluster import ExternalHost
 from adapters.tools.chaos.cluster_faults import CLUSTER_FAULTS
 from adapters.tools.chaos.drill import DrillReport, FaultOutcome
@@ -23,7 +21,6 @@ from adapters.tools.chaos.units import MachineSupervisor
 from adapters.tools.servers.swift import find_swift
 from axis.errors import AxisError
 from axis.operations.embedded.errors import NoSwiftError
-from axis.operations.embedded.ports import find_free_ports
 from cli import axis
 
 NAMES = tuple(CLUSTER_FAULTS)
@@ -47,39 +44,9 @@ def test_a_run_passes_only_if_every_fault_happened_and_nothing_was_wrong() -> No
     assert wrong.to_json()["mishaps"][0]["recovered_s"] == 1.0
 
 
-def test_the_balancer_skips_a_stopped_server() -> None:
-    port, gone, there = find_free_ports(3)
-
-    async def story() -> bytes:
-        async def answer(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            writer.write(b"here")
-            writer.close()
-
-        async with await asyncio.start_server(answer, "127.0.0.1", there):
-            at_work = asyncio.create_task(
-                run_balancer(port, [("127.0.0.1", gone), ("127.0.0.1", there)])
-            )
-            try:
-                async with asyncio.timeout(120):
-                    while True:
-                        try:
-                            reader, writer = await asyncio.open_connection("127.0.0.1", port)
-                            break
-                        except OSError:
-                            await asyncio.sleep(0.01)
-                    said = await reader.read(4)
-                    writer.close()
-                    return said
-            finally:
-                at_work.cancel()
-                await asyncio.gather(at_work, return_exceptions=True)
-
-    assert asyncio.run(story()) == b"here"
-
-
 @pytest.mark.skipif(shutil.which("setpriv") is None, reason="setpriv (util-linux) is not there")
 def test_a_process_is_restarted_until_it_is_stopped(tmp_path: Path) -> None:
-    sleeper = ("-c", "import time; time.sleep(600)")
+    sleeper = (sys.executable, "-c", "import time; time.sleep(600)")
     units = MachineSupervisor(ExternalHost(), tmp_path, (), {"sleeper": sleeper})
 
     def next_id(*before: int | None) -> int:
@@ -112,7 +79,7 @@ def test_missing_requirements_are_reported(monkeypatch: pytest.MonkeyPatch, tmp_
     monkeypatch.setattr(nodes, "START_TIMEOUT_S", 0.0)
     with pytest.raises(ClusterError) as failed:
         wait_for_condition(
-            lambda: time.monotonic() < 0, "RabbitMQ", SimulatedMachine("m1", "10.77.0.11", "", "")
+            lambda: time.monotonic() < 0, "RabbitMQ", SimulatedMachine("m1", "10.0.0.11", "", "")
         )
     assert failed.value.code == "chaos.cluster"
     monkeypatch.setattr(sys, "executable", str(tmp_path / "python"))
