@@ -153,7 +153,7 @@ class GatewaySettings(SettingsSection, frozen=True):
     anonymous_rate: str = "120/minute"  #: rate limit for failed authentications per address
     quota: str = "100000/day"  #: quota of packages for one system
     quota_bytes: int = 200 * 1024 * 1024 * 1024  #: bytes that one system may submit in a day
-    limits_store: str = "memory://"  #: storage of rate limit counters; ``redis://…`` shares them
+    limits_store: str = "memory://"  #: rate limit counters; ``redis://…`` needs the redis extra
 
     @property
     def prefix(self) -> str:
@@ -175,6 +175,7 @@ class ConsoleSettings(SettingsSection, frozen=True):
     openid_client: str = ""  #: client id of this console at the provider
     openid_secret: str = ""  #: path of the file with the client's secret; empty: a public client
     openid_claim: str = "preferred_username"  #: claim that holds the name of the account
+    openid_scopes: tuple[str, ...] = ()  #: additional scopes to request, for a custom claim
 
 
 class DetachedAttachmentSettings(SettingsSection, frozen=True):

@@ -62,4 +62,5 @@ def _build_provider(request: ConsoleRequest) -> openid.OpenIDProvider:
         secret=read_text(path) if path else "",
         claim=console.openid_claim,
         callback=f"{get_console_url(settings)}/openid/callback",
+        scopes=console.openid_scopes,
     )

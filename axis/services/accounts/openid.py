@@ -2,8 +2,8 @@
 
 The provider authenticates the user. The axis decides whether the user has an account, and which
 documents that account may see. Any second factor is the provider's responsibility. Only the
-discovery document, the keys and the token endpoint are requested, and only if a provider is
-configured.
+discovery document, the keys, the token endpoint and the UserInfo endpoint are requested, and only
+if a provider is configured.
 """
 
 from __future__ import annotations
@@ -30,6 +30,8 @@ _TIMEOUT_S: Final = 10.0
 _MAX_RESPONSE_BYTES: Final = 256 * 1024
 #: The tolerated clock skew, in seconds.
 _LEEWAY_S: Final = 60
+#: The standard claims that ``profile`` does not cover, and the scopes that release them (§5.4).
+_CLAIM_SCOPES: Final = {"email": "email", "phone_number": "phone"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,6 +43,7 @@ class OpenIDProvider:
     secret: str  #: empty for a public client
     claim: str  #: the claim that holds the account's name
     callback: str  #: the URL to which the provider redirects users
+    scopes: tuple[str, ...] = ()  #: additional scopes to request
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,7 +77,7 @@ def start_openid_signin(provider: OpenIDProvider) -> OpenIDRedirect:
         "response_type": "code",
         "client_id": provider.client_id,
         "redirect_uri": provider.callback,
-        "scope": "openid profile",
+        "scope": " ".join(_list_scopes(provider)),
         "state": state,
         "nonce": nonce,
         "code_challenge": base64.urlsafe_b64encode(challenge).decode().rstrip("="),
@@ -126,14 +129,55 @@ def complete_openid_signin(
     claims = _verify_id_token(
         provider, str(response.get("id_token", "")), keys, nonce=nonce, now=now
     )
-    for claim in (provider.claim, "sub"):
-        if not isinstance(claims.get(claim), str) or not claims[claim]:
-            raise AxisError(
-                "signin.openid-refused", reason=f"the ID token is missing the claim {claim}"
-            )
-    return OpenIDIdentity(
-        name=claims[provider.claim], issuer=provider.issuer, subject=claims["sub"]
-    )
+    subject = _get_text_claim(claims, "sub")
+    if not subject:
+        raise AxisError("signin.openid-refused", reason="the ID token is missing the claim sub")
+    _check_claim_verified(claims, provider.claim)
+    if not _get_text_claim(claims, provider.claim) and endpoints.get("userinfo_endpoint"):
+        claims = _fetch_userinfo(endpoints, _get_text_claim(response, "access_token"), subject)
+        _check_claim_verified(claims, provider.claim)
+    name = _get_text_claim(claims, provider.claim)
+    if not name:
+        raise AxisError(
+            "signin.openid-refused",
+            reason=f"the provider did not return the claim {provider.claim}",
+        )
+    return OpenIDIdentity(name=name, issuer=provider.issuer, subject=subject)
+
+
+def _list_scopes(provider: OpenIDProvider) -> list[str]:
+    claim_scope = _CLAIM_SCOPES.get(provider.claim, "profile")
+    return list(dict.fromkeys(("openid", "profile", claim_scope, *provider.scopes)))
+
+
+def _get_text_claim(claims: Mapping[str, Any], name: str) -> str:
+    """Return the value of a claim, or an empty string if it is missing or is not a string."""
+    value = claims.get(name)
+    return value if isinstance(value, str) else ""
+
+
+def _check_claim_verified(claims: Mapping[str, Any], name: str) -> None:
+    """Refuse an email address or phone number that the provider marks as unverified (§5.1)."""
+    verified = claims.get(f"{name}_verified")
+    # Some providers omit the flag, and some send it as a string.
+    if name in _CLAIM_SCOPES and verified is not None and str(verified).lower() != "true":
+        raise AxisError(
+            "signin.openid-refused", reason=f"the provider has not verified the claim {name}"
+        )
+
+
+def _fetch_userinfo(
+    endpoints: Mapping[str, Any], access_token: str, subject: str
+) -> dict[str, Any]:
+    """Return the claims that the UserInfo endpoint has for the ID token's subject (§5.3)."""
+    if not access_token:
+        raise AxisError("signin.openid-refused", reason="access_token")
+    url = _get_endpoint_url(endpoints, "userinfo_endpoint")
+    with _create_http_client() as client:
+        claims = _request_json(client, "GET", url, access_token=access_token)
+    if claims.get("sub") != subject:
+        raise AxisError("signin.openid-refused", reason="sub")
+    return dict(claims)
 
 
 def _verify_id_token(
@@ -185,12 +229,19 @@ def _create_http_client() -> httpx.Client:
     return httpx.Client(timeout=_TIMEOUT_S, follow_redirects=False)
 
 
-def _request_json(client: httpx.Client, method: str, url: str, **options: Any) -> Mapping[str, Any]:
+def _request_json(
+    client: httpx.Client, method: str, url: str, *, access_token: str = "", **options: Any
+) -> Mapping[str, Any]:
+    headers = {"accept": "application/json"}
+    if access_token:
+        headers["authorization"] = f"Bearer {access_token}"
     host = urlsplit(url).hostname or "–"
     try:
-        response = client.request(method, url, headers={"accept": "application/json"}, **options)
+        response = client.request(method, url, headers=headers, **options)
         if response.status_code in (400, 401):
-            raise AxisError("signin.openid-refused", reason="code")
+            raise AxisError(
+                "signin.openid-refused", reason="access_token" if access_token else "code"
+            )
         response.raise_for_status()
         found = response.json() if len(response.content) <= _MAX_RESPONSE_BYTES else None
     except (httpx.HTTPError, httpx.InvalidURL, ValueError) as error:

@@ -32,6 +32,8 @@ class Provider:
     key: ECKey = field(default_factory=lambda: ECKey.generate_key("P-256", {"kid": "1"}))
     published: ECKey | None = None
     asked: dict[str, dict[str, str]] = field(default_factory=dict)
+    userinfo: dict[str, Any] | None = None  #: None: there is no UserInfo endpoint
+    access_token: str | None = "access-1"
 
     def configuration(self) -> dict[str, str]:
         return {
@@ -39,7 +41,7 @@ class Provider:
             "authorization_endpoint": f"{self.url}/authorize",
             "token_endpoint": f"{self.url}/token",
             "jwks_uri": f"{self.url}/keys",
-        }
+        } | ({} if self.userinfo is None else {"userinfo_endpoint": f"{self.url}/userinfo"})
 
     def authorize(self, query: dict[str, str]) -> str:
         code = f"code-{len(self.asked)}"
@@ -68,7 +70,13 @@ class Provider:
             "preferred_username": self.name,
             "sub": f"id of {self.name}",
         } | self.claims
-        return {"id_token": jwt.encode({"alg": "ES256", "kid": "1"}, claims, self.key)}
+        id_token = jwt.encode({"alg": "ES256", "kid": "1"}, claims, self.key)
+        return {"id_token": id_token, "access_token": self.access_token}
+
+    def describe_user(self, authorization: str) -> dict[str, Any] | None:
+        if authorization != "Bearer access-1":
+            return None
+        return {"sub": f"id of {self.name}"} | (self.userinfo or {})
 
     def keys(self) -> dict[str, Any]:
         return {"keys": [(self.published or self.key).as_dict(private=False)]}
@@ -95,6 +103,7 @@ def providing() -> Iterator[Provider]:
             known = {
                 "/.well-known/openid-configuration": provider.configuration,
                 "/keys": provider.keys,
+                "/userinfo": lambda: provider.describe_user(self.headers.get("authorization", "")),
             }
             self.answer(known[parts.path]())
 
