@@ -485,7 +485,8 @@ class ReportFile:
     path: str
     digest: bytes
     written_at: datetime
-    mailed_at: datetime | None = None
+    mailed_at: datetime | None = None  #: set when no recipient is pending
+    mailed_to: tuple[str, ...] = ()  #: the addresses accepted by attempts that refused others
 
 
 def select_closed_report(connection: sa.Connection, period: str) -> ClosedReport | None:
@@ -549,13 +550,14 @@ def find_last_written_period(
 def insert_report_file(connection: sa.Connection, file: ReportFile) -> None:
     """Record that a report file was written, unless it is already recorded."""
     values = {name: getattr(file, name) for name in ReportFile.__slots__}
+    values["mailed_to"] = "\n".join(file.mailed_to)
     connection.execute(_build_insert_or_ignore(connection, REPORT_FILE, values))
 
 
-def find_unmailed_report_file(
+def list_unmailed_report_files(
     connection: sa.Connection, names: Collection[str], *, since: datetime
-) -> ReportFile | None:
-    """Return the oldest report file that has not been emailed yet.
+) -> list[ReportFile]:
+    """Return the report files that have not been emailed to all recipients, oldest first.
 
     Only files that were written for the given schedule entries at or after ``since`` are
     considered.
@@ -565,10 +567,23 @@ def find_unmailed_report_file(
         sa.select(REPORT_FILE)
         .where(c.name.in_(names), c.written_at >= since, c.mailed_at.is_(None))
         .order_by(c.written_at, c.name, c.period, c.form)
-        .limit(1)
     )
-    row = connection.execute(query).first()
-    return ReportFile(**row._asdict()) if row else None
+    return [
+        ReportFile(**{**row._asdict(), "mailed_to": tuple((row.mailed_to or "").splitlines())})
+        for row in connection.execute(query)
+    ]
+
+
+def save_report_recipients(
+    connection: sa.Connection, file: ReportFile, addresses: Collection[str]
+) -> None:
+    """Record the addresses that already have a report file, so that a retry omits them."""
+    c = REPORT_FILE.c
+    connection.execute(
+        sa.update(REPORT_FILE)
+        .where(c.name == file.name, c.period == file.period, c.form == file.form)
+        .values(mailed_to="\n".join(sorted(addresses)))
+    )
 
 
 def mark_report_mailed(connection: sa.Connection, file: ReportFile, *, at: datetime) -> None:

@@ -25,6 +25,16 @@ class Inbox:
     mails: list[EmailMessage] = field(default_factory=list)
     answers: list[str] = field(default_factory=list)  #: refusals to give next, each once
     port: int = 0
+    refusals: dict[str, str] = field(default_factory=dict)  #: replies to RCPT, by address
+    recipients: list[str] = field(default_factory=list)  #: envelope recipients of all mails
+
+    async def handle_RCPT(  # noqa: N802  the library's name
+        self, _server: SMTP, _session: Session, envelope: Envelope, address: str, _options: Any
+    ) -> str:
+        if address in self.refusals:
+            return self.refusals[address]
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
 
     async def handle_DATA(  # noqa: N802  the library's name
         self, _server: SMTP, session: Session, envelope: Envelope
@@ -36,6 +46,7 @@ class Inbox:
         content = envelope.content
         assert isinstance(content, bytes)
         self.mails.append(email.message_from_bytes(content, policy=policy.default))  # type: ignore[arg-type]
+        self.recipients += envelope.rcpt_tos
         return "250 taken"
 
     def of(self, address: str) -> list[EmailMessage]:

@@ -140,9 +140,13 @@ def test(context: click.Context, as_json: bool) -> None:
     """
     import asyncio
 
-    from axis.operations.alerts.compose import MAIL_CHANNEL, build_alert_messages
+    from axis.operations.alerts.compose import build_alert_messages
     from axis.operations.alerts.decide import AlertKind
-    from axis.operations.alerts.send import check_alert_settings, list_alert_targets
+    from axis.operations.alerts.send import (
+        check_alert_settings,
+        list_alert_targets,
+        list_mail_targets,
+    )
     from axis.operations.alerts.watch import CLAIM_DURATION, HealthMonitor
     from axis.services.installation.alarms import add_alert_messages
 
@@ -151,7 +155,7 @@ def test(context: click.Context, as_json: bool) -> None:
     check_alert_settings(settings)
     whom = [
         *list_alert_targets(settings),
-        *((MAIL_CHANNEL, address) for address in settings.escalate_to),
+        *list_mail_targets(settings.escalate_to),
     ]
     if not whom:
         raise AxisError("alert.nobody")

@@ -5,8 +5,10 @@ from __future__ import annotations
 import smtplib
 import socket
 import ssl
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from email.message import EmailMessage
+from email.utils import getaddresses
 from typing import Final
 
 from axis.errors import AxisError, Lang
@@ -27,9 +29,23 @@ from axis.store.alarms import AlertMessage
 _SMTP_SECURITY_MODES: Final = ("starttls", "tls", "none")
 
 
+def parse_mail_addresses(entries: Iterable[str]) -> list[str]:
+    """Return the distinct addresses in a setting, whose entries can hold names or lists.
+
+    A malformed entry is returned unchanged, so that the mail server's refusal names it.
+    """
+    found = (address or entry for entry in entries for _, address in getaddresses([entry]))
+    return list(dict.fromkeys(found))
+
+
+def list_mail_targets(entries: Iterable[str]) -> list[tuple[str, str]]:
+    """Return a (channel, address) pair for each address, so that each is retried separately."""
+    return [(MAIL_CHANNEL, address) for address in parse_mail_addresses(entries)]
+
+
 def list_alert_targets(settings: AlertSettings) -> list[tuple[str, str]]:
     """Return a (channel, address) pair for each recipient that receives every alert."""
-    mail = [(MAIL_CHANNEL, address) for address in settings.mail_to]
+    mail = list_mail_targets(settings.mail_to)
     return [*mail, *(("webhook", url) for url in settings.webhooks)]
 
 
@@ -58,6 +74,16 @@ def check_alert_settings(settings: AlertSettings) -> None:
             raise AxisError("alert.settings", key="mail_to", got=address, expected="NAME@DOMAIN")
     for url in settings.webhooks:
         validate_webhook_url(url)
+
+
+def build_recipient_error(host: str, refused: Mapping[str, str]) -> AxisError:
+    """Return the error for the refused recipients that :meth:`AlertSender.submit_mail` returns."""
+    reason = _shorten_reply("; ".join(dict.fromkeys(refused.values())))
+    return AxisError("alert.mail-unsent", host=host, target=", ".join(refused), reason=reason)
+
+
+def _shorten_reply(text: str) -> str:
+    return " ".join(text.split())[:200]
 
 
 class AlertSender:
@@ -103,24 +129,39 @@ class AlertSender:
         sender = alerts.mail_from or f"axis@{socket.getfqdn()}"
         lang: Lang = "en" if alerts.lang == "en" else "vi"
         mail = build_alert_mail(message, sender=sender, name=self.name, lang=lang)
-        return self.submit_mail(mail)
+        if refused := self.submit_mail(mail, parse_mail_addresses([message.target])):
+            raise build_recipient_error(alerts.smtp_host, refused)
+        return "accepted by the mail server"
 
-    def submit_mail(self, mail: EmailMessage) -> str:
-        """Submit an email to the mail server and return a description of the result.
+    def submit_mail(self, mail: EmailMessage, recipients: Sequence[str]) -> dict[str, str]:
+        """Submit an email to the mail server for the given addresses.
+
+        Returns:
+            The server's reply for each address that it refused. It accepted all other addresses.
 
         Raises:
-            AxisError: ``alert.mail-unsent``: the mail server did not accept the email.
+            AxisError: ``alert.mail-unsent``: the mail server is unavailable or refused the email.
             AxisError: the SMTP password file cannot be used.
         """
         try:
-            return self._send(mail)
+            refused = self._send(mail, recipients)
+        except smtplib.SMTPRecipientsRefused as error:
+            # Nobody received the email. After a 421 reply, the error omits the other addresses.
+            last_reply = list(error.recipients.values())[-1]
+            refused = dict.fromkeys(recipients, last_reply) | error.recipients
         except (smtplib.SMTPException, OSError, ValueError) as error:
-            reason = " ".join(str(error).split())[:200] or type(error).__name__
             raise AxisError(
-                "alert.mail-unsent", host=self._alerts.smtp_host, target=mail["To"], reason=reason
+                "alert.mail-unsent",
+                host=self._alerts.smtp_host,
+                target=", ".join(recipients),
+                reason=_shorten_reply(str(error)) or type(error).__name__,
             ) from error
+        return {
+            address: f"{code} {text.decode(errors='replace')}"
+            for address, (code, text) in refused.items()
+        }
 
-    def _send(self, mail: EmailMessage) -> str:
+    def _send(self, mail: EmailMessage, recipients: Sequence[str]) -> dict[str, tuple[int, bytes]]:
         alerts = self._alerts
         context = ssl.create_default_context()
         if alerts.smtp_ca:
@@ -139,8 +180,7 @@ class AlertSender:
             if alerts.smtp_user:
                 secret = read_key_file(self._settings.path(alerts.smtp_password))
                 server.login(alerts.smtp_user, secret.decode().strip())
-            server.send_message(mail)
-        return "accepted by the mail server"
+            return server.send_message(mail, to_addrs=recipients)
 
     async def close(self) -> None:
         """Close the webhook connections."""

@@ -23,7 +23,12 @@ from axis.errors import AxisError
 from axis.metrics import increment_counter
 from axis.operations.alerts.compose import MAIL_CHANNEL, build_alert_messages
 from axis.operations.alerts.decide import AlertDecision, AlertKind, decide_alerts
-from axis.operations.alerts.send import AlertSender, check_alert_settings, list_alert_targets
+from axis.operations.alerts.send import (
+    AlertSender,
+    check_alert_settings,
+    list_alert_targets,
+    list_mail_targets,
+)
 from axis.operations.doctor.runner import run_checks
 from axis.operations.doctor.values import (
     CheckOutcome,
@@ -158,7 +163,7 @@ class HealthMonitor:
             all_targets = list_alert_targets(settings)
             for kind, reported in decision.told.items():
                 recipients = (
-                    [(MAIL_CHANNEL, address) for address in settings.escalate_to]
+                    list_mail_targets(settings.escalate_to)
                     if kind is AlertKind.ESCALATED
                     else all_targets
                 )

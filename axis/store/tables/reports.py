@@ -29,6 +29,7 @@ REPORT_FILE = sa.Table(
     sa.Column("digest", DigestType, nullable=False),
     sa.Column("written_at", UtcTimestamp, nullable=False),
     sa.Column("mailed_at", UtcTimestamp),  # if the schedule names receivers
+    sa.Column("mailed_to", sa.Text),  # one address per line, if other addresses were refused
     sa.Index("ix_report_file_written_at", "written_at"),
 )
 

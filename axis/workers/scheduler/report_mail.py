@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from axis.errors import AxisError
-from axis.operations.alerts.send import AlertSender
+from axis.operations.alerts.send import AlertSender, parse_mail_addresses
 from axis.services.reports.rendering import ReportFormat
 from axis.services.reports.schedule import ReportScheduleEntry
 from axis.settings import Settings
@@ -24,16 +24,26 @@ _MIME_TYPES: Final = {
 }
 
 
-def mail_report_file(file: ReportFile, entry: ReportScheduleEntry, settings: Settings) -> None:
-    """Email a report file through the mail server configured in ``[alerts]``.
+def mail_report_file(
+    file: ReportFile, entry: ReportScheduleEntry, settings: Settings
+) -> dict[str, str]:
+    """Email a report file to the recipients that do not have it yet.
 
-    A repeated email has the same Message-ID.
+    The mail server is configured in ``[alerts]``. A repeated email has the same Message-ID.
+
+    Returns:
+        The server's reply for each address that it refused.
 
     Raises:
         AxisError: ``report.file-unwritable``: the file no longer exists.
         AxisError: ``alert.mail-unsent``: the mail server refused it, or none is configured.
         AxisError: the password file cannot be used.
     """
+    pending = [
+        address for address in parse_mail_addresses(entry.mail_to) if address not in file.mailed_to
+    ]
+    if not pending:  # the refused addresses were removed from the schedule
+        return {}
     alerts, path = settings.alerts, Path(file.path)
     try:
         content = path.read_bytes()
@@ -55,4 +65,4 @@ def mail_report_file(file: ReportFile, entry: ReportScheduleEntry, settings: Set
     mail.set_content(f"{path.name}\nSHA-256 {file.digest.hex()}\n")
     maintype, subtype = _MIME_TYPES[ReportFormat(file.form)]
     mail.add_attachment(content, maintype=maintype, subtype=subtype, filename=path.name)
-    AlertSender(settings).submit_mail(mail)
+    return AlertSender(settings).submit_mail(mail, pending)

@@ -18,6 +18,7 @@ import sqlalchemy as sa
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
+from axis.operations.alerts.send import build_recipient_error, parse_mail_addresses
 from axis.services.reports.closing import close_period, get_period_report
 from axis.services.reports.days import close_daily_report, get_daily_report
 from axis.services.reports.errors import InvalidScheduleError
@@ -43,9 +44,10 @@ from axis.store.reports import (
     find_first_verdict_time,
     find_last_closed_period,
     find_last_written_period,
-    find_unmailed_report_file,
     insert_report_file,
+    list_unmailed_report_files,
     mark_report_mailed,
+    save_report_recipients,
 )
 from axis.workers.scheduler.report_mail import mail_report_file
 
@@ -78,6 +80,8 @@ class ReportScheduler:
     _wrong: list[InvalidScheduleError] = field(init=False, default_factory=list)
     _has_reported_errors: bool = field(init=False, default=False)
     _mail_at: datetime = field(init=False, default=datetime.min.replace(tzinfo=UTC))
+    #: The next attempt for each file with refused recipients, by the file's path.
+    _retry_at: dict[str, datetime] = field(init=False, default_factory=dict)
 
     def __post_init__(self) -> None:
         """Read the report schedule from the settings.
@@ -173,21 +177,39 @@ class ReportScheduler:
         if not wanted or now < self._mail_at:
             return 0
         with transaction(self.engine) as connection:
-            file = find_unmailed_report_file(connection, wanted, since=now - MAX_MAIL_AGE)
+            files = list_unmailed_report_files(connection, wanted, since=now - MAX_MAIL_AGE)
+        # A file with a refused recipient waits on its own, so that it delays no other file.
+        self._retry_at = {f.path: self._retry_at[f.path] for f in files if f.path in self._retry_at}
+        file = next((f for f in files if self._retry_at.get(f.path, now) <= now), None)
         if file is None:
             return 0
+        entry = wanted[file.name]
         try:
-            mail_report_file(file, wanted[file.name], self.settings)
+            refused = mail_report_file(file, entry, self.settings)
         except AxisError as error:
             self._mail_at = now + MAIL_RETRY_DELAY
             self._raise_alarm(error, file.name)
             return 0
         # After a crash here it is sent again, with the same Message-ID.
+        if refused:
+            self._defer_refused_recipients(file, entry, refused, now)
+            return 1
+        self._retry_at.pop(file.path, None)
         with transaction(self.engine) as connection:
             mark_report_mailed(connection, file, at=now)
-            for code in ("alert.mail-unsent", "report.file-unwritable"):
-                mark_alarms_ended(connection, code, [file.name], at=now)
+            mark_alarms_ended(connection, "report.file-unwritable", [file.name], at=now)
+            if not any(f.name == file.name and f.path in self._retry_at for f in files):
+                mark_alarms_ended(connection, "alert.mail-unsent", [file.name], at=now)
         return 1
+
+    def _defer_refused_recipients(
+        self, file: ReportFile, entry: ReportScheduleEntry, refused: dict[str, str], now: datetime
+    ) -> None:
+        accepted = set(parse_mail_addresses(entry.mail_to)) - refused.keys()
+        with transaction(self.engine) as connection:
+            save_report_recipients(connection, file, accepted.union(file.mailed_to))
+        self._retry_at[file.path] = now + MAIL_RETRY_DELAY
+        self._raise_alarm(build_recipient_error(self.settings.alerts.smtp_host, refused), file.name)
 
     def _build_sheet(
         self, entry: ReportScheduleEntry, period: ReportingPeriod, now: datetime

@@ -276,6 +276,19 @@ async def test_a_silenced_alarm_that_still_lasts_is_sent_after_the_silence(
     assert installation.call("alert", "silence", "doctor.*").exit_code == 2
 
 
+async def test_only_a_refused_address_is_retried(installation: Installation) -> None:
+    alerts = replace(installation.settings.alerts, mail_to=(f"{OPERATOR},{CHIEF}",))
+    installation.settings = replace(installation.settings, alerts=alerts)
+    installation.inbox.refusals[CHIEF] = "450 mailbox busy"
+    installation.serve_mail()
+    await installation.round()
+    await installation.round(minutes=5)
+    assert (installation.inbox.recipients, installation.waiting()) == ([OPERATOR], 1)
+    installation.inbox.refusals.clear()
+    await installation.round(minutes=5)
+    assert (installation.inbox.recipients, installation.waiting()) == ([OPERATOR, CHIEF], 0)
+
+
 def test_the_test_message_reports_each_receiver(installation: Installation) -> None:
     reached = installation.call("alert", "test", "--json")
     assert reached.exit_code == 1  # the mail server is down
