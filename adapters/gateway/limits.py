@@ -6,6 +6,8 @@ share.
 
 from __future__ import annotations
 
+import importlib.util
+import logging
 import math
 import threading
 import time
@@ -13,17 +15,24 @@ from collections.abc import AsyncIterable, AsyncIterator
 from typing import Final, NamedTuple
 
 from limits import RateLimitItem, RateLimitItemPerDay, parse
-from limits.storage import MemoryStorage, storage_from_string
+from limits.errors import StorageError
+from limits.storage import MemoryStorage, SlidingWindowCounterSupport, storage_from_string
 from limits.strategies import SlidingWindowCounterRateLimiter
 
 from axis.errors import AxisError
 from axis.settings import GatewaySettings
+
+log = logging.getLogger(__name__)
 
 #: Bytes are counted in units of this size, to keep the counters small.
 QUOTA_UNIT_BYTES: Final = 64 * 1024
 _CHARGE_BATCH_BYTES: Final = 16 * QUOTA_UNIT_BYTES
 #: How often (s) expired counters are removed.
 SWEEP_INTERVAL_S: Final = 30.0
+#: How long (s) a process counts on its own after the shared store has failed.
+STORE_RETRY_S: Final = 30.0
+#: Calls to Redis block the event loop, so they must fail quickly.
+_REDIS_TIMEOUTS_S: Final = {"socket_timeout": 1.0, "socket_connect_timeout": 1.0}
 
 
 class _WindowCounts(NamedTuple):
@@ -86,6 +95,68 @@ class _SlidingWindowStorage(MemoryStorage):
             }
 
 
+class _SharedStorage(_SlidingWindowStorage):
+    """Counters in a shared store, which fall back to this process while the store is down."""
+
+    def __init__(self, shared: SlidingWindowCounterSupport) -> None:
+        super().__init__()
+        self._shared = shared
+        self._failed_at = -math.inf
+
+    def acquire_sliding_window_entry(
+        self, key: str, limit: int, expiry: int, amount: int = 1
+    ) -> bool:
+        """Record a hit unless it would exceed the limit, and return whether it was recorded."""
+        if self._is_store_usable():
+            try:
+                return self._shared.acquire_sliding_window_entry(key, limit, expiry, amount)
+            except StorageError as error:
+                self._record_failure(error)
+        return super().acquire_sliding_window_entry(key, limit, expiry, amount)
+
+    def get_sliding_window(self, key: str, expiry: int) -> tuple[int, float, int, float]:
+        """Return the hit count and remaining lifetime of the previous and current windows."""
+        if self._is_store_usable():
+            try:
+                return self._shared.get_sliding_window(key, expiry)
+            except StorageError as error:
+                self._record_failure(error)
+        return super().get_sliding_window(key, expiry)
+
+    def _is_store_usable(self) -> bool:
+        return time.monotonic() - self._failed_at >= STORE_RETRY_S
+
+    def _record_failure(self, error: StorageError) -> None:
+        self._failed_at = time.monotonic()
+        log.warning(
+            "the rate limit store is unavailable; counting in this process",
+            extra={"reason": type(error.storage_error).__name__},
+        )
+
+
+def _open_storage(url: str) -> _SlidingWindowStorage:
+    """Return the counters for the ``limits_store`` setting."""
+    if url == "memory://":
+        return _SlidingWindowStorage()
+    is_redis = url.startswith("redis")
+    if is_redis and importlib.util.find_spec("redis") is None:
+        raise AxisError("gateway.redis-absent")
+    invalid = AxisError(
+        "settings.invalid",
+        source="[gateway]",
+        reason="limits_store is not the URL of a supported store, or its client library "
+        "is not installed",
+    )
+    try:
+        options = _REDIS_TIMEOUTS_S if is_redis else {}
+        shared = storage_from_string(url, wrap_exceptions=True, **options)
+    except Exception as error:  # the library raises what its stores raise
+        raise invalid from error
+    if not isinstance(shared, SlidingWindowCounterSupport):
+        raise invalid
+    return _SharedStorage(shared)
+
+
 def _seconds_left_in_window(expiry: int, now: float) -> float:
     """Return the seconds remaining in the current rate limit window."""
     return expiry - now % expiry
@@ -112,25 +183,14 @@ class GatewayRateLimiter:
 
         Raises:
             AxisError: ``settings.invalid``: one of them is not of the form ``NUMBER/minute``.
+            AxisError: ``gateway.redis-absent``: the Redis client library is not installed.
         """
         self._rate = parse_rate(settings.rate, source="[gateway] rate")
         self._anonymous = parse_rate(settings.anonymous_rate, source="[gateway] anonymous_rate")
         self._quota = parse_rate(settings.quota, source="[gateway] quota")
-        try:
-            in_memory = settings.limits_store == "memory://"
-            store = (
-                _SlidingWindowStorage() if in_memory else storage_from_string(settings.limits_store)
-            )
-        except Exception as error:  # the library raises what its stores raise
-            raise AxisError(
-                "settings.invalid",
-                source="[gateway]",
-                reason="limits_store is not the URL of a supported store, or its client library "
-                "is not installed",
-            ) from error
         self._bytes = RateLimitItemPerDay(max(1, settings.quota_bytes // QUOTA_UNIT_BYTES))
         self._quota_bytes = settings.quota_bytes
-        self._window = SlidingWindowCounterRateLimiter(store)
+        self._window = SlidingWindowCounterRateLimiter(_open_storage(settings.limits_store))
 
     def enforce_rate_limit(self, system_id: str) -> None:
         """Count a system's request and raise an error if its rate limit is exceeded.
