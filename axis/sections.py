@@ -135,7 +135,7 @@ class LogSettings(SettingsSection, frozen=True):
 class TelemetrySettings(SettingsSection, frozen=True):
     """Settings for OpenTelemetry tracing.
 
-    Tracing requires the ``axis[telemetry]`` extra.
+    Tracing requires the ``telemetry`` extra.
     """
 
     endpoint: str = ""  #: OTLP over HTTP, such as ``http://127.0.0.1:4318/v1/traces``; empty: none

@@ -1,6 +1,6 @@
 """Sign with a key in a PKCS#11 token: a smart card, an HSM, or SoftHSM2 for tests.
 
-Needs the extra ``axis[pkcs11]``. The PIN is read from a file that only its owner may read.
+Requires the ``pkcs11`` extra. The PIN is read from a file that only its owner may read.
 """
 
 from __future__ import annotations

@@ -82,7 +82,7 @@ class Token:
 
 @pytest.fixture(scope="module")
 def token(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Token]:
-    pytest.importorskip("pkcs11", reason="the extra axis[pkcs11] is not installed")
+    pytest.importorskip("pkcs11", reason="the pkcs11 extra is not installed")
     module = next((path for path in MODULES if path.exists()), None)
     if module is None:
         pytest.skip("SoftHSM2 is not installed (apt install softhsm2)")

@@ -23,7 +23,7 @@ def swift(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PrivateSwift]:
     try:
         server.start()
     except NoSwiftError as error:
-        pytest.skip(f"{error}: pip install 'axis[test]' brings one")
+        pytest.skip(f"{error}: the test extra provides one")
     try:
         server.create_bucket("axis")
         yield server
