@@ -20,6 +20,7 @@ from typing import Final
 
 import httpx
 import msgspec
+import sqlalchemy as sa
 
 from adapters.tools.chaos.endpoint import SimulatedWebhookEndpoint, create_endpoint_certificate
 from adapters.tools.chaos.errors import ClusterError
@@ -36,7 +37,10 @@ from adapters.tools.chaos.reform import ReorganisationSimulator
 from adapters.tools.chaos.shipped_files import find_haproxy, read_shipped_file
 from adapters.tools.chaos.units import MachineSupervisor
 from adapters.tools.servers.swift import PrivateSwift
+from axis.directory.values import ReceiveMethod
 from axis.operations.embedded.errors import ServerCommandError
+from axis.sections import DoctorSettings
+from axis.services.offices.queries import load_current_directory
 from axis.settings import (
     SchedulerSettings,
     Settings,
@@ -186,12 +190,13 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
         postgresql[primary].initialise()
         postgresql[primary].start()
         wait_for_condition(postgresql[primary].is_ready, "PostgreSQL", machines[0])
+        postgresql[primary].execute(f"create role axis login replication password '{password}'")
         for name in MACHINE_NAMES[1:]:
             postgresql[name].clone_primary(postgresql[primary])
             postgresql[name].start()
         for object_store in swift.values():
             object_store.start()
-        postgresql[primary].execute("create database axis")
+        postgresql[primary].execute("create database axis owner axis")
         wait_for_condition(partial(_try_create_bucket, swift[primary]), "Swift", machines[0])
         wait_for_condition(
             lambda: all(node.is_ready() for node in rabbitmq.values()), "RabbitMQ", machines[0]
@@ -238,10 +243,20 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
         )
         cluster.require_sync_replication()
         cluster.wait_until_healthy()
+        _provision_systems(units[primary], engine)
         for unit in units.values():
             unit.start()
         wait_for_condition(partial(_is_balancer_ready, certificates), "HAProxy", machines[0])
         yield cluster
+
+
+def _provision_systems(units: MachineSupervisor, engine: sa.Engine) -> None:
+    """Create the RabbitMQ accounts that ``axis doctor`` expects for systems that use AMQP."""
+    for system in load_current_directory(engine).get_systems().values():
+        if system.receives_by == ReceiveMethod.AMQP:
+            done = units.run_command("system", "provision", system.system_id, "--yes")
+            if done.returncode:
+                raise ClusterError(what="RabbitMQ", machine=units.machine.name, reason=done.stderr)
 
 
 def _try_create_bucket(server: PrivateSwift) -> bool:
@@ -261,6 +276,7 @@ def _build_shared_settings(password: str, home: Path) -> Settings:
     return msgspec.structs.replace(
         shipped,
         gateway=msgspec.structs.replace(shipped.gateway, rate="1000000/minute"),
+        doctor=DoctorSettings(answer_s=60),  # all three machines share the cores of one
         courier=WebhookSenderSettings(
             allow=(f"{EXTERNAL_ADDRESS}/32",), lease_s=5, retry_first_s=1, retry_most_s=5
         ),
@@ -281,7 +297,7 @@ def _configure_machine(
     """Write a machine's settings and give it the shared keys and certificates."""
     machine = network.machines[name]
     home = Path(outside.home).parent / name / "axis"
-    shutil.copytree(outside.home, home)
+    shutil.copytree(outside.home, home, ignore=shutil.ignore_patterns("root.key", "issuing.key"))
     # The RabbitMQ node of this machine comes first; others are used only if it does not answer.
     own, first = f"{machine.address}:", f"{network.machines[MACHINE_NAMES[0]].address}:"
     url = own.join(part.replace(own, first) for part in outside.amqp.url.split(first))

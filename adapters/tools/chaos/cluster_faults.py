@@ -171,9 +171,9 @@ def _crash_machine(cluster: SimulatedCluster, name: str) -> RepairFunction:
     gone = not cluster.rabbitmq[name].is_running
 
     def repair() -> bool:
-        cluster.swift[name].start()
         cluster.postgresql[name].start()
         cluster.rabbitmq[name].start()
+        cluster.swift[name].start()
         cluster.units[name].start()
         return gone
 

@@ -20,7 +20,7 @@ from time import monotonic, sleep
 from typing import Any, Final
 
 from adapters.tools.chaos.errors import ClusterError
-from adapters.tools.chaos.network import SimulatedMachine
+from adapters.tools.chaos.network import EXTERNAL_ADDRESS, SimulatedMachine
 from adapters.tools.chaos.shipped_files import read_shipped_file
 from adapters.tools.servers.postgresql import find_postgresql
 from axis.operations.embedded.lease import ProgramSpec, ServerLease
@@ -29,6 +29,7 @@ from axis.operations.embedded.rabbitmq import find_epmd, find_rabbitmq
 START_TIMEOUT_S: Final = 120.0
 _PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 SERVER_USER: Final = "axis"
+_SUPERUSER: Final = "postgres"
 
 #: In place of the guide's ``rabbitmqctl add_user`` and ``add_vhost``.
 _RABBITMQ_ACCOUNT: Final = (
@@ -230,12 +231,13 @@ class PostgreSQLNode(ServerNode):
         secret.chmod(0o600)
         self._run_as_postgres(
             "initdb",
-            *("--pgdata", str(self.data), "--username", SERVER_USER, "--pwfile", str(secret)),
+            *("--pgdata", str(self.data), "--username", _SUPERUSER, "--pwfile", str(secret)),
             *("--auth", "scram-sha-256", "--encoding", "UTF8", "--locale", "C"),
             "--data-checksums",
         )
         with (self.data / "pg_hba.conf").open("a") as rules:
             rules.write("host all,replication axis 10.0.0.0/24 scram-sha-256\n")
+            rules.write(f"host all {_SUPERUSER} {EXTERNAL_ADDRESS}/32 scram-sha-256\n")
         self._configure()
 
     def clone_primary(self, primary: PostgreSQLNode) -> None:
@@ -306,7 +308,7 @@ class PostgreSQLNode(ServerNode):
         try:
             with psycopg.connect(
                 host=self.machine.address,
-                user=SERVER_USER,
+                user=_SUPERUSER,
                 password=self.password,
                 dbname="postgres",
                 autocommit=True,

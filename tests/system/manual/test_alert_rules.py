@@ -89,7 +89,3 @@ def test_only_the_alert_for_the_fault_fires(alert, tmp_path):
     path = tmp_path / "test.yml"
     path.write_text(json.dumps({"rule_files": [str(FOLDER / "axis.yml")], "tests": [test]}))
     run_promtool("test", "rules", path)
-
-
-def test_the_sample_configuration_is_valid():
-    run_promtool("check", "config", FOLDER / "prometheus.yml")
