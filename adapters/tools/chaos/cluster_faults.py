@@ -201,7 +201,8 @@ def create_vanishing_fault(process: str) -> Callable[[SimulatedCluster], RepairF
             lambda: (
                 _holds_lock(cluster, process, other)
                 if process in SINGLETON_PROCESSES
-                else _has_worked(cluster, process, since) and not _has_sessions(cluster, name)
+                else _has_worked(cluster, process, since)
+                and not _has_sessions(cluster, name, locking=True)
             ),
             f"the failover of the {process}",
             cluster.get_machine(other),
@@ -221,12 +222,17 @@ def _holds_lock(cluster: SimulatedCluster, process: str, name: str) -> bool:
     return find_lock_holder_address(cluster.engine, process) == cluster.get_machine(name).address
 
 
-def _has_sessions(cluster: SimulatedCluster, name: str) -> bool:
-    """Return whether PostgreSQL still has sessions of a machine, which may hold row locks."""
+def _has_sessions(cluster: SimulatedCluster, name: str, *, locking: bool = False) -> bool:
+    """Return whether PostgreSQL has sessions of a machine, or only those that hold locks.
+
+    A session that had not yet set its keepalive parameters outlives its machine. It holds no locks,
+    so it does not delay a failover.
+    """
     query = "select host(client_addr) from pg_stat_activity where backend_type = 'client backend'"
-    return (cluster.get_machine(name).address,) in cluster.postgresql[cluster.primary].execute(
-        query
-    )
+    if locking:
+        query += " and pid in (select pid from pg_locks)"
+    addresses = cluster.postgresql[cluster.primary].execute(query)
+    return (cluster.get_machine(name).address,) in addresses
 
 
 def _has_worked(cluster: SimulatedCluster, process: str, since: datetime) -> bool:
