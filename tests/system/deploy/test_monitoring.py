@@ -45,10 +45,11 @@ def monitored(tmp_path, postgresql_engine, amqp_url, rabbitmq):
     settings["hub"]["management"] = rabbitmq.management_url
     settings["alerts"]["every_s"] = 2
     (tmp_path / "axis.toml").write_bytes(msgspec.toml.encode(settings))
+    (tmp_path / "axis.toml").chmod(0o600)
     initialize_installation(axis.settings)
     folder = shutil.copytree(DEPLOY / "prometheus", tmp_path / "prometheus")
     config = folder / "prometheus.yml"
-    config.write_text(config.read_text().replace(":8049", f":{metrics}").replace("15s", "1s"))
+    config.write_text(config.read_text().replace(":8049", f":{metrics}"))
     environment = {key: value for key, value in os.environ.items() if not key.startswith("AXIS_")}
 
     def query(expression):
@@ -75,6 +76,7 @@ def monitored(tmp_path, postgresql_engine, amqp_url, rabbitmq):
         yield Running(axis=axis, url=f"http://127.0.0.1:{gateway}", tokens=tokens), query
 
 
+@pytest.mark.timeout(600)
 def test_a_healthy_axis_raises_no_alert_and_fills_every_panel(monitored):
     running, query = monitored
     until(
