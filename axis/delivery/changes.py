@@ -17,6 +17,7 @@ from axis.delivery.document import (
     Document,
     RecipientAddress,
     build_stub,
+    is_change,
     is_recall,
     is_update,
 )
@@ -132,13 +133,15 @@ def _plan_update(
         for package in documents.list_packages(match.document)
         if package.received_at <= submission.received_at and not is_recall(package)
     ]
+    late = _find_late_original(documents, match.document, submission.received_at)
     deliveries = documents.list_deliveries(earlier)
     # Some systems resend the whole list, and list remaining receivers as both removed and added.
     listed = envelope.business.receivers
     removed = {r.organ_id for r in listed if r.receiver_type is ReceiverType.REMOVED}
     current = [d for d in deliveries if documents.get_address(d).removed_by is None]
+    removable = [*current, *(_list_added_copies(documents, late) if late else ())]
     plan.removed = select_deliveries(
-        documents, current, submission.resolve(removed - set(envelope.added))
+        documents, removable, submission.resolve(removed - set(envelope.added))
     )
     removed_ids = {delivery.id for delivery in plan.removed}
     remaining = [delivery for delivery in current if delivery.id not in removed_ids]
@@ -146,17 +149,31 @@ def _plan_update(
     staying |= submission.resolve((*envelope.addresses, *envelope.added))
     plan.ask(documents, ChangeKind.REMOVAL, plan.removed)
     plan.ask(documents, ChangeKind.UPDATE, select_deliveries(documents, remaining, staying))
-    # Added offices get the original even if it arrived after the update.
-    known = [
-        *earlier,
-        *(p for p in documents.list_packages(match.document)[:1] if p not in earlier),
-    ]
-    versions = [package for package in documents.list_versions(match.document) if package in known]
-    late = documents.list_deliveries(known[len(earlier) :])
-    _plan_additions(plan, documents, submission, versions, remaining + late, deliveries + late)
+    versions = [p for p in documents.list_versions(match.document) if p in earlier]
+    _plan_additions(plan, documents, submission, versions, remaining, deliveries)
+    if late is not None and late.id not in documents.purged:
+        plan.additions += [
+            RecipientAddition(route=route, version=late, gets_update=False)
+            for route in admission.added
+        ]
     asked = {request.target.address for request in plan.requests}
     awaiting = list_awaiting_routes(match.document, admission.unnamed)
     plan.further_routes = [route for route in awaiting if route.address not in asked]
+
+
+def _find_late_original(documents: DocumentSet, document: Document, at: datetime) -> Package | None:
+    """Return a document's original, if it arrived after ``at`` but has been validated already."""
+    first = documents.list_packages(document)[:1]
+    return next((p for p in first if p.received_at > at and not is_change(p)), None)
+
+
+def _list_added_copies(documents: DocumentSet, original: Package) -> list[Delivery]:
+    """Return the deliveries of an original that exist only because updates have added offices."""
+    return [
+        delivery
+        for delivery in documents.list_deliveries([original])
+        if delivery.routed_at > original.decided_at and documents.get_address(delivery).added_by
+    ]
 
 
 def _plan_additions(

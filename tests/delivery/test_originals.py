@@ -213,8 +213,22 @@ def test_an_update_adds_offices_to_an_original_that_overtook_it(exchange) -> Non
     change = exchange.send(update(add="B C"), received_at=NOW)
     assert exchange.owner(change) is exchange.owner(original)
     assert exchange.states(original) == dict.fromkeys("ABC", "routed")
-    assert exchange.states(change) == {"A": "routed"}
+    assert exchange.states(change) == dict.fromkeys("ABC", "routed")
     assert exchange.load().list_packages(exchange.owner(original)) == [original, change]
+
+
+def test_an_office_added_by_a_second_early_update_gets_the_original(exchange) -> None:
+    original = exchange.send(document())
+    first = exchange.send(update(attachments=(FILE,)), received_at=NOW)
+    exchange.send(update(number=94, add="B"), received_at=NOW)
+    assert exchange.states(original) == exchange.states(first) == dict.fromkeys("AB", "routed")
+
+
+def test_an_early_update_removes_only_added_offices_from_the_original(exchange) -> None:
+    original = exchange.send(document("A C"))
+    exchange.send(update(add="B C"), received_at=NOW)
+    exchange.send(update(number=94, remove="B C"), received_at=NOW)
+    assert exchange.states(original) == {"A": "routed", "B": "recalled", "C": "routed"}
 
 
 @pytest.mark.parametrize(

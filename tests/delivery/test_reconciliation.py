@@ -11,7 +11,15 @@ from axis.delivery.document import RecipientAddress
 from axis.delivery.reconciliation import show_carried_deliveries
 from axis.delivery.rerouting import is_still_carried, separate_delivery
 from axis.delivery.routing import NO_ROUTING_FACTS
-from tests.delivery.builders import NOW, build_delivery, build_directory, document, recall, update
+from tests.delivery.builders import (
+    NOW,
+    build_delivery,
+    build_directory,
+    document,
+    recall,
+    status,
+    update,
+)
 
 MERGED = {"B": "A", "C": "A"}
 
@@ -164,3 +172,11 @@ def test_a_carrier_that_is_carried_itself_hands_over_its_addresses(exchange) -> 
             before = exchange.get(original, address)
             documents.changes.update(replace(before, office_id="a"))
     assert exchange.carriers(original) == {"B": "A", "C": "A"}
+
+
+def test_an_office_that_has_reported_on_its_copy_is_asked_about_the_carrier(exchange) -> None:
+    original = exchange.send(document("A B"))
+    exchange.send(status("03", "B"))
+    exchange.reorganise(closed=MERGED)
+    assert exchange.carriers(original) == {"A": "B"}
+    assert exchange.asked(exchange.send(recall("A B"))) == {"B": "recall pending"}

@@ -132,7 +132,8 @@ def select_copies(
 
     def is_named(copy: OfficeCopy) -> bool:
         offices = {copy.office, *copy.aliases}
-        return bool(named & {*copy.addresses, *offices, *map(axis.directory.resolve, offices)})
+        heirs = {axis.directory.resolve(office, is_document=False) for office in offices}
+        return bool(named & {*copy.addresses, *offices, *heirs})
 
     return list(filter(is_named, axis.list_copies(*packages)))
 
@@ -164,9 +165,11 @@ def record_request(
     axis: ReferenceAxis, change: str, copy: OfficeCopy, outcome: Outcome, *, is_withdrawal: bool
 ) -> None:
     office, message = copy.office, MESSAGES[change]
-    if axis.directory.is_divided(office) and office in message.addresses:
-        # The successor that receives the change answers it.
+    # The successor that receives the change answers it.
+    if office in message.addresses:
         office = axis.directory.resolve(office, is_document=isinstance(message, DocumentEnvelope))
+    elif (heir := axis.directory.resolve(office, is_document=False)) in message.addresses:
+        office = heir
     axis.requests = [r for r in axis.requests if r.change != change or r.copy is not copy]
     axis.requests.append(
         ReferenceRequest(
@@ -211,25 +214,39 @@ def apply_update(
         ]
         for kind in (ReceiverType.ADDED, ReceiverType.REMOVED)
     )
-    alive = filter(axis.is_alive, axis.list_copies(*list_full_versions(versions)))
-    supplied = {directory.resolve(copy.office) for copy in alive}
     kept = [code for code in added if versions and not is_removed(axis, versions[0], [code])]
-    lacking = [
-        code for code in added if code not in kept or directory.resolve(code) not in supplied
-    ]
+    lacking = [code for code in added if not _is_supplied(axis, versions, code)]
     latest = next(reversed(list_full_versions(versions)), None)
     if lacking and latest in axis.purged and not envelope.manifest:
         raise ExpectedRefusalError("change.content-purged")
     leaving = select_copies(axis, versions, removed)
     withdraw(axis, update, leaving, removed)
     addressed = select_copies(axis, versions, [*envelope.addresses, *(() if is_relayed else kept)])
-    ask(axis, update, (copy for copy in addressed if copy not in leaving))
+    staying = [copy for copy in addressed if copy not in leaving and _is_recipient(axis, copy)]
+    ask(axis, update, staying)
     for code in lacking:
         was_recipient = bool(select_copies(axis, versions, [code]))
         if latest and latest not in axis.purged and not (was_recipient and envelope.manifest):
             _deliver_again(axis, latest, code)
         if envelope.manifest or directory.is_remote(code) or was_recipient or latest is None:
             axis.deliver(update, code)
+
+
+def _is_supplied(axis: ReferenceAxis, versions: Sequence[str], code: str) -> bool:
+    """Return whether an earlier address still has its copy, or a new one leads to a copy."""
+    copies, resolve = axis.list_copies(*list_full_versions(versions)), axis.directory.resolve
+    own = [copy for copy in copies if code in copy.addresses]
+    if own and is_removed(axis, versions[0], [code]):
+        return False
+    return any(
+        (copy.is_waiting or copy.is_received) and not axis.is_returned(copy)
+        for copy in own or (copy for copy in copies if resolve(copy.office) == resolve(code))
+    )
+
+
+def _is_recipient(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
+    """Return whether a copy has an address that no update has removed."""
+    return not all(is_removed(axis, copy.package, [code, *copy.aliases]) for code in copy.addresses)
 
 
 def list_full_versions(packages: Sequence[str]) -> list[str]:
@@ -250,6 +267,10 @@ def is_removed(axis: ReferenceAxis, package: str, codes: Iterable[str]) -> bool:
     original, *updates = list_versions(axis, axis.originals.get(package, package))
     removed, codes = False, set(codes)
     is_addressee = not codes.isdisjoint(MESSAGES[original].addresses)
+    if isinstance(first := MESSAGES[original], DocumentEnvelope):
+        orphans = list_orphans(axis, get_reference(first).document_id, first.sender.organ_id)
+        if original in orphans:
+            updates, is_addressee = orphans, False
     for update in updates:
         if not is_addressee or axis.received_at[update] > axis.received_at[original]:
             removed |= not codes.isdisjoint(list_receivers(update, ReceiverType.REMOVED))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from adapters.tools.chaos.model.country import (
@@ -24,6 +24,7 @@ from adapters.tools.chaos.model.reference.transport import (
     ReferenceAxis,
 )
 from axis.delivery.states import DeliveryState as State
+from axis.delivery.status_rules import ChangeOutcome as Outcome
 
 
 def _build_axes() -> dict[str, ReferenceAxis]:
@@ -62,10 +63,12 @@ class ReferenceCountry:
 
     def run_relay(self) -> None:
         """Validate the queued packages in the order of arrival, which batches must not alter."""
+        self.home.batch = {package for package, _ in self.intake}
         for package, at in self.intake:
             axis, system = SYSTEM_BY_OFFICE[get_sender(package)]
             submit(self.axes[axis], package, system, at)
         self.intake.clear()
+        self.home.batch.clear()
 
     def run_schedulers(self) -> None:
         """Run one scheduler round on each axis."""
@@ -108,7 +111,13 @@ def _copy_state(here: ReferenceAxis, there: ReferenceAxis, copy: OfficeCopy) -> 
     for remote in (other for other in copies if copy.addresses[0] in other.addresses):
         if remote.state is State.REDIRECTED:
             target = next(other for other in copies if copy.addresses[0] in other.aliases)
+            moot = [
+                replace(request, outcome=Outcome.MOOT)
+                for request in here.requests
+                if request.copy is copy and request.outcome is Outcome.PENDING
+            ]
             new = here.redirect(copy, target.addresses[0])
+            here.requests[:0] = moot
             new.state, new.is_fetched, new.is_forwarded = State.FETCHED, True, True
         elif remote.state is State.RECALLED:
             here.recall(copy)

@@ -89,7 +89,8 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     reporter = status.sender.organ_id
     own = [r for r in axis.requests if axis.directory.inherits_from(reporter, r.office)]
     requests = [r for r in own if r.change in named or r.copy.package in about]
-    since = min((axis.received_at[name] for name in named), default=None)
+    carried = find_packages(axis, status.response_for, status.addresses[0])
+    since = min((axis.received_at[name] for name in carried), default=None)
     changes = [
         copy
         for copy in _list_change_copies(axis, status)
@@ -121,14 +122,18 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
 
 def _list_change_copies(axis: ReferenceAxis, status: StatusEnvelope) -> list[OfficeCopy]:
     """Return the copies of the changes that a status can be about."""
-    return [
-        copy
+    named = status.response_for
+    changes = [
+        (copy, change.document_id, get_reference(change))
         for copy in axis.copies
-        if isinstance(change := MESSAGES[copy.package], DocumentEnvelope)
-        and change.is_change
-        and status.response_for.document_id
-        in {change.document_id, get_reference(change).document_id}
+        if isinstance(change := MESSAGES[copy.package], DocumentEnvelope) and change.is_change
     ]
+    by_id = [
+        copy for copy, own, target in changes if named.document_id in {own, target.document_id}
+    ]
+    if by_id or _find_named(axis, status):
+        return by_id
+    return [copy for copy, _, target in changes if target.code == named.code]
 
 
 def _is_given_to(axis: ReferenceAxis, copy: OfficeCopy, office: str) -> bool:

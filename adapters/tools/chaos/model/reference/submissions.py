@@ -134,14 +134,15 @@ def _check_revision(axis: ReferenceAxis, dossier: DossierRevision) -> None:
 def _adopt_early_updates(axis: ReferenceAxis, original: str, *, is_relayed: bool) -> None:
     """Send a document to the offices that were added before it arrived."""
     document = changes.get_document(original)
-    for update in changes.list_orphans(axis, document.document_id, document.sender.organ_id):
-        axis.originals[update] = original
+    updates = changes.list_orphans(axis, document.document_id, document.sender.organ_id)
+    axis.originals |= dict.fromkeys(updates, original)
+    for update in updates:
         for code in changes.list_receivers(update, ReceiverType.ADDED):
             is_elsewhere = is_relayed and axis.directory.is_remote(code)
             if not is_elsewhere and not changes.is_removed(axis, update, [code]):
-                for copy in changes.select_copies(axis, [update], [code]):  # after redirections
+                for copy in changes.select_copies(axis, updates, [code]):  # after redirections
                     address = code if code in copy.addresses else copy.addresses[0]
-                    axis.deliver(original, address, is_routed=False)
+                    axis.deliver(original, address, is_routed=update in axis.batch)
 
 
 def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
@@ -162,6 +163,15 @@ def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
     changes.deliver_to_asked(axis, recall)
 
 
+def _is_wanted(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
+    """Return whether an office is still a recipient, or needs the package to learn of its removal."""
+    codes = [*copy.addresses, *copy.aliases]
+    if not changes.is_removed(axis, copy.package, codes):
+        return True
+    removed = changes.list_receivers(copy.package, ReceiverType.REMOVED)
+    return copy.state is not State.RECALLED and not set(removed).isdisjoint(codes)
+
+
 def _resubmit(
     axis: ReferenceAxis,
     package: str,
@@ -176,7 +186,7 @@ def _resubmit(
         is_due = (copy.state in FAILED or is_returned) and (
             forwarded_to is None or not set(forwarded_to).isdisjoint(copy.addresses)
         )
-        if is_due and not changes.is_removed(axis, package, [*copy.addresses, *copy.aliases]):
+        if is_due and _is_wanted(axis, copy):
             if is_valid:
                 axis.reopen(copy, is_routed=not addressed.isdisjoint(copy.addresses))
             else:

@@ -72,6 +72,7 @@ class ReferenceAxis:
     copies: list[OfficeCopy] = field(default_factory=list)
     requests: list[ReferenceRequest] = field(default_factory=list)
     purged: set[str] = field(default_factory=set)
+    batch: set[str] = field(default_factory=set)  #: the packages that are validated together
     has_upload: bool = False  #: the detached attachment is stored
 
     def list_accepted(self) -> list[str]:
@@ -146,12 +147,13 @@ class ReferenceAxis:
         if system is not None and (copy.state is State.HELD or system != copy.system):
             copy.state, copy.since = State.ROUTED, self.now
         for request in self.requests:
-            if request.copy is copy and request.office == copy.office:
+            is_pending = request.outcome is Outcome.PENDING
+            if request.copy is copy and request.office == copy.office and is_pending:
                 request.office = office
         copy.office, copy.system = office, system
         for other in self.list_copies(copy.package):
             if other is not copy and other.office == copy.office and self.is_alive(other):
-                if copy.status is not None and other.is_received:
+                if other.state is State.PARKED or (copy.status is not None and other.is_received):
                     continue
                 other.status = other.status or copy.status
                 other.addresses += copy.addresses
