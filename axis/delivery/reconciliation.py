@@ -20,7 +20,7 @@ from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import get_priority_lane
 from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.status_rules import ChangeOutcome
+from axis.delivery.status_rules import ChangeOutcome, ChangeRequestRecord
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import OrganId
@@ -182,7 +182,9 @@ def _follow_moves(documents: DocumentSet) -> None:
     }
     for request in list(documents.iter_requests()):
         office_id = new_offices.get((request.package_id, request.office_id))
-        if office_id is not None and request.outcome is ChangeOutcome.PENDING:
+        if office_id is None or request.outcome is not ChangeOutcome.PENDING:
+            continue
+        if not _stays_asked(documents, request):
             documents.put_request(replace(request, office_id=office_id))
     owned = [(move, owner) for move in moves if (owner := documents.get_owner(move[0].package_id))]
     for (before, after), document in owned:
@@ -192,6 +194,18 @@ def _follow_moves(documents: DocumentSet) -> None:
         left = (documents.find_delivery_to(key, before.address) for key in document.package_ids)
         if all(delivery is None or delivery.office_id != before.office_id for delivery in left):
             documents.remove_address(document, before.office_id, before.address)
+
+
+def _stays_asked(documents: DocumentSet, request: ChangeRequestRecord) -> bool:
+    """Return whether an office is asked about its own copy, and still gets the change."""
+    target = documents.find_delivery(request.delivery_id)
+    if target is None or target.office_id != request.office_id:
+        return False
+    return any(
+        delivery.office_id == request.office_id and documents.may_reach_office(delivery)
+        for delivery in documents.list_deliveries([documents.packages[request.package_id]])
+        if delivery.carried_by is None
+    )
 
 
 def _group_copies(documents: DocumentSet) -> Iterable[list[Delivery]]:

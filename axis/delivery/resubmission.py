@@ -11,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
+from uuid import UUID
 
 from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.change_requests import request_change
@@ -164,7 +165,8 @@ def repeat_withdrawals(
 ) -> None:
     """Apply resubmitted recalls and removals to documents that were resubmitted after them."""
     resent = {item.package.id: item for item in resubmissions}
-    for request in list(documents.iter_requests()):
+    due: dict[tuple[UUID, UUID], ChangeRequestRecord] = {}
+    for request in documents.iter_requests():
         change, document = resent.get(request.package_id), resent.get(request.target_package_id)
         if change is None or change.admission is None or change is document:
             continue
@@ -180,6 +182,10 @@ def repeat_withdrawals(
         decision = "removed_by" if is_update(change.package) else "recalled_by"
         documents.update_address(target, **{decision: change.package.id})
         (target,) = list_request_targets(documents, [target], is_stopping=True)
+        due[request.package_id, target.id] = request
+    # All targets are chosen first, because a carried delivery cannot be stopped after its carrier.
+    for (change_id, target_id), request in due.items():
+        target = documents.get_delivery(target_id)
         repeated = request_change(
             documents,
             target.id,
@@ -189,7 +195,7 @@ def repeat_withdrawals(
             office_id=request.office_id,
         )
         if repeated.outcome is ChangeOutcome.PENDING:
-            _deliver_request(documents, change.package, repeated, target, now)
+            _deliver_request(documents, resent[change_id].package, repeated, target, now)
 
 
 def _deliver_request(

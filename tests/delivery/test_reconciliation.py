@@ -9,7 +9,7 @@ import pytest
 
 from axis.delivery.document import RecipientAddress
 from axis.delivery.reconciliation import show_carried_deliveries
-from axis.delivery.rerouting import is_still_carried, separate_delivery
+from axis.delivery.rerouting import is_still_carried, release_held_delivery, separate_delivery
 from axis.delivery.routing import NO_ROUTING_FACTS
 from tests.delivery.builders import (
     NOW,
@@ -180,3 +180,27 @@ def test_an_office_that_has_reported_on_its_copy_is_asked_about_the_carrier(exch
     exchange.reorganise(closed=MERGED)
     assert exchange.carriers(original) == {"A": "B"}
     assert exchange.asked(exchange.send(recall("A B"))) == {"B": "recall pending"}
+
+
+def test_a_resubmitted_recall_stops_the_carrier_and_the_address_that_it_carries(exchange) -> None:
+    exchange.reorganise(closed=MERGED)
+    original, change = exchange.send(document("A B")), exchange.send(recall("A B"))
+    exchange.resend(original)
+    exchange.resend(change)
+    assert exchange.states(original) == dict.fromkeys("AB", "recalled")
+
+
+def test_an_office_stays_asked_if_another_address_of_the_change_leaves_it(exchange) -> None:
+    exchange.deliver(document("A"))
+    exchange.reorganise(closed=MERGED)
+    change = exchange.send(update("A B"))
+    with exchange.event() as documents:
+        separate_delivery(documents, exchange.get(change, "B"), exchange.now)
+    with exchange.event() as documents:
+        held = exchange.get(change, "B")
+        released = release_held_delivery(
+            held, build_directory(), documents.sealer, exchange.now, NO_ROUTING_FACTS
+        )
+        documents.changes.record(held, *released)
+    assert exchange.get(change, "B").office_id == "b"
+    assert [request.office_id for request in exchange.list_requests(change)] == ["a"]

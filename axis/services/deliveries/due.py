@@ -103,6 +103,7 @@ class DeliveryScheduler:
             and abs(current_round.at - self._aged_at) < EXPIRY_CHECK_INTERVAL
         ):
             return
+        self._reroute(self._load_directory(), _is_outdated)
         if current_round.resumes_at is None:
             self.expire_deliveries()
         self.send_reminders()
@@ -147,12 +148,6 @@ class DeliveryScheduler:
         if period == self._period:
             return 0
 
-        def reassign(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
-            if delivery.state not in OPEN_STATES:
-                return []
-            route = find_current_route(delivery, directory, at, facts)
-            return reroute_delivery(delivery, route, directory, self.sealer, at)
-
         def unpark(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
             """Release a delivery that is parked because of a queue its office no longer uses."""
             if delivery.held_reason not in AUTO_RELEASE_REASONS:
@@ -162,17 +157,33 @@ class DeliveryScheduler:
             return [] if is_stuck else release_delivery(route, self.sealer, at)
 
         self._separate_carried(directory)
-        with transaction(self.engine) as connection:
-            addresses = list_open_destinations(connection)
-        count = sum(
-            self._apply_to_pages(partial(list_deliveries_to, to=to), reassign)
-            for to in addresses
-            if _may_need_rerouting(to, directory, now)
-        )
+        count = self._reroute(directory, _may_need_rerouting)
         parked = partial(list_parked_deliveries, reasons=AUTO_RELEASE_REASONS)
         count += self._apply_to_pages(parked, unpark)
         self._period = period
         return count
+
+    def _reroute(
+        self,
+        directory: Directory,
+        is_due: Callable[[DeliveryDestination, Directory, datetime], bool],
+    ) -> int:
+        """Reroute the open deliveries to the destinations that are due, and count the changes."""
+
+        def reassign(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
+            if delivery.state not in OPEN_STATES:
+                return []
+            route = find_current_route(delivery, directory, at, facts)
+            return reroute_delivery(delivery, route, directory, self.sealer, at)
+
+        now = self.clock()
+        with transaction(self.engine) as connection:
+            addresses = list_open_destinations(connection)
+        return sum(
+            self._apply_to_pages(partial(list_deliveries_to, to=to), reassign)
+            for to in addresses
+            if is_due(to, directory, now)
+        )
 
     def _apply_to_pages(
         self,
@@ -294,6 +305,18 @@ class DeliveryScheduler:
             else:
                 self._directory = refresh_directory(connection, self._directory)
         return self._directory
+
+
+def _is_outdated(to: DeliveryDestination, directory: Directory, now: datetime) -> bool:
+    """Return whether a destination is a closed office, or a system that its office has left.
+
+    Such deliveries can appear long after the directory has changed, because a recall or update
+    first follows the route of the document that it changes.
+    """
+    office = directory.get_office(to.office_id, now)
+    system = directory.get_office_system(to.office_id, now)
+    is_active = office is not None and office.state == OfficeState.ACTIVE
+    return not is_active or system is None or system.system_id != to.system_id
 
 
 def _may_need_rerouting(to: DeliveryDestination, directory: Directory, now: datetime) -> bool:

@@ -110,6 +110,22 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "the link works",
             "send the recall of the letter",
         ],
+        [
+            "send the circular",
+            "the town's system fetches",
+            "the town gets a new eOffice",
+            "the clock works",
+            "send the update that removes the town",
+            "the clock works",
+        ],
+        [
+            "send the circular",
+            "send the recall from the town",
+            "the town is merged into the city",
+            "send the bare update that adds the town",
+            "the merger is revoked",
+            "the clock works",
+        ],
     ],
     ids=[
         "clock behind",
@@ -121,6 +137,8 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "versions at two successors",
         "recall sent again after a merger",
         "update before its document, over the link",
+        "removal after a change of system",
+        "update asks the successor, then the merger is revoked",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

@@ -115,6 +115,15 @@ def list_orphans(axis: ReferenceAxis, document_id: str | None, sender: str) -> l
     ]
 
 
+def list_updates(axis: ReferenceAxis, package: str) -> list[str]:
+    """Return the updates of a package's document, whether or not its original has arrived."""
+    if isinstance(message := MESSAGES[package], DocumentEnvelope):
+        orphans = list_orphans(axis, get_reference(message).document_id, message.sender.organ_id)
+        if package in orphans:
+            return orphans
+    return list_versions(axis, axis.originals.get(package, package))[1:]
+
+
 def list_receivers(update: str, kind: ReceiverType) -> list[str]:
     """Return the codes that an update adds or removes. A code in both lists counts as added."""
     listed = get_document(update).business.receivers
@@ -184,7 +193,7 @@ def record_request(
 
 def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
     """Send a change to the offices that must answer it, even if it does not address them."""
-    for request in axis.requests:
+    for request in sorted(axis.requests, key=lambda r: get_document(r.copy.package).is_change):
         if request.change != change or request.outcome is not Outcome.PENDING:
             continue
         copies, address = axis.list_copies(change), request.copy.addresses[0]
@@ -193,12 +202,13 @@ def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
         office = request.office if stays else axis.directory.resolve(request.office)
         if any(copy.office == office for copy in copies):
             continue
-        if is_used or office != request.office or request.copy.system is None:
+        if is_used or office != request.office:
             axis.deliver(change, office if is_used else address)
         else:  # it follows the document until the next scheduler round
             axis.deliver(change, address, is_routed=False)
             copy = axis.copies[-1]
-            copy.office, copy.system, copy.state = office, request.copy.system, State.ROUTED
+            copy.office, copy.system = office, request.copy.system
+            copy.state = State.ROUTED if copy.system else State.HELD
 
 
 def apply_update(
@@ -264,13 +274,9 @@ def _deliver_again(axis: ReferenceAxis, package: str, code: str) -> None:
 
 def is_removed(axis: ReferenceAxis, package: str, codes: Iterable[str]) -> bool:
     """Return whether the last update that lists one of the codes has removed it."""
-    original, *updates = list_versions(axis, axis.originals.get(package, package))
+    original, updates = axis.originals.get(package, package), list_updates(axis, package)
     removed, codes = False, set(codes)
-    is_addressee = not codes.isdisjoint(MESSAGES[original].addresses)
-    if isinstance(first := MESSAGES[original], DocumentEnvelope):
-        orphans = list_orphans(axis, get_reference(first).document_id, first.sender.organ_id)
-        if original in orphans:
-            updates, is_addressee = orphans, False
+    is_addressee = original not in updates and not codes.isdisjoint(MESSAGES[original].addresses)
     for update in updates:
         if not is_addressee or axis.received_at[update] > axis.received_at[original]:
             removed |= not codes.isdisjoint(list_receivers(update, ReceiverType.REMOVED))

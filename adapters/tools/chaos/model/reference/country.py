@@ -15,6 +15,7 @@ from adapters.tools.chaos.model.country import (
     TOWN_CODE,
 )
 from adapters.tools.chaos.model.packages import LARGE_PACKAGE, get_sender
+from adapters.tools.chaos.model.reference.changes import list_receivers, list_updates
 from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
 from adapters.tools.chaos.model.reference.submissions import submit
 from adapters.tools.chaos.model.reference.transport import (
@@ -25,6 +26,7 @@ from adapters.tools.chaos.model.reference.transport import (
 )
 from axis.delivery.states import DeliveryState as State
 from axis.delivery.status_rules import ChangeOutcome as Outcome
+from axis.envelope.values import ReceiverType
 
 
 def _build_axes() -> dict[str, ReferenceAxis]:
@@ -91,9 +93,11 @@ class ReferenceCountry:
 
     def _forward(self, name: str, package: str, copies: list[OfficeCopy]) -> None:
         there = self.axes[self.axes[name].directory.peer]
+        is_down = name == NATIONAL_AXIS and self.is_proxy_answering
         for copy in copies:
-            copy.state, copy.is_fetched = State.FETCHED, True
-        if name == NATIONAL_AXIS and self.is_proxy_answering:
+            if not (is_down and _must_wait(self.axes[name], copy)):
+                copy.state, copy.is_fetched = State.FETCHED, True
+        if is_down:
             return
         if name == NATIONAL_AXIS and self.has_size_limit and package == LARGE_PACKAGE:
             for copy in copies:
@@ -103,6 +107,22 @@ class ReferenceCountry:
         submit(there, package, name, at, [code for copy in copies for code in copy.addresses])
         for copy in copies:
             copy.is_forwarded = there.verdicts[package] is None
+
+
+def _must_wait(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
+    """Return whether the peer must first accept a change's target, or an office's addition."""
+    queued = axis.list_system_copies(axis.directory.peer, IN_MAILBOX)
+    unsent = [other for other in queued if not other.is_forwarded]
+    pending = [r for r in axis.requests if r.outcome is Outcome.PENDING and r.copy in unsent]
+    if any(r.change == copy.package != r.copy.package for r in pending):
+        return True
+    return any(
+        axis.received_at[update] > axis.received_at[copy.package]
+        and not any(r.change == update and r.copy is copy for r in pending)
+        for update in list_updates(axis, copy.package)
+        if copy.addresses[0] in list_receivers(update, ReceiverType.ADDED)
+        and any(other.package == update for other in unsent)
+    )
 
 
 def _copy_state(here: ReferenceAxis, there: ReferenceAxis, copy: OfficeCopy) -> None:

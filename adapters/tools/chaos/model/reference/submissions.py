@@ -14,7 +14,7 @@ from adapters.tools.chaos.model.packages import (
 )
 from adapters.tools.chaos.model.reference import changes, statuses
 from adapters.tools.chaos.model.reference.changes import ExpectedRefusalError
-from adapters.tools.chaos.model.reference.transport import FAILED, ReferenceAxis
+from adapters.tools.chaos.model.reference.transport import FAILED, OfficeCopy, ReferenceAxis
 from axis.delivery.states import DeliveryState as State
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType, StatusEnvelope
 
@@ -164,7 +164,7 @@ def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
 
 
 def _is_wanted(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
-    """Return whether an office is still a recipient, or needs the package to learn of its removal."""
+    """Return whether an office is a recipient, or needs the package to learn of its removal."""
     codes = [*copy.addresses, *copy.aliases]
     if not changes.is_removed(axis, copy.package, codes):
         return True

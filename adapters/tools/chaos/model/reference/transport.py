@@ -196,6 +196,10 @@ class ReferenceAxis:
         """Return the office for an address. A change stays with an open office that it asks."""
         if self._list_pending(copy) and copy.office not in self.directory.successors:
             return copy.office
+        return self._lead(copy, address)
+
+    def _lead(self, copy: OfficeCopy, address: str) -> str:
+        """Return the office to which the directory sends a package for an address."""
         is_document = isinstance(MESSAGES[copy.package], DocumentEnvelope)
         return self.directory.resolve(address, is_document=is_document)
 
@@ -258,7 +262,7 @@ class ReferenceAxis:
     def run_scheduler(self) -> None:
         """Follow the changes of the directory, and end the copies that are overdue."""
         for copy in list(self.copies):
-            moved = [code for code in copy.addresses if self._resolve(copy, code) != copy.office]
+            moved = [code for code in copy.addresses if self._lead(copy, code) != copy.office]
             if moved and moved != copy.addresses and self.is_alive(copy):
                 self._undo_merger(copy, set(moved) - copy.withdrawn)
             elif copy.state in {State.HELD, State.ROUTED} and not copy.is_fetched:
@@ -271,7 +275,10 @@ class ReferenceAxis:
     def _undo_merger(self, copy: OfficeCopy, addresses: set[str]) -> None:
         if addresses and self.now - copy.since <= timedelta(days=60):
             part = self.split(copy, addresses)
-            part.is_fetched = False
+            part.is_fetched, part.office = False, self._lead(part, part.addresses[0])
+            for request in self._list_pending(copy):
+                if request.copy.office == part.office:
+                    request.office = part.office
             self.reopen(part)
 
     def purge(self) -> None:
