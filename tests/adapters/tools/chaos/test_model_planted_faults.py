@@ -105,7 +105,7 @@ def a_clock_that_is_ahead_ends_everything(patch):
 
 @planted("new eOffice", MAILBOX_ASPECT)
 def pending_deliveries_stay_with_the_former_system(patch):
-    patch.setattr(due.DeliveryScheduler, "_reassign", lambda _self: 0)
+    patch.setattr(due.DeliveryScheduler, "_reroute", lambda *_args: 0)
 
 
 @planted("new eOffice", MAILBOX_ASPECT)

@@ -229,13 +229,13 @@ def apply_update(
     latest = next(reversed(list_full_versions(versions)), None)
     if lacking and latest in axis.purged and not envelope.manifest:
         raise ExpectedRefusalError("change.content-purged")
-    leaving = select_copies(axis, versions, removed)
-    withdraw(axis, update, leaving, removed)
+    withdraw(axis, update, select_copies(axis, versions, removed), removed)
+    leaving = select_copies(axis, versions, removed)  # shared copies may have been split
     addressed = select_copies(axis, versions, [*envelope.addresses, *(() if is_relayed else kept)])
     staying = [copy for copy in addressed if copy not in leaving and _is_recipient(axis, copy)]
     ask(axis, update, staying)
     for code in lacking:
-        was_recipient = bool(select_copies(axis, versions, [code]))
+        was_recipient = any(code in copy.addresses for copy in axis.list_copies(*versions))
         if latest and latest not in axis.purged and not (was_recipient and envelope.manifest):
             _deliver_again(axis, latest, code)
         if envelope.manifest or directory.is_remote(code) or was_recipient or latest is None:

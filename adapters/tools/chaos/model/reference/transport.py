@@ -43,9 +43,13 @@ class OfficeCopy:
 
     @property
     def is_received(self) -> bool:
-        """Whether the office has fetched the copy or reported on it, and has not refused it."""
-        is_known = self.is_fetched or self.status is not None
-        return is_known and self.state not in {State.REFUSED, State.RECALLED}
+        """Whether the office has reported on the copy, or its system has stored it."""
+        return self.is_stored or (self.status is not None and self.state is not State.RECALLED)
+
+    @property
+    def is_stored(self) -> bool:
+        """Whether the office's system has fetched the copy and has not refused it."""
+        return self.is_fetched and self.state not in {State.REFUSED, State.RECALLED}
 
 
 @dataclass(slots=True, kw_only=True, eq=False)
@@ -128,7 +132,7 @@ class ReferenceAxis:
 
     def reopen(self, copy: OfficeCopy, *, is_routed: bool = True) -> None:
         """Deliver a copy again. An office that still has the package can confirm it late."""
-        has_package = copy.is_fetched and copy.is_received and not self.is_returned(copy)
+        has_package = copy.is_stored and not self.is_returned(copy)
         copy.is_fetched = (
             has_package and copy.system == self._find_system(copy) != self.directory.peer
         )
@@ -216,7 +220,7 @@ class ReferenceAxis:
     def confirm(self, system: str) -> None:
         """Confirm everything that a system has fetched, however late."""
         for copy in self.copies:
-            if copy.system == system and copy.is_fetched and copy.is_received:
+            if copy.system == system and copy.is_stored:
                 copy.state, copy.is_resubmission_refused = State.CONFIRMED, False
 
     def refuse(self, system: str) -> None:
