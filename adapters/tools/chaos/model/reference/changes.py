@@ -115,6 +115,15 @@ def list_orphans(axis: ReferenceAxis, document_id: str | None, sender: str) -> l
     ]
 
 
+def list_updates(axis: ReferenceAxis, package: str) -> list[str]:
+    """Return the updates of a package's document, whether or not its original has arrived."""
+    if isinstance(message := MESSAGES[package], DocumentEnvelope):
+        orphans = list_orphans(axis, get_reference(message).document_id, message.sender.organ_id)
+        if package in orphans:
+            return orphans
+    return list_versions(axis, axis.originals.get(package, package))[1:]
+
+
 def list_receivers(update: str, kind: ReceiverType) -> list[str]:
     """Return the codes that an update adds or removes. A code in both lists counts as added."""
     listed = get_document(update).business.receivers
@@ -132,7 +141,8 @@ def select_copies(
 
     def is_named(copy: OfficeCopy) -> bool:
         offices = {copy.office, *copy.aliases}
-        return bool(named & {*copy.addresses, *offices, *map(axis.directory.resolve, offices)})
+        heirs = {axis.directory.resolve(office, is_document=False) for office in offices}
+        return bool(named & {*copy.addresses, *offices, *heirs})
 
     return list(filter(is_named, axis.list_copies(*packages)))
 
@@ -164,9 +174,11 @@ def record_request(
     axis: ReferenceAxis, change: str, copy: OfficeCopy, outcome: Outcome, *, is_withdrawal: bool
 ) -> None:
     office, message = copy.office, MESSAGES[change]
-    if axis.directory.is_divided(office) and office in message.addresses:
-        # The successor that receives the change answers it.
+    # The successor that receives the change answers it.
+    if office in message.addresses:
         office = axis.directory.resolve(office, is_document=isinstance(message, DocumentEnvelope))
+    elif (heir := axis.directory.resolve(office, is_document=False)) in message.addresses:
+        office = heir
     axis.requests = [r for r in axis.requests if r.change != change or r.copy is not copy]
     axis.requests.append(
         ReferenceRequest(
@@ -181,7 +193,7 @@ def record_request(
 
 def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
     """Send a change to the offices that must answer it, even if it does not address them."""
-    for request in axis.requests:
+    for request in sorted(axis.requests, key=lambda r: get_document(r.copy.package).is_change):
         if request.change != change or request.outcome is not Outcome.PENDING:
             continue
         copies, address = axis.list_copies(change), request.copy.addresses[0]
@@ -190,12 +202,13 @@ def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
         office = request.office if stays else axis.directory.resolve(request.office)
         if any(copy.office == office for copy in copies):
             continue
-        if is_used or office != request.office or request.copy.system is None:
+        if is_used or office != request.office:
             axis.deliver(change, office if is_used else address)
         else:  # it follows the document until the next scheduler round
             axis.deliver(change, address, is_routed=False)
             copy = axis.copies[-1]
-            copy.office, copy.system, copy.state = office, request.copy.system, State.ROUTED
+            copy.office, copy.system = office, request.copy.system
+            copy.state = State.ROUTED if copy.system else State.HELD
 
 
 def apply_update(
@@ -211,25 +224,39 @@ def apply_update(
         ]
         for kind in (ReceiverType.ADDED, ReceiverType.REMOVED)
     )
-    alive = filter(axis.is_alive, axis.list_copies(*list_full_versions(versions)))
-    supplied = {directory.resolve(copy.office) for copy in alive}
     kept = [code for code in added if versions and not is_removed(axis, versions[0], [code])]
-    lacking = [
-        code for code in added if code not in kept or directory.resolve(code) not in supplied
-    ]
+    lacking = [code for code in added if not _is_supplied(axis, versions, code)]
     latest = next(reversed(list_full_versions(versions)), None)
     if lacking and latest in axis.purged and not envelope.manifest:
         raise ExpectedRefusalError("change.content-purged")
-    leaving = select_copies(axis, versions, removed)
-    withdraw(axis, update, leaving, removed)
+    withdraw(axis, update, select_copies(axis, versions, removed), removed)
+    leaving = select_copies(axis, versions, removed)  # shared copies may have been split
     addressed = select_copies(axis, versions, [*envelope.addresses, *(() if is_relayed else kept)])
-    ask(axis, update, (copy for copy in addressed if copy not in leaving))
+    staying = [copy for copy in addressed if copy not in leaving and _is_recipient(axis, copy)]
+    ask(axis, update, staying)
     for code in lacking:
-        was_recipient = bool(select_copies(axis, versions, [code]))
+        was_recipient = any(code in copy.addresses for copy in axis.list_copies(*versions))
         if latest and latest not in axis.purged and not (was_recipient and envelope.manifest):
             _deliver_again(axis, latest, code)
         if envelope.manifest or directory.is_remote(code) or was_recipient or latest is None:
             axis.deliver(update, code)
+
+
+def _is_supplied(axis: ReferenceAxis, versions: Sequence[str], code: str) -> bool:
+    """Return whether an earlier address still has its copy, or a new one leads to a copy."""
+    copies, resolve = axis.list_copies(*list_full_versions(versions)), axis.directory.resolve
+    own = [copy for copy in copies if code in copy.addresses]
+    if own and is_removed(axis, versions[0], [code]):
+        return False
+    return any(
+        (copy.is_waiting or copy.is_received) and not axis.is_returned(copy)
+        for copy in own or (copy for copy in copies if resolve(copy.office) == resolve(code))
+    )
+
+
+def _is_recipient(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
+    """Return whether a copy has an address that no update has removed."""
+    return not all(is_removed(axis, copy.package, [code, *copy.aliases]) for code in copy.addresses)
 
 
 def list_full_versions(packages: Sequence[str]) -> list[str]:
@@ -247,9 +274,9 @@ def _deliver_again(axis: ReferenceAxis, package: str, code: str) -> None:
 
 def is_removed(axis: ReferenceAxis, package: str, codes: Iterable[str]) -> bool:
     """Return whether the last update that lists one of the codes has removed it."""
-    original, *updates = list_versions(axis, axis.originals.get(package, package))
+    original, updates = axis.originals.get(package, package), list_updates(axis, package)
     removed, codes = False, set(codes)
-    is_addressee = not codes.isdisjoint(MESSAGES[original].addresses)
+    is_addressee = original not in updates and not codes.isdisjoint(MESSAGES[original].addresses)
     for update in updates:
         if not is_addressee or axis.received_at[update] > axis.received_at[original]:
             removed |= not codes.isdisjoint(list_receivers(update, ReceiverType.REMOVED))

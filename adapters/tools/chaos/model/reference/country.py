@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from adapters.tools.chaos.model.country import (
@@ -15,6 +15,7 @@ from adapters.tools.chaos.model.country import (
     TOWN_CODE,
 )
 from adapters.tools.chaos.model.packages import LARGE_PACKAGE, get_sender
+from adapters.tools.chaos.model.reference.changes import list_receivers, list_updates
 from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
 from adapters.tools.chaos.model.reference.submissions import submit
 from adapters.tools.chaos.model.reference.transport import (
@@ -24,6 +25,8 @@ from adapters.tools.chaos.model.reference.transport import (
     ReferenceAxis,
 )
 from axis.delivery.states import DeliveryState as State
+from axis.delivery.status_rules import ChangeOutcome as Outcome
+from axis.envelope.values import ReceiverType
 
 
 def _build_axes() -> dict[str, ReferenceAxis]:
@@ -62,10 +65,12 @@ class ReferenceCountry:
 
     def run_relay(self) -> None:
         """Validate the queued packages in the order of arrival, which batches must not alter."""
+        self.home.batch = {package for package, _ in self.intake}
         for package, at in self.intake:
             axis, system = SYSTEM_BY_OFFICE[get_sender(package)]
             submit(self.axes[axis], package, system, at)
         self.intake.clear()
+        self.home.batch.clear()
 
     def run_schedulers(self) -> None:
         """Run one scheduler round on each axis."""
@@ -88,9 +93,11 @@ class ReferenceCountry:
 
     def _forward(self, name: str, package: str, copies: list[OfficeCopy]) -> None:
         there = self.axes[self.axes[name].directory.peer]
+        is_down = name == NATIONAL_AXIS and self.is_proxy_answering
         for copy in copies:
-            copy.state, copy.is_fetched = State.FETCHED, True
-        if name == NATIONAL_AXIS and self.is_proxy_answering:
+            if not (is_down and _must_wait(self.axes[name], copy)):
+                copy.state, copy.is_fetched = State.FETCHED, True
+        if is_down:
             return
         if name == NATIONAL_AXIS and self.has_size_limit and package == LARGE_PACKAGE:
             for copy in copies:
@@ -102,13 +109,35 @@ class ReferenceCountry:
             copy.is_forwarded = there.verdicts[package] is None
 
 
+def _must_wait(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
+    """Return whether the peer must first accept a change's target, or an office's addition."""
+    queued = axis.list_system_copies(axis.directory.peer, IN_MAILBOX)
+    unsent = [other for other in queued if not other.is_forwarded]
+    pending = [r for r in axis.requests if r.outcome is Outcome.PENDING and r.copy in unsent]
+    if any(r.change == copy.package != r.copy.package for r in pending):
+        return True
+    return any(
+        axis.received_at[update] > axis.received_at[copy.package]
+        and not any(r.change == update and r.copy is copy for r in pending)
+        for update in list_updates(axis, copy.package)
+        if copy.addresses[0] in list_receivers(update, ReceiverType.ADDED)
+        and any(other.package == update for other in unsent)
+    )
+
+
 def _copy_state(here: ReferenceAxis, there: ReferenceAxis, copy: OfficeCopy) -> None:
     """Give a forwarded copy the final state that it has at the peer."""
     copies = there.list_copies(copy.package)
     for remote in (other for other in copies if copy.addresses[0] in other.addresses):
         if remote.state is State.REDIRECTED:
             target = next(other for other in copies if copy.addresses[0] in other.aliases)
+            moot = [
+                replace(request, outcome=Outcome.MOOT)
+                for request in here.requests
+                if request.copy is copy and request.outcome is Outcome.PENDING
+            ]
             new = here.redirect(copy, target.addresses[0])
+            here.requests[:0] = moot
             new.state, new.is_fetched, new.is_forwarded = State.FETCHED, True, True
         elif remote.state is State.RECALLED:
             here.recall(copy)

@@ -43,9 +43,13 @@ class OfficeCopy:
 
     @property
     def is_received(self) -> bool:
-        """Whether the office has fetched the copy or reported on it, and has not refused it."""
-        is_known = self.is_fetched or self.status is not None
-        return is_known and self.state not in {State.REFUSED, State.RECALLED}
+        """Whether the office has reported on the copy, or its system has stored it."""
+        return self.is_stored or (self.status is not None and self.state is not State.RECALLED)
+
+    @property
+    def is_stored(self) -> bool:
+        """Whether the office's system has fetched the copy and has not refused it."""
+        return self.is_fetched and self.state not in {State.REFUSED, State.RECALLED}
 
 
 @dataclass(slots=True, kw_only=True, eq=False)
@@ -72,6 +76,7 @@ class ReferenceAxis:
     copies: list[OfficeCopy] = field(default_factory=list)
     requests: list[ReferenceRequest] = field(default_factory=list)
     purged: set[str] = field(default_factory=set)
+    batch: set[str] = field(default_factory=set)  #: the packages that are validated together
     has_upload: bool = False  #: the detached attachment is stored
 
     def list_accepted(self) -> list[str]:
@@ -127,7 +132,7 @@ class ReferenceAxis:
 
     def reopen(self, copy: OfficeCopy, *, is_routed: bool = True) -> None:
         """Deliver a copy again. An office that still has the package can confirm it late."""
-        has_package = copy.is_fetched and copy.is_received and not self.is_returned(copy)
+        has_package = copy.is_stored and not self.is_returned(copy)
         copy.is_fetched = (
             has_package and copy.system == self._find_system(copy) != self.directory.peer
         )
@@ -146,12 +151,13 @@ class ReferenceAxis:
         if system is not None and (copy.state is State.HELD or system != copy.system):
             copy.state, copy.since = State.ROUTED, self.now
         for request in self.requests:
-            if request.copy is copy and request.office == copy.office:
+            is_pending = request.outcome is Outcome.PENDING
+            if request.copy is copy and request.office == copy.office and is_pending:
                 request.office = office
         copy.office, copy.system = office, system
         for other in self.list_copies(copy.package):
             if other is not copy and other.office == copy.office and self.is_alive(other):
-                if copy.status is not None and other.is_received:
+                if other.state is State.PARKED or (copy.status is not None and other.is_received):
                     continue
                 other.status = other.status or copy.status
                 other.addresses += copy.addresses
@@ -194,6 +200,10 @@ class ReferenceAxis:
         """Return the office for an address. A change stays with an open office that it asks."""
         if self._list_pending(copy) and copy.office not in self.directory.successors:
             return copy.office
+        return self._lead(copy, address)
+
+    def _lead(self, copy: OfficeCopy, address: str) -> str:
+        """Return the office to which the directory sends a package for an address."""
         is_document = isinstance(MESSAGES[copy.package], DocumentEnvelope)
         return self.directory.resolve(address, is_document=is_document)
 
@@ -210,7 +220,7 @@ class ReferenceAxis:
     def confirm(self, system: str) -> None:
         """Confirm everything that a system has fetched, however late."""
         for copy in self.copies:
-            if copy.system == system and copy.is_fetched and copy.is_received:
+            if copy.system == system and copy.is_stored:
                 copy.state, copy.is_resubmission_refused = State.CONFIRMED, False
 
     def refuse(self, system: str) -> None:
@@ -256,7 +266,7 @@ class ReferenceAxis:
     def run_scheduler(self) -> None:
         """Follow the changes of the directory, and end the copies that are overdue."""
         for copy in list(self.copies):
-            moved = [code for code in copy.addresses if self._resolve(copy, code) != copy.office]
+            moved = [code for code in copy.addresses if self._lead(copy, code) != copy.office]
             if moved and moved != copy.addresses and self.is_alive(copy):
                 self._undo_merger(copy, set(moved) - copy.withdrawn)
             elif copy.state in {State.HELD, State.ROUTED} and not copy.is_fetched:
@@ -269,7 +279,10 @@ class ReferenceAxis:
     def _undo_merger(self, copy: OfficeCopy, addresses: set[str]) -> None:
         if addresses and self.now - copy.since <= timedelta(days=60):
             part = self.split(copy, addresses)
-            part.is_fetched = False
+            part.is_fetched, part.office = False, self._lead(part, part.addresses[0])
+            for request in self._list_pending(copy):
+                if request.copy.office == part.office:
+                    request.office = part.office
             self.reopen(part)
 
     def purge(self) -> None:
