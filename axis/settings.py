@@ -10,6 +10,7 @@ first file does not set.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
@@ -339,7 +340,8 @@ def parse_settings(
 
     Args:
         text: the content of the file, in TOML.
-        variables: environment variables, which override the file.
+        variables: environment variables, which override the file. Those that Kubernetes adds for
+            a Service are ignored.
         source: the name of the file, for error messages.
         running: TOML text with defaults for keys that neither the file nor the variables set.
 
@@ -348,7 +350,8 @@ def parse_settings(
     """
     overrides: dict[str, Any] = {}
     for name, value in sorted(variables.items()):
-        _apply_env_override(overrides, name, value)
+        if not _SERVICE_VARIABLE_PATTERN.fullmatch(f"{name}={value}"):
+            _apply_env_override(overrides, name, value)
     return read_form(
         Settings,
         text,
@@ -359,6 +362,17 @@ def parse_settings(
         prefix="AXIS_",
     )
 
+
+#: Variables that Kubernetes adds to every pod for a Service named ``axis`` or ``axis-…``. Only its
+#: value distinguishes ``AXIS_GATEWAY_PORT=tcp://…`` from the setting of the same name.
+_SERVICE_VARIABLE_PATTERN: Final = re.compile(
+    r"""AXIS(_\w+)?_(
+        SERVICE_(HOST|PORT(_\w+)?)=.*
+      | PORT=(tcp|udp|sctp)://.*
+      | PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?=.*
+    )""",
+    re.VERBOSE,
+)
 
 #: Environment variables that control commands and are not settings.
 _COMMAND_VARIABLES = frozenset({"AXIS_CONFIG", "AXIS_LANG"})

@@ -8,6 +8,7 @@ import pytest
 
 from axis.errors import AxisError
 from axis.settings import Settings, load_settings, parse_settings
+from tests.support.kubernetes import build_service_variables
 
 
 def _refused(text: str, **variables: str) -> AxisError:
@@ -48,6 +49,21 @@ def test_a_variable_that_is_unknown_is_refused(name: str):
     error = _refused("[relay]\nworkers = 2\n", **{name: "2"})
     assert error.facts["source"] == name
     assert error.facts["problem"] in {"settings.variable", "form.unknown-key"}
+
+
+@pytest.mark.parametrize("service", ["axis", "axis-gateway", "axis-metrics", "axis-database-rw"])
+def test_the_variables_of_a_kubernetes_service_are_ignored(service: str) -> None:
+    variables = build_service_variables(service, "10.96.0.7", {"http": 8040, "tcp-tls": 8443})
+    text = "[gateway]\nport = 9000\n"
+    given = parse_settings(text, variables | {"AXIS_RELAY_WORKERS": "3"}, source="axis.toml")
+    assert (given.gateway.port, given.relay.workers) == (9000, 3)
+    assert given.metrics == Settings().metrics
+
+
+def test_a_port_variable_that_is_not_a_service_address_is_still_a_setting() -> None:
+    assert parse_settings("", {"AXIS_GATEWAY_PORT": "9000"}, source="").gateway.port == 9000
+    assert _refused("", AXIS_GATEWAY_PORT="http://a:1").facts["source"] == "AXIS_GATEWAY_PORT"
+    assert _refused("", AXIS_PORT="9000").facts["source"] == "AXIS_PORT"
 
 
 def test_a_wrong_value_names_the_variable_that_it_came_from():

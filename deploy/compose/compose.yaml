@@ -1,16 +1,19 @@
 # Runs a complete installation in containers on one machine. Set DATABASE_PASSWORD and
 # BROKER_PASSWORD (letters and digits only) in .env in this folder, then run: docker compose up -d
+# See docs/operate/containers.md.
 name: axis
 
 x-axis: &axis
-  image: axis:latest
+  image: localhost/axis:latest
   build:
     context: ../..
     dockerfile: deploy/Containerfile
-  environment: &environment
+  environment:
     AXIS_CONFIG: /etc/axis/axis.toml
     AXIS_DATABASE_URL: postgresql://axis:${DATABASE_PASSWORD:?}@postgresql:5432/axis
     AXIS_AMQP_URL: amqp://axis:${BROKER_PASSWORD:?}@rabbitmq:5672/axis
+    # Connections from a reverse proxy on this machine arrive from the network's gateway address.
+    AXIS_GATEWAY_PROXIES: '["${NETWORK_PREFIX:-172.30.40}.1"]'
   volumes:
     - axis:/var/lib/axis
     - ./axis.toml:/etc/axis/axis.toml:ro
@@ -31,7 +34,7 @@ services:
       POSTGRES_INITDB_ARGS: --data-checksums
     volumes: ["postgresql:/var/lib/postgresql/data"]
     healthcheck:
-      test: [CMD, pg_isready, --username=axis, --dbname=axis]
+      test: [CMD, pg_isready, --host=127.0.0.1, --username=axis, --dbname=axis]
       interval: 5s
       retries: 30
     restart: unless-stopped
@@ -55,12 +58,16 @@ services:
 
   axis:
     <<: *axis
-    command: [serve]
+    init: true
+    entrypoint: [/bin/sh, -c]
+    command: ["axis init --wait 300 && exec axis serve"]
     depends_on:
       postgresql: {condition: service_healthy}
       rabbitmq: {condition: service_healthy}
     # The gateway port is published for a reverse proxy on this machine. See ../nginx/axis.conf.
-    ports: ["127.0.0.1:8040:8040", "127.0.0.1:8049:8049"]
+    ports:
+      - 127.0.0.1:${GATEWAY_PORT:-8040}:8040
+      - 127.0.0.1:${METRICS_PORT:-8049}:8049
     healthcheck:
       test:
         - CMD
@@ -69,6 +76,13 @@ services:
         - import urllib.request; urllib.request.urlopen("http://127.0.0.1:8040/ready", timeout=5)
       interval: 10s
       start_period: 60s
+
+networks:
+  default:
+    ipam:
+      config:
+        - subnet: ${NETWORK_PREFIX:-172.30.40}.0/24
+          gateway: ${NETWORK_PREFIX:-172.30.40}.1
 
 volumes:
   axis:

@@ -1,8 +1,14 @@
 # Manifests for the axis processes. To apply them, run: kubectl apply -k deploy/kubernetes
 # Deploy PostgreSQL and RabbitMQ (three nodes, quorum queues) with their own Kubernetes operators,
 # and put their URLs in the secret "axis-urls" (AXIS_DATABASE_URL, AXIS_AMQP_URL).
-# The keys are stored on the volume. To create them, run "axis notary init" once in axis-relay
-# with kubectl exec, before the first document is sent.
+# Every pod first runs "axis init", which creates or upgrades the tables, the queues and the keys.
+# The keys are stored on the volume. See docs/operate/containers.md.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: axis
+  labels: {app.kubernetes.io/name: axis}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -18,6 +24,7 @@ data:
     [gateway]
     host = "0.0.0.0"
     port = 8040
+    proxies = ["192.0.2.0/24"]  # replace with the addresses of the ingress controller's pods
 
     [metrics]
     host = "0.0.0.0"
@@ -27,7 +34,7 @@ data:
     [logs]
     format = "json"
 ---
-# Shared volume for package content and ledger tiles. Data must be durable after fsync.
+# Shared volume for the keys, package content and ledger tiles. Data must be durable after fsync.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -49,34 +56,6 @@ spec:
   ports:
     - {name: http, port: 8040, targetPort: http}
 ---
-# Upgrades the database schema to the image's version before the processes start.
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: axis-db-upgrade
-  labels: {app.kubernetes.io/name: axis}
-spec:
-  backoffLimit: 6
-  template:
-    metadata:
-      labels: {app.kubernetes.io/name: axis, app.kubernetes.io/component: db-upgrade}
-    spec:
-      restartPolicy: OnFailure
-      automountServiceAccountToken: false
-      securityContext: {runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
-      containers:
-        - name: axis
-          image: axis:latest
-          args: [db, upgrade]
-          envFrom: [{secretRef: {name: axis-urls}}]
-          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
-          volumeMounts:
-            - {name: settings, mountPath: /etc/axis, readOnly: true}
-            - {name: data, mountPath: /var/lib/axis}
-      volumes:
-        - {name: settings, configMap: {name: axis}}
-        - {name: data, persistentVolumeClaim: {claimName: axis}}
----
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -92,7 +71,27 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 40
-      securityContext: {runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: init
+          image: axis:latest
+          args: [init, --wait, "300"]
+          envFrom: [{secretRef: {name: axis-urls}}]
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/axis, readOnly: true}
+            - {name: data, mountPath: /var/lib/axis}
+            - {name: tmp, mountPath: /tmp}
       containers:
         - name: axis
           image: axis:latest
@@ -126,7 +125,27 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 40
-      securityContext: {runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: init
+          image: axis:latest
+          args: [init, --wait, "300"]
+          envFrom: [{secretRef: {name: axis-urls}}]
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/axis, readOnly: true}
+            - {name: data, mountPath: /var/lib/axis}
+            - {name: tmp, mountPath: /tmp}
       containers:
         - name: axis
           image: axis:latest
@@ -136,8 +155,13 @@ spec:
             - {name: http, containerPort: 8040}
           readinessProbe:
             httpGet: {path: /ready, port: http}
+            timeoutSeconds: 5
+          startupProbe:
+            httpGet: {path: /health, port: http}
+            failureThreshold: 30
           livenessProbe:
             httpGet: {path: /health, port: http}
+            timeoutSeconds: 5
           resources:
             requests: {cpu: 500m, memory: 256Mi}
             limits: {memory: 1Gi}
@@ -166,7 +190,27 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 40
-      securityContext: {runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: init
+          image: axis:latest
+          args: [init, --wait, "300"]
+          envFrom: [{secretRef: {name: axis-urls}}]
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/axis, readOnly: true}
+            - {name: data, mountPath: /var/lib/axis}
+            - {name: tmp, mountPath: /tmp}
       containers:
         - name: axis
           image: axis:latest
@@ -200,7 +244,27 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 40
-      securityContext: {runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: init
+          image: axis:latest
+          args: [init, --wait, "300"]
+          envFrom: [{secretRef: {name: axis-urls}}]
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/axis, readOnly: true}
+            - {name: data, mountPath: /var/lib/axis}
+            - {name: tmp, mountPath: /tmp}
       containers:
         - name: axis
           image: axis:latest
@@ -235,7 +299,27 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 40
-      securityContext: {runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: init
+          image: axis:latest
+          args: [init, --wait, "300"]
+          envFrom: [{secretRef: {name: axis-urls}}]
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/axis, readOnly: true}
+            - {name: data, mountPath: /var/lib/axis}
+            - {name: tmp, mountPath: /tmp}
       containers:
         - name: axis
           image: axis:latest
@@ -270,11 +354,86 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 40
-      securityContext: {runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: init
+          image: axis:latest
+          args: [init, --wait, "300"]
+          envFrom: [{secretRef: {name: axis-urls}}]
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/axis, readOnly: true}
+            - {name: data, mountPath: /var/lib/axis}
+            - {name: tmp, mountPath: /tmp}
       containers:
         - name: axis
           image: axis:latest
           args: [courier]
+          envFrom: [{secretRef: {name: axis-urls}}]
+          resources:
+            requests: {cpu: 250m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/axis, readOnly: true}
+            - {name: data, mountPath: /var/lib/axis}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - {name: settings, configMap: {name: axis}}
+        - {name: data, persistentVolumeClaim: {claimName: axis}}
+        - {name: tmp, emptyDir: {}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: axis-peers
+  labels: {app.kubernetes.io/name: axis, app.kubernetes.io/component: peers}
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  selector:
+    matchLabels: {app.kubernetes.io/name: axis, app.kubernetes.io/component: peers}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: axis, app.kubernetes.io/component: peers}
+    spec:
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 40
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: init
+          image: axis:latest
+          args: [init, --wait, "300"]
+          envFrom: [{secretRef: {name: axis-urls}}]
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/axis, readOnly: true}
+            - {name: data, mountPath: /var/lib/axis}
+            - {name: tmp, mountPath: /tmp}
+      containers:
+        - name: axis
+          image: axis:latest
+          args: [peer, run]
           envFrom: [{secretRef: {name: axis-urls}}]
           resources:
             requests: {cpu: 250m, memory: 256Mi}
@@ -305,7 +464,27 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 40
-      securityContext: {runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: init
+          image: axis:latest
+          args: [init, --wait, "300"]
+          envFrom: [{secretRef: {name: axis-urls}}]
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/axis, readOnly: true}
+            - {name: data, mountPath: /var/lib/axis}
+            - {name: tmp, mountPath: /tmp}
       containers:
         - name: axis
           image: axis:latest

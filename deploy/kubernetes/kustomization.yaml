@@ -4,4 +4,4 @@ kind: Kustomization
 namespace: axis
 resources: [axis.yaml]
 images:
-  - {name: axis, newName: axis, newTag: latest}
+  - {name: axis, newName: registry.example.vn/axis, newTag: "1"}
