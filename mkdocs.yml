@@ -78,6 +78,7 @@ nav:
       - operate/storage.md
       - operate/rabbitmq.md
       - operate/cluster.md
+      - operate/containers.md
       - operate/capacity.md
   - Audit:
       - audit.md

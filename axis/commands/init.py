@@ -31,9 +31,13 @@ def init(session: CommandSession, wait_s: float) -> None:
     """
     from axis.workers.process import restrict_file_permissions
     from axis.workers.serve.initialization import initialize_installation
+    from axis.workers.serve.key_modes import repair_key_modes
 
     restrict_file_permissions()
-    keys = initialize_installation(session.load_configured_settings(), wait_s=wait_s)
+    settings = session.load_configured_settings()
+    for path in repair_key_modes(settings):
+        print_message("removed the group's access to {path}", path=path)
+    keys = initialize_installation(settings, wait_s=wait_s)
     for path in keys:
         print_message("made {path}", path=path)
     if keys:

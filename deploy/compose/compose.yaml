@@ -28,11 +28,11 @@ services:
   postgresql:
     image: docker.io/library/postgres:17-bookworm
     environment:
-      POSTGRES_USER: axis
-      POSTGRES_DB: axis
       POSTGRES_PASSWORD: ${DATABASE_PASSWORD:?}
       POSTGRES_INITDB_ARGS: --data-checksums
-    volumes: ["postgresql:/var/lib/postgresql/data"]
+    volumes:
+      - postgresql:/var/lib/postgresql/data
+      - ./postgresql.sql:/docker-entrypoint-initdb.d/axis.sql:ro
     healthcheck:
       test: [CMD, pg_isready, --host=127.0.0.1, --username=axis, --dbname=axis]
       interval: 5s

@@ -54,7 +54,7 @@ def check_settings(context: CheckContext, findings: CheckFindings) -> None:
 def check_secrets(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every key file exists and that no other account can read it."""
     count = 0
-    for key, path in _list_secret_files(context.settings):
+    for key, path in list_secret_files(context.settings):
         try:
             mode = path.stat().st_mode
         except OSError:
@@ -68,7 +68,8 @@ def check_secrets(context: CheckContext, findings: CheckFindings) -> None:
     findings.note(files=count)
 
 
-def _list_secret_files(settings: Settings) -> Iterator[tuple[str, Path]]:
+def list_secret_files(settings: Settings) -> Iterator[tuple[str, Path]]:
+    """Yield the setting and the path of each file that holds a secret."""
     if not is_token_uri(settings.notary.key):
         yield "[notary] key", settings.path(settings.notary.key)
     yield "[notary] salt_key", settings.path(settings.notary.salt_key)

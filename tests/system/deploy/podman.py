@@ -18,7 +18,7 @@ PODMAN = FOLDER / "bin" / "podman"
 STAND_INS = Path(__file__).with_name("stand_ins")
 BASE_IMAGE = "localhost/debian"
 COMPOSE_REQUIREMENT = "podman-compose==1.5.0"
-#: Variables and files that let pip and apt in a build reach the same package sources as the host.
+#: Variables and files that let pip in a build reach the same package sources as the host.
 _PIP_VARIABLES = ("PIP_INDEX_URL", "PIP_CERT", "PIP_DEFAULT_TIMEOUT", "SSL_CERT_FILE")
 _PIP_FILES = ("/etc/pip.conf", os.environ.get("PIP_CERT"), os.environ.get("SSL_CERT_FILE"))
 
@@ -56,6 +56,7 @@ def configure_podman() -> None:
     folder = shlex.quote(str(FOLDER))
     PODMAN.write_text(
         f"#!/bin/sh\nexport CONTAINERS_CONF={folder}/containers.conf\n"
+        "export DISABLE_HC_SYSTEMD=true\n"  # the tests run the health checks themselves
         f'export CONTAINERS_STORAGE_CONF={folder}/storage.conf\nexec /usr/bin/podman "$@"\n'
     )
     PODMAN.chmod(0o755)
@@ -66,11 +67,14 @@ def import_base_image() -> None:
     if run(PODMAN, "image", "exists", BASE_IMAGE, check=False).returncode == 0:
         return
     archive = FOLDER / "base.tar"
-    files = sorted({name.lstrip("/") for name in _PIP_FILES if name and Path(name).is_file()})
+    paths = [Path(name) for name in _PIP_FILES if name]
+    paths += [p for p in Path("/etc/apt/apt.conf.d").glob("*") if b"Acquire::" in p.read_bytes()]
+    files = sorted({f".{path}" for path in paths if path.is_file()})
     variables = {name: os.environ[name] for name in _PIP_VARIABLES if name in os.environ}
     variables["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
     try:
-        run("tar", "-cf", archive, "--exclude=*.deb", "-C", get_base_root(), ".")
+        replaced = [f"--exclude={name}" for name in files]
+        run("tar", "-cf", archive, "--exclude=*.deb", *replaced, "-C", get_base_root(), ".")
         run("tar", "-rhf", archive, "-C", "/", *files)
         podman(
             "import", *(f"--change=ENV {k}={v}" for k, v in variables.items()), archive, BASE_IMAGE
@@ -79,10 +83,24 @@ def import_base_image() -> None:
         archive.unlink(missing_ok=True)
 
 
-def build_axis_image(tag: str) -> None:
+def remove_containers() -> None:
+    """Remove everything from the tests' storage except the images."""
+    podman("pod", "rm", "--all", "--force", "--time=0")
+    podman("rm", "--all", "--force", "--time=0")
+    podman("volume", "rm", "--all", "--force")
+    podman("secret", "rm", "--all")
+    podman("network", "prune", "--force")
+
+
+def build_axis_image(*tags: str) -> None:
     """Build the shipped Containerfile on the Debian root."""
     file = CHECKOUT / "deploy" / "Containerfile"
-    _build(f"--build-arg=BASE={BASE_IMAGE}", f"--file={file}", f"--tag={tag}", CHECKOUT)
+    before = podman("images", "--quiet", "--no-trunc", tags[0]).split()
+    options = [f"--build-arg=BASE={BASE_IMAGE}", f"--file={file}", *(f"--tag={t}" for t in tags)]
+    _build(*options, CHECKOUT)
+    # Every change of the source would otherwise leave a large image in the cache.
+    for image in set(before) - set(podman("images", "--quiet", "--no-trunc", tags[0]).split()):
+        podman("rmi", "--force", image)
 
 
 def build_stand_in(target: str, tag: str) -> None:

@@ -71,7 +71,7 @@ def test_each_kind_of_process_can_be_a_unit_and_a_deployment(sqlite_engine: sa.E
     head = (UNITS / "axis@.service").read_text("utf-8").partition("[Unit]")[0]
     assert {kind for kind in kinds if f"axis@{kind}" not in head} == set()
     deployed = {m["metadata"]["name"] for m in manifests() if m["kind"] == "Deployment"}
-    assert deployed == {f"axis-{kind}" for kind in kinds}
+    assert deployed == {f"axis-{kind}" for kind in kinds | {"peers"}}
 
 
 def test_systemd_accepts_the_units(tmp_path: Path) -> None:
@@ -104,7 +104,9 @@ def test_the_compose_file_waits_for_its_servers_and_opens_nothing_to_the_world()
     services = compose()["services"]
     assert set(services) == {"postgresql", "rabbitmq", "axis"}
     axis = services["axis"]
-    refuse_wrong_call(" ".join(["axis", *axis["command"]]))
+    (script,) = axis["command"]
+    for command in script.split(" && "):
+        refuse_wrong_call(command.removeprefix("exec "))
     assert set(axis["environment"]) - {"AXIS_CONFIG"} <= variables()
     for name, need in axis["depends_on"].items():
         assert need == {"condition": "service_healthy"}
@@ -121,16 +123,19 @@ def test_the_compose_file_waits_for_its_servers_and_opens_nothing_to_the_world()
 
 
 def test_every_pod_starts_a_command_as_nobody_special() -> None:
-    works = [m for m in manifests() if m["kind"] in {"Deployment", "Job"}]
+    works = [m for m in manifests() if m["kind"] == "Deployment"]
     for work in works:
         pod = work["spec"]["template"]["spec"]
         assert pod["securityContext"]["runAsNonRoot"] is True
         assert pod["automountServiceAccountToken"] is False
-        (container,) = pod["containers"]
-        refuse_wrong_call(" ".join(["axis", *container["args"]]))
-        assert container["securityContext"]["readOnlyRootFilesystem"] is True
-        mounts = {mount["name"] for mount in container["volumeMounts"]}
-        assert mounts == {volume["name"] for volume in pod["volumes"]}
+        assert pod["enableServiceLinks"] is False
+        assert pod["securityContext"]["fsGroupChangePolicy"] == "OnRootMismatch"
+        assert [container["args"][0] for container in pod["initContainers"]] == ["init"]
+        for container in pod["initContainers"] + pod["containers"]:
+            refuse_wrong_call(" ".join(["axis", *container["args"]]))
+            assert container["securityContext"]["readOnlyRootFilesystem"] is True
+            mounts = {mount["name"] for mount in container["volumeMounts"]}
+            assert mounts == {volume["name"] for volume in pod["volumes"]}
         labels = work["spec"]["template"]["metadata"]["labels"]
         wanted = work["spec"].get("selector", {}).get("matchLabels", {})
         assert wanted.items() <= labels.items()
@@ -139,6 +144,13 @@ def test_every_pod_starts_a_command_as_nobody_special() -> None:
         service["spec"]["selector"].items() <= w["spec"]["template"]["metadata"]["labels"].items()
         for w in works
     )
+
+
+def test_the_manifests_create_their_namespace_and_can_be_applied_again() -> None:
+    text = (DEPLOY / "kubernetes" / "kustomization.yaml").read_text("utf-8")
+    namespaces = [m["metadata"]["name"] for m in manifests() if m["kind"] == "Namespace"]
+    assert namespaces == [yaml.safe_load(text)["namespace"]]
+    assert "Job" not in {m["kind"] for m in manifests()}  # a Job's image cannot be changed
 
 
 def test_the_image_starts_the_axis_as_its_own_account() -> None:
