@@ -48,7 +48,9 @@ services:
       RABBITMQ_DEFAULT_USER: axis
       RABBITMQ_DEFAULT_PASS: ${BROKER_PASSWORD:?}
       RABBITMQ_DEFAULT_VHOST: axis
-    volumes: ["rabbitmq:/var/lib/rabbitmq"]
+    volumes:
+      - rabbitmq:/var/lib/rabbitmq
+      - ./rabbitmq.conf:/etc/rabbitmq/conf.d/20-axis.conf:ro
     healthcheck:
       test: [CMD, rabbitmq-diagnostics, --quiet, check_port_connectivity]
       interval: 10s

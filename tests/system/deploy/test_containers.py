@@ -204,8 +204,8 @@ def test_compose_delivers_a_document_and_keeps_its_data(tmp_path: Path) -> None:
     axis.check_doctor()
 
 
-def start_servers() -> dict[str, Any]:
-    """Start PostgreSQL and RabbitMQ in the pods' network, and return the Secret with their URLs."""
+def start_servers() -> None:
+    """Start PostgreSQL and RabbitMQ in the pods' network, and create the Secret with their URLs."""
     podman("network", "create", NETWORK)
     start = ("run", "--detach", f"--network={NETWORK}", "--pull=never")
     podman(
@@ -216,6 +216,7 @@ def start_servers() -> dict[str, Any]:
     podman(
         *(*start, "--name=rabbitmq", f"--env=RABBITMQ_DEFAULT_PASS={BROKER_PASSWORD}"),
         *("--env=RABBITMQ_DEFAULT_USER=axis", "--env=RABBITMQ_DEFAULT_VHOST=axis"),
+        f"--volume={COMPOSE_FILE.parent}/rabbitmq.conf:/etc/rabbitmq/conf.d/20-axis.conf:ro",
         SERVICES["rabbitmq"]["image"],
     )
     urls = {
@@ -223,7 +224,7 @@ def start_servers() -> dict[str, Any]:
         "AXIS_AMQP_URL": f"amqp://axis:{BROKER_PASSWORD}@rabbitmq:5672/axis",
     }
     data = {name: b64encode(url.encode()).decode() for name, url in urls.items()}
-    return {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "axis-urls"}, "data": data}
+    podman("secret", "create", "axis-urls", "-", stdin=json.dumps(data))
 
 
 def load_manifests() -> dict[str, list[dict[str, Any]]]:
@@ -258,7 +259,7 @@ def list_role_containers(role: str = "") -> list[dict[str, Any]]:
 
 def test_kubernetes_manifests_deliver_a_document_also_after_fs_group() -> None:
     objects = load_manifests()
-    configuration = [start_servers(), *objects["ConfigMap"]]
+    start_servers()
     deployments = {item["metadata"]["name"]: item for item in objects["Deployment"]}
     group = deployments["axis-notary"]["spec"]["template"]["spec"]["securityContext"]["fsGroup"]
     # Like a provisioned volume, this one belongs to root and is writable only through fsGroup.
@@ -267,7 +268,7 @@ def test_kubernetes_manifests_deliver_a_document_also_after_fs_group() -> None:
     volume = Path(podman("volume", "inspect", "--format={{.Mountpoint}}", claim))
     apply_fs_group(volume, group)
 
-    play(*configuration, *deployments.values())
+    play(*objects["ConfigMap"], *deployments.values())
     gateway = list_role_containers("axis-gateway")[0]["Id"]
     networks = json.loads(podman("inspect", "--format={{json .NetworkSettings.Networks}}", gateway))
     axis = RunningAxis(gateway, f"http://{networks[NETWORK]['IPAddress']}:8040")
@@ -281,8 +282,7 @@ def test_kubernetes_manifests_deliver_a_document_also_after_fs_group() -> None:
 
     # If it does not match, as after a restore, the next pod's mount opens every file to the group.
     apply_fs_group(volume, group)
-    podman("secret", "rm", "axis-urls")
-    play(*configuration, deployments["axis-notary"])
+    play(*objects["ConfigMap"], deployments["axis-notary"])
     assert {stat.S_IMODE(key.stat().st_mode) for key in volume.glob("*.key")} == {0o600}
     axis.deliver_document(2)
     axis.check_doctor()
