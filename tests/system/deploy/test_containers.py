@@ -8,7 +8,7 @@ import stat
 import time
 from base64 import b64encode
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -159,8 +159,10 @@ def _clean_up(images: None) -> Iterator[None]:
         remove_containers()
 
 
-def is_healthy(container: str) -> bool:
-    return run(PODMAN, "healthcheck", "run", container, check=False).returncode == 0
+def are_services_healthy() -> bool:
+    """Run the health check of each Compose service, which Podman leaves to systemd's timers."""
+    checks = [run(PODMAN, "healthcheck", "run", f"axis_{s}_1", check=False) for s in SERVICES]
+    return all(check.returncode == 0 for check in checks)
 
 
 def test_the_image_has_the_optional_dependencies_and_runs_without_root() -> None:
@@ -182,9 +184,12 @@ def test_compose_delivers_a_document_and_keeps_its_data(tmp_path: Path) -> None:
     def start() -> None:
         with ThreadPoolExecutor(1) as pool:
             starting = pool.submit(run, *compose, "-f", COMPOSE_FILE, "up", "-d")
-            for service in ("postgresql", "rabbitmq", "axis"):
-                wait_until(lambda: is_healthy(f"axis_{service}_1"), service)  # noqa: B023
+            # With Podman 4.6 or newer, "up" waits until the servers' health checks have passed.
+            while not wait([starting], timeout=10).done:
+                are_services_healthy()
             starting.result()
+        wait_until(axis.is_ready, "the gateway")
+        wait_until(are_services_healthy, "the health checks")
 
     start()
     axis.register_offices()
