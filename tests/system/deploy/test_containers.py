@@ -246,6 +246,8 @@ def load_manifests() -> dict[str, list[dict[str, Any]]]:
         variables |= build_service_variables(service["metadata"]["name"], "192.0.2.7", ports)
     for deployment in objects["Deployment"]:
         pod = deployment["spec"]["template"]["spec"]
+        # Podman 4.3 would restart a finished init container. This also makes every crash visible.
+        pod["restartPolicy"] = "Never"
         for container in pod["initContainers"] + pod["containers"]:
             container["image"] = POD_IMAGE
             container["env"] = [{"name": name, "value": value} for name, value in variables.items()]
@@ -294,7 +296,4 @@ def test_kubernetes_manifests_deliver_a_document_also_after_fs_group() -> None:
 
     containers = list_role_containers()
     assert len(containers) == sum(item["spec"]["replicas"] for item in deployments.values())
-    states = podman(
-        "inspect", "--format={{.State.Status}} {{.RestartCount}}", *(c["Id"] for c in containers)
-    )
-    assert set(states.splitlines()) == {"running 0"}
+    assert {container["State"] for container in containers} == {"running"}
