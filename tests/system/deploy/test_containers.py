@@ -165,8 +165,13 @@ def are_services_healthy() -> bool:
     return all(check.returncode == 0 for check in checks)
 
 
-def test_the_image_has_the_optional_dependencies_and_runs_without_root() -> None:
-    program = "import obstore, opentelemetry.sdk, os; print(os.getuid(), os.getgid())"
+def test_the_image_is_complete_and_runs_without_root() -> None:
+    program = (
+        "import importlib.resources, obstore, opentelemetry.sdk, os, redis\n"
+        "chaos = importlib.resources.files('adapters.tools.chaos')\n"
+        "assert (chaos / 'cluster_files' / 'axis.toml').is_file()\n"
+        "print(os.getuid(), os.getgid())"
+    )
     options = ("--rm", "--network=none", "--entrypoint=/opt/axis/bin/python")
     assert podman("run", *options, POD_IMAGE, "-c", program) == "10001 10001"
 
