@@ -255,6 +255,7 @@ def load_manifests() -> dict[str, list[dict[str, Any]]]:
         pod["restartPolicy"] = "Never"
         for container in pod["initContainers"] + pod["containers"]:
             container["image"] = POD_IMAGE
+            container.pop("ports", None)  # Podman 4.3 would publish them on the host
             container["env"] = [{"name": name, "value": value} for name, value in variables.items()]
     return objects
 
