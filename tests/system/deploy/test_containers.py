@@ -9,6 +9,7 @@ import time
 from base64 import b64encode
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
+from copy import deepcopy
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -260,6 +261,24 @@ def load_manifests() -> dict[str, list[dict[str, Any]]]:
     return objects
 
 
+def split_replicas(deployment: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield a Deployment for each replica, with its own ``emptyDir`` volumes.
+
+    Podman 4.3 shares an ``emptyDir`` among all pods that use the same volume name.
+    """
+    for number in range(deployment["spec"]["replicas"]):
+        replica = deepcopy(deployment)
+        name = replica["metadata"]["name"] = f"{deployment['metadata']['name']}-{number}"
+        replica["spec"]["replicas"] = 1
+        pod = replica["spec"]["template"]["spec"]
+        private = {volume["name"] for volume in pod["volumes"] if "emptyDir" in volume}
+        mounts = [m for c in pod["initContainers"] + pod["containers"] for m in c["volumeMounts"]]
+        for item in pod["volumes"] + mounts:
+            if item["name"] in private:
+                item["name"] += f"-{name}"
+        yield replica
+
+
 def play(*objects: dict[str, Any]) -> None:
     options = ("--replace", "--build=false", f"--network={NETWORK}")
     podman("kube", "play", *options, "-", stdin=yaml.safe_dump_all(objects))
@@ -273,15 +292,16 @@ def list_role_containers(role: str = "") -> list[dict[str, Any]]:
 def test_kubernetes_manifests_deliver_a_document_also_after_fs_group() -> None:
     objects = load_manifests()
     start_servers()
-    deployments = {item["metadata"]["name"]: item for item in objects["Deployment"]}
-    group = deployments["axis-notary"]["spec"]["template"]["spec"]["securityContext"]["fsGroup"]
+    deployments = [replica for item in objects["Deployment"] for replica in split_replicas(item)]
+    notary = next(item for item in deployments if item["metadata"]["name"] == "axis-notary-0")
+    group = notary["spec"]["template"]["spec"]["securityContext"]["fsGroup"]
     # Like a provisioned volume, this one belongs to root and is writable only through fsGroup.
     (claim,) = (item["metadata"]["name"] for item in objects["PersistentVolumeClaim"])
     podman("volume", "create", "--opt=o=uid=0,gid=0", "--opt=nocopy", claim)
     volume = Path(podman("volume", "inspect", "--format={{.Mountpoint}}", claim))
     apply_fs_group(volume, group)
 
-    play(*objects["ConfigMap"], *deployments.values())
+    play(*objects["ConfigMap"], *deployments)
     gateway = list_role_containers("axis-gateway")[0]["Id"]
     networks = json.loads(podman("inspect", "--format={{json .NetworkSettings.Networks}}", gateway))
     axis = RunningAxis(gateway, f"http://{networks[NETWORK]['IPAddress']}:8040")
@@ -295,11 +315,11 @@ def test_kubernetes_manifests_deliver_a_document_also_after_fs_group() -> None:
 
     # If it does not match, as after a restore, the next pod's mount opens every file to the group.
     apply_fs_group(volume, group)
-    play(*objects["ConfigMap"], deployments["axis-notary"])
+    play(*objects["ConfigMap"], notary)
     assert {stat.S_IMODE(key.stat().st_mode) for key in volume.glob("*.key")} == {0o600}
     axis.deliver_document(2)
     axis.check_doctor()
 
     containers = list_role_containers()
-    assert len(containers) == sum(item["spec"]["replicas"] for item in deployments.values())
+    assert len(containers) == len(deployments)
     assert {container["State"] for container in containers} == {"running"}
