@@ -58,6 +58,7 @@ axis cert register ca/offices/G22.pem --office G22
 axis system secret new vpcp
 """
 SIGN_DOCUMENT = """
+chmod 600 ca/offices/G22.key  # the office's key is on the volume only in this test
 echo "Báo cáo tháng 11" > letter.txt
 axis envelope new --from G22 --to H49 --number {number} --notation VPCP-TTĐT --subject "Báo cáo" \
     --signer "Nguyễn Văn Mẫu" --place "Hà Nội" --attachment letter.txt --output {number}.edxml
