@@ -1,0 +1,55 @@
+"""Reads the commands from the manual's pages and runs them on a simulated or a real system."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from typing import Protocol
+
+from tests.support.paths import CHECKOUT
+
+PAGES = CHECKOUT / "docs" / "operate"
+
+
+class Shell(Protocol):
+    """A system on which code blocks can be run."""
+
+    #: Whether the system also runs the commands that are shown with a ``#`` prompt.
+    runs_root_steps: bool
+
+    def follow(self, block: str, *, instead: dict[str, str] | None = None) -> str:
+        """Run a code block after replacing the given example values, and return its output."""
+
+
+def blocks(page: Path, *, root_steps: bool = False, section: str = "") -> list[str]:
+    """Return the ``sh`` blocks of a page, or of the sections whose heading matches ``section``.
+
+    With ``root_steps``, each command with a ``#`` prompt is included as a block of its own.
+    """
+    parts = re.split(r"^## ", page.read_text("utf-8"), flags=re.MULTILINE)
+    text = "".join(part for part in parts if re.match(section, part))
+    found: list[str] = []
+    for kind, block in re.findall(r"^```(sh|console)\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
+        if kind == "sh":
+            found.append(block)
+        elif root_steps:
+            found += re.findall(r"^# (.*\n)", block, re.MULTILINE)
+    assert found, f"{page} has no commands in a section that matches {section!r}"
+    return found
+
+
+def follow(shell: Shell, page: str, section: str = "") -> str:
+    """Run the code blocks of a page or of some of its sections, and return their output."""
+    output = ""
+    for block in blocks(PAGES / page, root_steps=shell.runs_root_steps, section=section):
+        instead = _read_enrollment(shell) if "enrollment approve" in block else None
+        output += shell.follow(block, instead=instead)
+    return output
+
+
+def _read_enrollment(shell: Shell) -> dict[str, str]:
+    """Return the ID and fingerprint that the office would read out over the telephone."""
+    listed = shell.follow("axis enrollment list --json\n")
+    request = next(json.loads(line) for line in listed.splitlines() if line.startswith("{"))
+    return {"4f1c9a20b7d3": request["id"], "9c41-e2aa-07b1-55d0-f3c2": request["fingerprint"]}
