@@ -110,8 +110,10 @@ def boot_guest() -> Iterator[Guest]:
         assert guest.init_pid, log.read_text()
         stack.callback(lambda: nspawn.poll() is not None or guest.cut_power())
         _wait_until(
-            lambda: guest.call("systemctl", "is-system-running").stdout.strip()
-            in {"running", "degraded"},
+            lambda: (
+                guest.call("systemctl", "is-system-running").stdout.strip()
+                in {"running", "degraded"}
+            ),
             "the guest has booted",
         )
         yield guest

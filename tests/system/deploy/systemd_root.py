@@ -30,7 +30,7 @@ rm /usr/sbin/policy-rc.d
 _BUILD_WHEELS = """
 python3 -m venv /tmp/venv
 cd /mnt/source
-/tmp/venv/bin/pip wheel -q -c constraints.txt -w /mnt/wheels setuptools .
+/tmp/venv/bin/pip wheel -q --use-pep517 -c constraints.txt -w /mnt/wheels setuptools .
 rm /mnt/wheels/axis-*.whl
 """
 

@@ -32,13 +32,11 @@ from tests.support.paths import CHECKOUT
 from tests.system.manual.desk import write_program
 
 UNITS = CHECKOUT / "deploy" / "systemd"
+POSTGRESQL_UNIT = "postgresql@15-main"
 MAIN = "/var/lib/postgresql/15/main"
 PATIENCE_S = 120.0
-
-
-def blocks(page: Path) -> list[str]:
-    """Return the code blocks of a page that are run: those marked ``sh``."""
-    return re.findall(r"^```sh\n(.*?)^```", page.read_text("utf-8"), re.MULTILINE | re.DOTALL)
+#: The simulated machine has no accounts for the axis and the agent.
+_OTHER_ACCOUNTS = re.compile(r"^chown .*|sudo -u (axis|truc) |-o truc -g truc ", re.MULTILINE)
 
 
 def exec_start(unit: str) -> list[str]:
@@ -52,6 +50,8 @@ def exec_start(unit: str) -> list[str]:
 
 class Machine:
     """One installation, with a PostgreSQL of its own."""
+
+    runs_root_steps = False
 
     def __init__(
         self, root: Path, postgresql: PrivatePostgreSQL, rabbitmq: PrivateRabbitMQ, amqp_url: str
@@ -112,6 +112,8 @@ class Machine:
         url = self.postgresql.database_url("axis")
         as_postgres = "setpriv --reuid=postgres --regid=postgres --clear-groups "
         for before, after in (
+            ("https://truc.example.vn --ca /etc/axis/tls/chain.pem", "http://127.0.0.1:8040"),
+            ("https://truc.example.vn", "http://127.0.0.1:8040"),
             (MAIN, str(self.postgresql.data)),
             ("postgresql://axis:MAT-KHAU@127.0.0.1:5432/axis", url),
             ("amqp://axis:MAT-KHAU@127.0.0.1:5672/axis", self.amqp_url),
@@ -125,7 +127,7 @@ class Machine:
             *self.ports.items(),
         ):
             text = text.replace(before, after)
-        return text
+        return _OTHER_ACCOUNTS.sub("", text)
 
     def _environment(self) -> dict[str, str]:
         server = urlsplit(self.postgresql.url)
@@ -184,6 +186,7 @@ class Machine:
         units = [word for word in words if not word.startswith("-") and word != "KILL"]
         act: dict[str, Callable[[str], None]] = {
             "start": self._start,
+            "enable": self._start,  # the pages always add --now
             "stop": self._stop,
             "kill": self._kill,
         }
@@ -191,7 +194,7 @@ class Machine:
             act[verb](unit)
 
     def _start(self, unit: str) -> None:
-        if unit == "postgresql":
+        if unit == POSTGRESQL_UNIT:
             self.postgresql.start()
             self._follow_the_port()
             return
@@ -224,7 +227,7 @@ class Machine:
         return ["setpriv", "--pdeathsig=TERM", *change]
 
     def _stop(self, unit: str) -> None:
-        if unit == "postgresql":
+        if unit == POSTGRESQL_UNIT:
             self.postgresql.stop()
         elif process := self._units.pop(unit, None):
             process.terminate()
@@ -232,7 +235,7 @@ class Machine:
 
     def _kill(self, unit: str) -> None:
         """Kill all processes of a unit at once, as a power failure would."""
-        if unit == "postgresql":
+        if unit == POSTGRESQL_UNIT:
             self.postgresql.kill()
         elif unit == "rabbitmq-server":
             # All tests share one RabbitMQ, which keeps running: delete this installation's data.

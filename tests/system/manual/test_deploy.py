@@ -58,7 +58,7 @@ def test_a_unit_starts_a_command_and_reaches_nothing_else_of_the_machine(unit: s
     assert service["ProtectSystem"] == "strict"
     assert service["NoNewPrivileges"] == "yes"
     assert service["CapabilityBoundingSet"] == ""
-    assert service["Restart"] == "always"
+    assert service["Type"] == "oneshot" or service["Restart"] == "always"
 
 
 def test_each_kind_of_process_can_be_a_unit_and_a_deployment(sqlite_engine: sa.Engine) -> None:

@@ -18,7 +18,8 @@ from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
 from tests.support.documents import G22, H41, document, package
 from tests.support.installation import Installation, build
-from tests.system.manual.machine import CHECKOUT, PATIENCE_S, Machine, blocks
+from tests.system.manual.machine import CHECKOUT, PATIENCE_S, Machine
+from tests.system.manual.pages import blocks
 
 PAGE = CHECKOUT / "docs" / "operate" / "upgrade.md"
 #: A migration of the next version; it only adds to tables in use.

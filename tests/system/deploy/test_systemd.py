@@ -1,0 +1,77 @@
+"""The operator's guides work as written, with real systemd, PostgreSQL, RabbitMQ, nginx and TLS."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+
+import pytest
+
+from tests.system.deploy.systemd_guest import Guest, boot_guest
+from tests.system.manual.pages import PAGES, blocks, follow
+
+UNITS = ("axis", "axis-agent", "axis-wal", "nginx")
+
+
+@pytest.mark.timeout(3600)  # the first run also builds the Debian system
+def test_the_guides_lead_from_an_empty_machine_to_a_recovery_on_another_one() -> None:
+    with boot_guest() as first:
+        follow(first, "install.md")
+        follow(first, "onboard.md")
+        assert "12/BC-UBND" in first.follow("axis inbox vpcp\n")
+        check_delivery_through_nginx(first, "7816")
+
+        output = follow(first, "backup.md")
+        assert "notary.rolled-back" in output
+        check_delivery_through_nginx(first, "7822")
+        follow(first, "backup.md", "Set up backups")  # the second night
+        check_health(first)
+
+        follow(first, "disaster.md", "Simulate a failure")
+        first.cut_power()
+        with boot_guest() as second:
+            prepare_new_machine(first, second)
+            follow(second, "disaster.md", r"[2-5]\.")
+            follow(second, "backup.md", "Restart the backups")
+            assert list_lost_documents(second) == {"7823"}
+            follow(second, "disaster.md", r"6\.")
+            assert list_lost_documents(second) == set()
+            check_delivery_through_nginx(second, "7823")
+            check_health(second)
+
+
+def prepare_new_machine(lost: Guest, new: Guest) -> None:
+    """Carry out step 1 of the recovery, on a machine that assigns different user IDs."""
+    new.follow("useradd --system monitoring\n")
+    subprocess.run(["cp", "-a", lost.root / "srv" / "backup", new.root / "srv"], check=True)
+    follow(new, "install.md", r"[12]\.")
+    (add_user,) = (b for b in blocks(PAGES / "onboard.md", root_steps=True) if "useradd" in b)
+    new.follow(add_user)
+    for name in ("axis", "truc"):
+        subprocess.run(["cp", "-a", lost.root / "srv" / name, new.root / "srv"], check=True)
+        new.follow(f"chown -R {name}:{name} /srv/{name}\n")
+
+
+def list_lost_documents(guest: Guest) -> set[str]:
+    """Return the numbers of the documents that the guide tells the operator to ask for."""
+    return set(re.findall(r"(\d+)/VPCP-TTĐT", follow(guest, "backup.md", "Resubmit lost")))
+
+
+def check_delivery_through_nginx(guest: Guest, number: str) -> None:
+    """Check that the agent has fetched exactly the signed file, and has fetched it over TLS."""
+    signed = (guest.root / "srv" / "axis" / f"{number}-signed.edxml").read_bytes()
+    inbox = guest.root / "srv" / "truc" / "inbox"
+    assert [path.read_bytes() for path in inbox.rglob("*.edxml")].count(signed) == 1
+    # Port 80 only redirects, so every successful request has used TLS.
+    log = (guest.root / "var" / "log" / "nginx" / "access.log").read_text()
+    sizes = re.findall(r'"GET /v1/deliveries/\S+/body" 200 (\d+) ', log)
+    assert any(int(size) >= len(signed) for size in sizes), log
+
+
+def check_health(guest: Guest) -> None:
+    """Check that ``axis doctor`` exits with 0, and that the services run and start at boot."""
+    guest.follow("timeout 120 sh -c 'until axis doctor --quiet; do sleep 1; done'\n")
+    for unit in UNITS:
+        guest.follow(f"systemctl is-active {unit}\nsystemctl is-enabled {unit}\n")
+    assert guest.follow("systemctl show -P NRestarts axis\n").strip() == "0"
+    assert guest.follow("systemctl show -P Result axis-init\n").strip() == "success"
