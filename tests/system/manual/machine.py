@@ -117,7 +117,7 @@ class Machine:
             (MAIN, str(self.postgresql.data)),
             ("postgresql://axis:MAT-KHAU@127.0.0.1:5432/axis", url),
             ("amqp://axis:MAT-KHAU@127.0.0.1:5672/axis", self.amqp_url),
-            ("sudo -u postgres ", as_postgres if os.geteuid() == 0 else ""),
+            ("sudo -iu postgres ", as_postgres if os.geteuid() == 0 else ""),
             ("/opt/axis/bin/axis ", f"{self.root}/bin/axis "),
             ("/opt/axis-next/bin/axis ", f"{self.root}/bin/axis-next "),
             ("/etc/axis", f"{self.root}/etc"),
