@@ -7,10 +7,14 @@ import subprocess
 
 import pytest
 
-from tests.system.deploy.systemd_guest import Guest, boot_guest
+from tests.system.deploy.systemd_guest import SOURCE, Guest, boot_guest
 from tests.system.manual.pages import PAGES, blocks, follow
 
-UNITS = ("axis", "axis-agent", "axis-wal", "nginx")
+OTHER_UNITS = ["axis-agent", "axis-wal", "nginx"]
+PROCESS_UNITS = [
+    "axis-peers",
+    *(f"axis@{n}" for n in ("relay", "gateway", "notary", "clock", "hub", "courier", "metrics")),
+]
 
 
 @pytest.mark.timeout(3600)  # the first run also builds the Debian system
@@ -25,7 +29,8 @@ def test_the_guides_lead_from_an_empty_machine_to_a_recovery_on_another_one() ->
         assert "notary.rolled-back" in output
         check_delivery_through_nginx(first, "7822")
         follow(first, "backup.md", "Set up backups")  # the second night
-        check_health(first)
+        upgrade(first)
+        check_health(first, ["axis"])
 
         follow(first, "disaster.md", "Simulate a failure")
         first.cut_power()
@@ -37,7 +42,19 @@ def test_the_guides_lead_from_an_empty_machine_to_a_recovery_on_another_one() ->
             follow(second, "disaster.md", r"6\.")
             assert list_lost_documents(second) == set()
             check_delivery_through_nginx(second, "7823")
-            check_health(second)
+            check_health(second, ["axis"])
+
+            second.follow("systemctl disable --now axis\n")
+            second.follow(f"systemctl enable --now {' '.join(PROCESS_UNITS)}\n")
+            check_health(second, PROCESS_UNITS)
+
+
+def upgrade(guest: Guest) -> None:
+    """Install the source again as the next version, and switch to it."""
+    guest.follow(f"cd {SOURCE}\n")
+    follow(guest, "upgrade.md", "Install the new version|Upgrade with a short outage")
+    guest.follow("cd /srv/axis\n")
+    assert "/opt/axis-2/" in guest.follow("ps -o args= $(systemctl show -P MainPID axis)\n")
 
 
 def prepare_new_machine(lost: Guest, new: Guest) -> None:
@@ -68,10 +85,12 @@ def check_delivery_through_nginx(guest: Guest, number: str) -> None:
     assert any(int(size) >= len(signed) for size in sizes), log
 
 
-def check_health(guest: Guest) -> None:
+def check_health(guest: Guest, units: list[str]) -> None:
     """Check that ``axis doctor`` exits with 0, and that the services run and start at boot."""
-    guest.follow("timeout 120 sh -c 'until axis doctor --quiet; do sleep 1; done'\n")
-    for unit in UNITS:
+    ready = "curl -fsS --cacert /etc/axis/tls/chain.pem https://truc.example.vn/ready"
+    guest.follow(f"timeout 180 sh -c 'until {ready} && axis doctor --quiet; do sleep 2; done'\n")
+    for unit in (*units, *OTHER_UNITS):
         guest.follow(f"systemctl is-active {unit}\nsystemctl is-enabled {unit}\n")
-    assert guest.follow("systemctl show -P NRestarts axis\n").strip() == "0"
-    assert guest.follow("systemctl show -P Result axis-init\n").strip() == "success"
+    for unit in units:
+        assert guest.follow(f"systemctl show -P NRestarts {unit}\n").strip() == "0"
+    guest.follow("systemctl is-active axis-init\n")
