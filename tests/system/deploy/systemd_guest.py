@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -14,7 +13,13 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from tests.system.deploy.debian_root import CACHE
-from tests.system.deploy.systemd_root import NSPAWN, copy_source, get_server_root, get_wheels
+from tests.system.deploy.systemd_root import (
+    NSPAWN,
+    copy_source,
+    create_cgroup,
+    get_server_root,
+    get_wheels,
+)
 
 SOURCE = "/usr/src/axis"
 PATIENCE_S = 900.0
@@ -40,6 +45,7 @@ class Guest:
 
     def __init__(self, root: Path, init_pid: int) -> None:
         self.root, self.init_pid = root, init_pid
+        self._has_power = True
 
     def follow(self, block: str, *, instead: dict[str, str] | None = None) -> str:
         """Run a code block as root and return its output. The test fails if any line fails."""
@@ -71,6 +77,9 @@ class Guest:
 
     def cut_power(self) -> None:
         """Kill all processes at once. The files remain in ``root``."""
+        if not self._has_power:
+            return  # the process ID may belong to another process by now
+        self._has_power = False
         with suppress(ProcessLookupError):
             os.kill(self.init_pid, signal.SIGKILL)
         _wait_until(lambda: not Path(f"/proc/{self.init_pid}").exists(), "the guest has stopped")
@@ -94,7 +103,7 @@ def boot_guest() -> Iterator[Guest]:
         (root / "etc" / "hosts").write_text("127.0.0.1 localhost truc truc.example.vn\n")
         nspawn = subprocess.Popen(
             [
-                *("setpriv", "--pdeathsig=TERM", *stack.enter_context(_own_cgroup(folder.name))),
+                *("setpriv", "--pdeathsig=TERM", *stack.enter_context(create_cgroup(folder.name))),
                 *(*NSPAWN, "--boot", "--private-network", "--console=read-only"),
                 *(f"--directory={root}", f"--machine=axis-{folder.name.replace('_', '0')}"),
                 f"--bind-ro={wheels}:/mnt/wheels",
@@ -108,7 +117,7 @@ def boot_guest() -> Iterator[Guest]:
         _wait_until(lambda: nspawn.poll() is not None or _find_init(nspawn.pid), "systemd runs")
         guest = Guest(root, _find_init(nspawn.pid))
         assert guest.init_pid, log.read_text()
-        stack.callback(lambda: nspawn.poll() is not None or guest.cut_power())
+        stack.callback(guest.cut_power)
         _wait_until(
             lambda: (
                 guest.call("systemctl", "is-system-running").stdout.strip()
@@ -117,34 +126,6 @@ def boot_guest() -> Iterator[Guest]:
             "the guest has booted",
         )
         yield guest
-
-
-@contextmanager
-def _own_cgroup(name: str) -> Iterator[list[str]]:
-    """Yield a command prefix that runs a program in a new control group.
-
-    Two guests in one control group would manage each other's services.
-    """
-    if Path("/run/systemd/system").exists():
-        yield ["systemd-run", "--quiet", "--scope", "--property=Delegate=yes"]
-        return
-    top, own = Path("/sys/fs/cgroup"), Path("/proc/self/cgroup").read_text()
-    mounts = {"": top / "unified" if (top / "unified").exists() else top}
-    mounts["name=systemd"] = top / "systemd"
-    groups = [
-        mounts[kind] / path / name
-        for kind, path in re.findall(r"^\d+:(|name=systemd):/(.*)$", own, re.MULTILINE)
-        if (mounts[kind] / "cgroup.procs").exists()
-    ]
-    try:
-        for group in groups:
-            group.mkdir()
-        joins = "".join(f"echo $$ > '{group}/cgroup.procs'; " for group in groups)
-        yield ["sh", "-ec", f'{joins}exec "$@"', "sh"]
-    finally:
-        for group in groups:
-            for child, _, _ in os.walk(group, topdown=False):
-                Path(child).rmdir()
 
 
 def _find_init(nspawn_pid: int) -> int:

@@ -8,7 +8,8 @@ import os
 import re
 import shutil
 import subprocess
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from tests.support.paths import CHECKOUT
@@ -71,6 +72,34 @@ def copy_source(target: Path) -> None:
     shutil.copytree(CHECKOUT, target, ignore=ignored)
 
 
+@contextmanager
+def create_cgroup(name: str) -> Iterator[list[str]]:
+    """Yield a command prefix that runs a program in a new control group.
+
+    Two guests in one control group would manage each other's services.
+    """
+    if Path("/run/systemd/system").exists():
+        yield ["systemd-run", "--quiet", "--scope", "--property=Delegate=yes"]
+        return
+    top, own = Path("/sys/fs/cgroup"), Path("/proc/self/cgroup").read_text()
+    mounts = {"": top / "unified" if (top / "unified").exists() else top}
+    mounts["name=systemd"] = top / "systemd"
+    groups = [
+        mounts[kind] / path / name
+        for kind, path in re.findall(r"^\d+:(|name=systemd):/(.*)$", own, re.MULTILINE)
+        if (mounts[kind] / "cgroup.procs").exists()
+    ]
+    try:
+        for group in groups:
+            group.mkdir()
+        joins = "".join(f"echo $$ > '{group}/cgroup.procs'; " for group in groups)
+        yield ["sh", "-ec", f'{joins}exec "$@"', "sh"]
+    finally:
+        for group in groups:
+            for child, _, _ in os.walk(group, topdown=False):
+                Path(child).rmdir()
+
+
 def _get_cached(name: str, inputs: bytes, build: Callable[[Path], None]) -> Path:
     """Return a cached folder, after building it if it is missing or its inputs have changed."""
     folder, stamp = CACHE / name, CACHE / f"{name}.done"
@@ -92,13 +121,14 @@ def _run_online(root: Path, options: list[str], script: str, *arguments: str) ->
     shared = [variables.get(name, "") for name in ("PIP_CERT", "SSL_CERT_FILE", "PIP_FIND_LINKS")]
     paths = {p for p in (*shared, "/etc/pip.conf", "/etc/hosts") if os.path.exists(p)}  # noqa: PTH110
     variables |= {"LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
-    subprocess.run(
-        [
-            *(*NSPAWN, f"--directory={root}", "--as-pid2", "--pipe", *options),
-            *(f"--bind-ro={path}" for path in sorted(paths)),
-            *(f"--setenv={name}={value}" for name, value in variables.items()),
-            *("sh", "-euc", script, "sh", *arguments),
-        ],
-        stdin=subprocess.DEVNULL,
-        check=True,
-    )
+    with create_cgroup(f"axis-build-{os.getpid()}") as in_cgroup:
+        subprocess.run(
+            [
+                *(*in_cgroup, *NSPAWN, f"--directory={root}", "--as-pid2", "--pipe", *options),
+                *(f"--bind-ro={path}" for path in sorted(paths)),
+                *(f"--setenv={name}={value}" for name, value in variables.items()),
+                *("sh", "-euc", script, "sh", *arguments),
+            ],
+            stdin=subprocess.DEVNULL,
+            check=True,
+        )
