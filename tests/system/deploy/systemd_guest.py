@@ -33,8 +33,8 @@ _VARIABLES = (
 )
 #: The working folder and the umask carry over to the next block, as in an operator's terminal.
 _SCRIPT = """\
-. /root/terminal
-trap 'echo "cd $PWD; umask $(umask)" > /root/terminal' EXIT
+. /var/tmp/terminal
+trap 'echo "cd $PWD; umask $(umask)" > /var/tmp/terminal' EXIT
 {block}"""
 
 
@@ -52,11 +52,11 @@ class Guest:
         for before, after in (instead or {}).items():
             assert before in block, f"{before} is not in the block:\n{block}"
             block = block.replace(before, after)
-        (self.root / "root" / "block").write_text(_SCRIPT.format(block=block), encoding="utf-8")
+        (self.root / "var/tmp/block").write_text(_SCRIPT.format(block=block), encoding="utf-8")
         done = self.call(
             *("systemd-run", "--quiet", "--wait", "--pipe", "--collect", "--uid=root"),
             *(f"--setenv={variable}" for variable in _VARIABLES),
-            *("bash", "-eu", "/root/block"),
+            *("bash", "-eu", "/var/tmp/block"),
         )
         print(f"# {block}{done.stdout}", flush=True)
         assert done.returncode == 0, f"{block}\n{done.stdout}\n{self._read_journal()}"
@@ -98,7 +98,7 @@ def boot_guest() -> Iterator[Guest]:
         root, log = folder / "root", folder / "console.log"
         subprocess.run(["cp", "-a", "--reflink=auto", template, root], check=True)
         copy_source(root / SOURCE.lstrip("/"))
-        (root / "root" / "terminal").write_text(f"cd {SOURCE}\n")
+        (root / "var/tmp/terminal").write_text(f"cd {SOURCE}\n")
         (root / "etc" / "hostname").write_text("truc\n")
         (root / "etc" / "hosts").write_text("127.0.0.1 localhost truc truc.example.vn\n")
         nspawn = subprocess.Popen(
