@@ -122,13 +122,10 @@ _IN_MAILBOX_TEMPLATE: Final = _ExplanationTemplate(
         "văn bản đang ở trong hộp thư, chờ hệ thống {name} tải về",
     ),
     (
+        "ask the recipient whether its system is running; resending does not speed up the fetch",
         (
-            "the document is stored safely, so do not resend it; ask the recipient whether its "
-            "system is running"
-        ),
-        (
-            "văn bản đã được lưu an toàn, không cần gửi lại; đề nghị nơi nhận kiểm tra hoạt "
-            "động và kết nối của hệ thống"
+            "đề nghị nơi nhận kiểm tra hoạt động và kết nối của hệ thống; gửi lại không giúp nơi "
+            "nhận tải về sớm hơn"
         ),
     ),
 )
