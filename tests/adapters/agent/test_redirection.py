@@ -98,11 +98,16 @@ def test_document_to_which_an_update_adds_us_is_shown_with_a_note(
             doc_type=BusinessType.UPDATE, document_id=document(7).document_id, receivers=added
         ),
     )
-    other.take(until=lambda: is_done(other))
+    # The office gets the original, and also the update because it has an attachment.
+    other.take(
+        until=lambda: len(other.names("inbox") + other.names("suspect")) == 2 and is_done(other)
+    )
     assert not other.names("suspect")
-    assert H14 in note_in(other.only("inbox"))
+    original, update = (other.home / "inbox" / name for name in sorted(other.names("inbox")))
+    assert H14 in note_in(original)
+    assert document(7).document_id in note_in(update)
     other.send(until=all_sent(other))
-    assert [(job.name, job.told) for job in jobs(other)] == [("01", None)]
+    assert [(job.name, job.told) for job in jobs(other)] == [("01", None)] * 2
 
 
 def test_what_is_for_the_office_that_ours_succeeds_is_shown_with_a_note(
