@@ -63,13 +63,13 @@ def build_directory(
         if code not in closed:
             continue
         standings.append(facts.StandingFact(key, level, "closed", end, _ALWAYS[1]))
-        heirs = closed[code].lower().split()
-        kind = ("close", "merge", "split")[len(heirs)]
+        successors = closed[code].lower().split()
+        kind = ("close", "merge", "split")[len(successors)]
         successions += [
-            facts.SuccessionFact(key, key, kind, h, end, "law") for h in heirs or [None]
+            facts.SuccessionFact(key, key, kind, h, end, "law") for h in successors or [None]
         ]
         if kind == "split":
-            rules.append(facts.RuleFact(key, "document-type", "decision", heirs[-1], *_ALWAYS))
+            rules.append(facts.RuleFact(key, "document-type", "decision", successors[-1], *_ALWAYS))
     return Directory.build(
         1,
         DirectoryFacts(

@@ -128,14 +128,14 @@ def test_what_is_for_the_office_that_ours_succeeds_is_shown_with_a_note(
         by="test",
         at=now,
     )
-    heir = open_office(tmp_path / "khac", world, H14, "khac")
+    successor = open_office(tmp_path / "khac", world, H14, "khac")
     send(sender, G17, 8)
-    heir.take(until=lambda: is_done(heir))
-    came = heir.only("inbox")
-    assert not heir.names("suspect")
+    successor.take(until=lambda: is_done(successor))
+    came = successor.only("inbox")
+    assert not successor.names("suspect")
     assert all(part in note_in(came) for part in (G17, H14, "nhận văn bản thay cho"))
-    heir.send(until=all_sent(heir))
-    assert [(job.name, job.told) for job in jobs(heir)] == [("01", None)]
+    successor.send(until=all_sent(successor))
+    assert [(job.name, job.told) for job in jobs(successor)] == [("01", None)]
 
 
 ADDRESSED, TO, SERVED = "H1", "H2", "H3"

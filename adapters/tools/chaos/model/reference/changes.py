@@ -141,8 +141,8 @@ def select_copies(
 
     def is_named(copy: OfficeCopy) -> bool:
         offices = {copy.office, *copy.aliases}
-        heirs = {axis.directory.resolve(office, is_document=False) for office in offices}
-        return bool(named & {*copy.addresses, *offices, *heirs})
+        successors = {axis.directory.resolve(office, is_document=False) for office in offices}
+        return bool(named & {*copy.addresses, *offices, *successors})
 
     return list(filter(is_named, axis.list_copies(*packages)))
 
@@ -177,8 +177,8 @@ def record_request(
     # The successor that receives the change answers it.
     if office in message.addresses:
         office = axis.directory.resolve(office, is_document=isinstance(message, DocumentEnvelope))
-    elif (heir := axis.directory.resolve(office, is_document=False)) in message.addresses:
-        office = heir
+    elif (successor := axis.directory.resolve(office, is_document=False)) in message.addresses:
+        office = successor
     axis.requests = [r for r in axis.requests if r.change != change or r.copy is not copy]
     axis.requests.append(
         ReferenceRequest(
