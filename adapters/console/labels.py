@@ -81,6 +81,7 @@ _LABELS: Final[Sequence[tuple[object, LabelPair]]] = (
     (OperatorAction.REDIRECT, ("Chuyển hướng", "Redirect")),
     (OperatorAction.GIVE_UP, ("Hủy chuyển phát", "Give up")),
     (ConsoleAccountKind.OPERATOR, ("cán bộ vận hành", "operator")),
+    (ConsoleAccountKind.REGISTRAR, ("cán bộ quản trị", "registrar")),
     (ConsoleAccountKind.AUDITOR, ("kiểm toán viên", "auditor")),
     (ConsoleAccountKind.VIEWER, ("người tra cứu của cơ quan", "office viewer")),
 )

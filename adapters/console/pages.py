@@ -27,14 +27,15 @@ from axis.services.accounts.console_accounts import ConsoleAccountKind
 
 _GET_METHODS: Final = frozenset({"GET", "HEAD"})
 _POST_METHODS: Final = frozenset({"POST"})
-_OPERATOR_AND_AUDITOR: Final = (ConsoleAccountKind.OPERATOR, ConsoleAccountKind.AUDITOR)
+_STAFF: Final = tuple(kind for kind in ConsoleAccountKind if kind is not ConsoleAccountKind.VIEWER)
 
 
 @dataclass(frozen=True, slots=True)
 class PageRoute:
     """A URL route to a console page.
 
-    If ``kinds`` is empty, every signed-in user may see the page.
+    If ``kinds`` is empty, every signed-in user may see the page. An account that is limited to
+    a province is refused unless ``is_scoped`` says that the handler applies ``request.scope``.
     """
 
     path: str
@@ -42,6 +43,7 @@ class PageRoute:
     methods: frozenset[str] = _GET_METHODS
     kinds: tuple[ConsoleAccountKind, ...] = ()
     is_public: bool = False
+    is_scoped: bool = False
     _pattern: re.Pattern[str] = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
@@ -59,15 +61,15 @@ PAGE_ROUTES: Final = (
     PageRoute("/signin", signin.handle_sign_in, _GET_METHODS | _POST_METHODS, is_public=True),
     PageRoute("/openid", openid.start_openid_signin, is_public=True),
     PageRoute("/openid/callback", openid.handle_openid_callback, is_public=True),
-    PageRoute("/signout", signin.handle_sign_out, _POST_METHODS),
-    PageRoute("/account", signin.handle_account_page, _GET_METHODS | _POST_METHODS),
+    PageRoute("/signout", signin.handle_sign_out, _POST_METHODS, is_scoped=True),
+    PageRoute("/account", signin.handle_account_page, _GET_METHODS | _POST_METHODS, is_scoped=True),
     PageRoute("/", overview.show_overview),
-    PageRoute("/wall", overview.show_wall_display, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/wall", overview.show_wall_display, kinds=_STAFF),
     PageRoute("/search", search.show_search_page),
     PageRoute("/document/{package_id}", document.show_document),
-    PageRoute("/proof/{entry_id}", document.download_proof, kinds=_OPERATOR_AND_AUDITOR),
-    PageRoute("/stuck", stuck.show_stuck_deliveries, kinds=_OPERATOR_AND_AUDITOR),
-    PageRoute("/stuck/contacts", stuck.download_contacts, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/proof/{entry_id}", document.download_proof, kinds=_STAFF),
+    PageRoute("/stuck", stuck.show_stuck_deliveries, kinds=_STAFF),
+    PageRoute("/stuck/contacts", stuck.download_contacts, kinds=_STAFF),
     PageRoute(
         "/stuck/preview",
         stuck.show_action_preview,
@@ -82,9 +84,9 @@ PAGE_ROUTES: Final = (
     ),
     PageRoute("/offices", offices.show_offices),
     PageRoute("/offices/{code}", offices.show_office_details),
-    PageRoute("/reach", reach.show_reachability, kinds=_OPERATOR_AND_AUDITOR),
-    PageRoute("/systems", systems.show_systems, kinds=_OPERATOR_AND_AUDITOR),
-    PageRoute("/certificates", certificates.show_certificates, kinds=_OPERATOR_AND_AUDITOR),
-    PageRoute("/ledger", ledger.show_ledger_status, kinds=_OPERATOR_AND_AUDITOR),
-    PageRoute("/reports", reports.show_traffic_reports, kinds=_OPERATOR_AND_AUDITOR),
+    PageRoute("/reach", reach.show_reachability, kinds=_STAFF),
+    PageRoute("/systems", systems.show_systems, kinds=_STAFF),
+    PageRoute("/certificates", certificates.show_certificates, kinds=_STAFF),
+    PageRoute("/ledger", ledger.show_ledger_status, kinds=_STAFF, is_scoped=True),
+    PageRoute("/reports", reports.show_traffic_reports, kinds=_STAFF),
 )

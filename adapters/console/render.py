@@ -27,17 +27,17 @@ from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import derive_csrf_token
 
 #: The menu entries in order, each with its path, Vietnamese and English title, and permitted roles.
-_OPERATOR_AND_AUDITOR: Final = frozenset({ConsoleAccountKind.OPERATOR, ConsoleAccountKind.AUDITOR})
+_STAFF: Final = frozenset(ConsoleAccountKind) - {ConsoleAccountKind.VIEWER}
 MENU_ENTRIES: Final = (
-    ("/", "Tổng quan", "Overview", _OPERATOR_AND_AUDITOR),
+    ("/", "Tổng quan", "Overview", _STAFF),
     ("/search", "Tìm văn bản", "Search", frozenset(ConsoleAccountKind)),
-    ("/stuck", "Văn bản tồn đọng", "Stuck", _OPERATOR_AND_AUDITOR),
+    ("/stuck", "Văn bản tồn đọng", "Stuck", _STAFF),
     ("/offices", "Cơ quan", "Offices", frozenset(ConsoleAccountKind)),
-    ("/reach", "Kết nối", "Connections", _OPERATOR_AND_AUDITOR),
-    ("/systems", "Hệ thống", "Systems", _OPERATOR_AND_AUDITOR),
-    ("/certificates", "Chứng thư số", "Certificates", _OPERATOR_AND_AUDITOR),
-    ("/ledger", "Sổ cái", "Ledger", _OPERATOR_AND_AUDITOR),
-    ("/reports", "Báo cáo", "Reports", _OPERATOR_AND_AUDITOR),
+    ("/reach", "Kết nối", "Connections", _STAFF),
+    ("/systems", "Hệ thống", "Systems", _STAFF),
+    ("/certificates", "Chứng thư số", "Certificates", _STAFF),
+    ("/ledger", "Sổ cái", "Ledger", _STAFF),
+    ("/reports", "Báo cáo", "Reports", _STAFF),
 )
 
 

@@ -19,6 +19,7 @@ from adapters.gateway.installation import GatewayServices
 from adapters.gateway.request_body import read_whole_body
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.values import Package
+from axis.directory.scope import ProvinceScope
 from axis.errors import AxisError, Lang
 from axis.services.accounts.access_log import DocumentAccess
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -62,6 +63,8 @@ class ConsoleRequest:
     request_id: str = ""
     record: Callable[[DocumentAccess], Future[None]] | None = None  #: writes an access log entry
     recorded: Future[None] | None = None  #: completes when the entry is written
+    #: the province to which the user is limited; None for a national account or a viewer
+    scope: ProvinceScope | None = None
 
     @property
     def person(self) -> ConsoleUser:

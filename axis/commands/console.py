@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from axis.commands.support.session import CommandSession
     from axis.services.accounts.console_accounts import AccountCredentials
 
-_ROLE_CHOICES = click.Choice(["operator", "auditor", "viewer"])
+_ROLE_CHOICES = click.Choice(["operator", "registrar", "auditor", "viewer"])
 
 
 @click.command
@@ -37,6 +37,10 @@ _ROLE_CHOICES = click.Choice(["operator", "auditor", "viewer"])
     help="Code of the office whose documents the account can see. Only for the viewer role.",
 )
 @click.option(
+    "--province",
+    help="Code of the province to which the account is limited. Not for the viewer role.",
+)
+@click.option(
     "--openid",
     is_flag=True,
     help="Use the OpenID provider instead of a password to sign in to this account.",
@@ -44,19 +48,26 @@ _ROLE_CHOICES = click.Choice(["operator", "auditor", "viewer"])
 @json_option
 @click.pass_obj
 def add(
-    session: CommandSession, name: str, kind: str, office: str | None, openid: bool, as_json: bool
+    session: CommandSession,
+    name: str,
+    kind: str,
+    office: str | None,
+    province: str | None,
+    openid: bool,
+    as_json: bool,
 ) -> None:
     """Create a console account.
 
     The command prints an initial password and a QR code for an authenticator app.
 
-    An operator can view everything and perform actions. An auditor has read-only access to
-    everything. A viewer can see the documents of one office. If roles are managed with `axis
-    admin`, a new operator is also granted the operator role there, under the same account name.
+    An operator can act on deliveries, a registrar can use the administration pages, and an auditor
+    has read-only access. A viewer can see the documents of one office. If roles are managed with
+    `axis admin`, a new operator or registrar is also granted that role under the same name.
 
     \b
     Examples:
       axis console account add hoa --role operator
+      axis console account add tuan --role registrar --province H41
       axis console account add lan --role viewer --office 000.00.00.H41 --why "văn thư tỉnh"
     """
     from axis.services.accounts.console_accounts import ConsoleAccountKind, add_account
@@ -66,6 +77,8 @@ def add(
         raise click.UsageError(
             translate("--office is required with --role viewer and is not allowed with other roles")
         )
+    if kind == "viewer" and province is not None:
+        raise click.UsageError(translate("--province is not allowed with --role viewer"))
     if not name.isprintable() or not 0 < len(name) <= 64 or name != name.strip():
         raise click.UsageError(
             translate(
@@ -78,6 +91,7 @@ def add(
         name,
         ConsoleAccountKind(kind),
         office=office,
+        province=province,
         key=None if openid else _read_access_key(session),
         by=get_os_account(),
         now=datetime.now(UTC),

@@ -16,6 +16,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.directory.scope import require_province
 from axis.errors import AxisError
 from axis.services.accounts.admin_actions import replace_roles
 from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
@@ -43,8 +44,15 @@ class ConsoleAccountKind(StrEnum):
     """The console account type, which determines the pages that a user can see."""
 
     OPERATOR = "operator"  #: sees everything and can run operator actions
+    REGISTRAR = "registrar"  #: sees everything and can use the administration pages
     AUDITOR = "auditor"  #: everything, read-only
     VIEWER = "viewer"  #: the documents of one office
+
+
+_DEFAULT_ROLES: Final = {
+    ConsoleAccountKind.OPERATOR: AdminRole.OPERATOR,
+    ConsoleAccountKind.REGISTRAR: AdminRole.REGISTRAR,
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,6 +70,7 @@ def add_account(
     kind: ConsoleAccountKind,
     *,
     office: str | None,
+    province: str | None = None,
     key: bytes | None,
     by: str,
     now: datetime,
@@ -69,26 +78,27 @@ def add_account(
     """Create a console account and return its initial credentials.
 
     Without a key to encrypt them, the account has no credentials and can sign in only through the
-    OpenID provider. A viewer sees the documents of the office with the code ``office``. If roles
-    are in use, an operator account also gets the operator role under the same name.
+    OpenID provider. A viewer sees the documents of the office with the code ``office``. Any
+    other account can be limited to the province with the code ``province``. If roles are in use, an
+    operator or registrar account also gets the role of that name.
 
     Raises:
         OfficeUnknownError: no office has this code now.
+        AxisError: ``signin.not-a-province``: the office is not a province.
         AxisError: ``signin.account-taken``: there is an account of this name.
     """
     with transaction(engine) as connection:
         office_id = None
         if office is not None:
             office_id = load_directory(connection).require_office(office, now).office_id
+        elif province is not None:
+            office_id = require_province(load_directory(connection), province, now).office_id
         account = create_openid_account(connection, name, kind, office_id=office_id, by=by, now=now)
         credentials = _renew_credentials(connection, account, key) if key is not None else None
         all_roles = list_account_roles(connection)
-        if (
-            all_roles
-            and kind is ConsoleAccountKind.OPERATOR
-            and AdminRole.OPERATOR not in all_roles.get(name, ())
-        ):
-            roles = {*all_roles.get(name, ()), AdminRole.OPERATOR}
+        role = _DEFAULT_ROLES.get(kind)
+        if all_roles and role is not None and role not in all_roles.get(name, ()):
+            roles = {*all_roles.get(name, ()), role}
             replace_roles(connection, name, roles, by=by, now=now)
     return credentials
 

@@ -52,6 +52,11 @@ class ConsoleUser:
     secret: str  #: the session secret
 
     @property
+    def province_id(self) -> str | None:
+        """The province to which the account is limited. A viewer is limited to one office."""
+        return None if self.kind is ConsoleAccountKind.VIEWER else self.office_id
+
+    @property
     def form_token(self) -> str:
         """The CSRF token for this session."""
         return derive_csrf_token(self.secret)

@@ -12,8 +12,8 @@ CONSOLE_ACCOUNT = sa.Table(
     "console_account",
     METADATA,
     sa.Column("name", sa.String(64), primary_key=True),
-    sa.Column("kind", sa.String(16), nullable=False),  # operator, auditor, viewer
-    sa.Column("office_id", sa.String(64)),  # for a viewer, the office whose documents are visible
+    sa.Column("kind", sa.String(16), nullable=False),  # operator, registrar, auditor, viewer
+    sa.Column("office_id", sa.String(64)),  # a viewer's office, or another account's province
     sa.Column("password", sa.Text),  # Argon2id; null: external sign-in only, or removed
     sa.Column("totp", sa.LargeBinary),  # encrypted with the key in ``[access] key``
     sa.Column("totp_step", sa.BigInteger),  # of the last used code, to prevent replay
