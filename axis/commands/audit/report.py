@@ -8,8 +8,11 @@ from pathlib import Path
 import click
 
 from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.ledger_files import log_year_option, required_reason_option
 from axis.commands.support.session import CommandSession
+
+_FORMATS = ("html", "pdf", "xlsx")
 
 
 @click.command
@@ -27,10 +30,8 @@ from axis.commands.support.session import CommandSession
 @click.option(
     "--format",
     "form",
-    type=click.Choice(["html", "pdf", "xlsx"]),
-    default="html",
-    show_default=True,
-    help="Format of the report file.",
+    type=click.Choice(_FORMATS),
+    help="Format of the file. Default: the format that matches the file's extension.",
 )
 @required_reason_option
 @log_year_option
@@ -40,7 +41,7 @@ def report(
     file: Path,
     begin: datetime,
     end: datetime,
-    form: str,
+    form: str | None,
     why: str,
     log: int | None,
 ) -> None:
@@ -53,7 +54,7 @@ def report(
     \b
     Examples:
       axis audit report july.html --from 2026-07-01 --until 2026-07-31 --why "monthly"
-      axis audit report day.pdf --format pdf --from 2026-07-01 --until 2026-07-01 --why "12/QĐ"
+      axis audit report day.pdf --from 2026-07-01 --until 2026-07-01 --why "12/QĐ"
     """
     from datetime import UTC
 
@@ -64,7 +65,7 @@ def report(
         session.settings,
         begin=begin.date(),
         end=end.date(),
-        form=form,
+        form=choose_file_format(file, _FORMATS, given=form, default="html"),
         why=why,
         now=datetime.now(UTC),
         log=log,

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from axis.commands.support.dates import format_invalid_date_error
+from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.import_problems import (
     describe_table,
     print_import_warnings,
@@ -205,17 +206,16 @@ def _import_vn2025_dataset(
 @click.option(
     "--format",
     "form",
-    type=click.Choice(["csv", "vn2025"]),
-    default="csv",
-    help="Format of the exported data.",
+    type=click.Choice(["csv", "xlsx", "vn2025"]),
+    help="Format of the file. Default: the format that matches the file's extension.",
 )
 @as_of_time_option
 @click.pass_obj
-def export(session: CommandSession, target: Path, form: str, at_text: str | None) -> None:
+def export(session: CommandSession, target: Path, form: str | None, at_text: str | None) -> None:
     """Export the office directory as of a given time.
 
-    The output is an Excel workbook if TARGET ends in .xlsx. Otherwise, it is a CSV file that Excel
-    can open.
+    The output is an Excel workbook if TARGET ends in .xlsx, or a CSV file that Excel can open if it
+    ends in .csv.
 
     With --format vn2025, TARGET is a folder, and the originally imported files are written to it
     unchanged.
@@ -228,8 +228,10 @@ def export(session: CommandSession, target: Path, form: str, at_text: str | None
     from axis.directory.exporting import export_offices
     from axis.services.offices.queries import export_2025_reform_files
 
-    if form == "csv":
-        is_workbook = target.suffix.lower() == ".xlsx"
+    form = choose_file_format(target, ("csv", "xlsx"), given=form, default="csv")
+    if form != "vn2025":
+        # For compatibility, --format csv also writes a workbook if the name ends in .xlsx.
+        is_workbook = form == "xlsx" or target.suffix.lower() == ".xlsx"
         offices = export_offices(
             load_office_directory(session), parse_time_option(at_text), as_workbook=is_workbook
         )

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.language import translate
 from axis.commands.support.output import print_json_object, print_line, print_message, print_table
 from axis.commands.support.renamed_options import RenamedOption
@@ -289,15 +290,8 @@ def _output_report(sheet: ReportSheet, short: list[str], options: dict[str, Any]
     form = "json" if options["as_json"] else options["form"]
     output: Path | None = options["output"]
     if output is not None:
-        if form == "table":
-            form = output.suffix.lstrip(".").lower()
-            if form not in _OUTPUT_FORMATS[1:]:
-                raise click.UsageError(
-                    translate(
-                        "cannot infer the format from the file name; specify --format csv, html, "
-                        "json, pdf or xlsx"
-                    )
-                )
+        given = None if form == "table" else form
+        form = choose_file_format(output, _OUTPUT_FORMATS[1:], given=given)
         write_report_file(output, render_report(sheet, ReportFormat(form)))
         print_line(str(output))
         return
