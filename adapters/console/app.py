@@ -9,17 +9,18 @@ from __future__ import annotations
 import asyncio
 import logging
 from concurrent.futures import Future, ThreadPoolExecutor
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Final
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from adapters.console.download_sender import DownloadSender
 from adapters.console.files import serve_static_file
 from adapters.console.naming import get_current_directory
 from adapters.console.pages import PAGE_ROUTES, PageRoute
 from adapters.console.render import render_error_page
 from adapters.console.request import ConsoleRequest, parse_cookies, parse_form_fields, read_form
-from adapters.console.response import ConsoleResponse, redirect
+from adapters.console.response import ConsoleResponse, FileDownload, redirect
 from adapters.console.signin import (
     FORM_COOKIE,
     LANG_COOKIE,
@@ -61,6 +62,7 @@ class ConsoleApp:
         self._signin_limiter = SigninRateLimiter(limits, installation.settings.console.signin_rate)
         self._threads = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console")
         self._recorder = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console record")
+        self._downloads = DownloadSender(patience_s=installation.settings.gateway.body_s)
         self._terms = get_session_timeouts(installation.settings)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -73,6 +75,7 @@ class ConsoleApp:
             await serve_static_file(path.removeprefix("/static/")).send(send, with_body=with_body)
             return
         request = self._build_request(scope, path)
+        response: ConsoleResponse | FileDownload
         try:
             request.query = parse_form_fields(scope["query_string"])
             if "lang" in request.query and scope["method"] == "GET":
@@ -83,7 +86,11 @@ class ConsoleApp:
             raise
         except Exception as error:
             response = self._build_error_response(request, error)
-        await response.send(send, with_body=with_body)
+        if isinstance(response, FileDownload):
+            render_error = partial(self._build_error_response, request)
+            await self._downloads.send(response, receive, send, render_error, with_body=with_body)
+        else:
+            await response.send(send, with_body=with_body)
 
     def _record_access(self, entry: DocumentAccess) -> Future[None]:
         """Write an access log entry in another thread while the page is rendered."""
@@ -115,7 +122,7 @@ class ConsoleApp:
 
     async def _dispatch(
         self, request: ConsoleRequest, scope: Scope, receive: Receive
-    ) -> ConsoleResponse:
+    ) -> ConsoleResponse | FileDownload:
         self._limits.enforce_rate_limit(f"address {request.address}")
         page, path_params = _resolve_page(request.path)
         request.names = path_params
@@ -132,7 +139,9 @@ class ConsoleApp:
             return await self._run_in_thread(self._handle_public_page, page, request)
         return await self._run_in_thread(self._handle_protected_page, page, request)
 
-    def _handle_public_page(self, page: PageRoute, request: ConsoleRequest) -> ConsoleResponse:
+    def _handle_public_page(
+        self, page: PageRoute, request: ConsoleRequest
+    ) -> ConsoleResponse | FileDownload:
         if request.method == "POST":
             require_csrf_token(request.cookies.get(FORM_COOKIE, ""), request.text("form"))
             self._signin_limiter.count_attempt(request.address, request.text("name"))
@@ -140,7 +149,9 @@ class ConsoleApp:
             self._signin_limiter.count_attempt(request.address, f"openid {request.address}")
         return page.make(request)
 
-    def _handle_protected_page(self, page: PageRoute, request: ConsoleRequest) -> ConsoleResponse:
+    def _handle_protected_page(
+        self, page: PageRoute, request: ConsoleRequest
+    ) -> ConsoleResponse | FileDownload:
         secret = request.cookies.get(get_session_cookie_name(secure=request.secure))
         engine = self._installation.engine
         user = authenticate_session(engine, secret, terms=self._terms, now=request.now)
@@ -165,7 +176,7 @@ class ConsoleApp:
 
     async def _run_in_thread(
         self, handler: object, page: PageRoute, request: ConsoleRequest
-    ) -> ConsoleResponse:
+    ) -> ConsoleResponse | FileDownload:
         loop = asyncio.get_running_loop()
         return await loop.run_in_executor(self._threads, handler, page, request)  # type: ignore[arg-type]
 

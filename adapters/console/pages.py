@@ -22,7 +22,7 @@ from adapters.console import (
     systems,
 )
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.console.response import ConsoleResponse, FileDownload
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 
 _GET_METHODS: Final = frozenset({"GET", "HEAD"})
@@ -39,7 +39,7 @@ class PageRoute:
     """
 
     path: str
-    make: Callable[[ConsoleRequest], ConsoleResponse]
+    make: Callable[[ConsoleRequest], ConsoleResponse | FileDownload]
     methods: frozenset[str] = _GET_METHODS
     kinds: tuple[ConsoleAccountKind, ...] = ()
     is_public: bool = False

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import threading
+from collections.abc import Callable
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Final
 
 from starlette.types import Send
+
+from axis.errors import AxisError
 
 #: Only the console's own resources may be loaded or run, and forms go only to the console.
 CONTENT_SECURITY_POLICY: Final = (
@@ -34,9 +39,14 @@ class ConsoleResponse:
 
     async def send(self, send: Send, *, with_body: bool = True) -> None:
         """Send the response through the ASGI interface."""
+        await self.send_head(send, len(self.body))
+        await send({"type": "http.response.body", "body": self.body if with_body else b""})
+
+    async def send_head(self, send: Send, length: int) -> None:
+        """Send the status and the headers for a body of ``length`` bytes."""
         headers = [
             ("content-type", self.media),
-            ("content-length", str(len(self.body))),
+            ("content-length", str(length)),
             *SECURITY_HEADERS,
             *self.headers,
         ]
@@ -47,7 +57,38 @@ class ConsoleResponse:
                 "headers": [(name.encode(), value.encode("latin-1")) for name, value in headers],
             }
         )
-        await send({"type": "http.response.body", "body": self.body if with_body else b""})
+
+
+class DownloadCancelledError(Exception):
+    """The client disconnected while its file was being prepared."""
+
+
+@dataclass(frozen=True, slots=True)
+class DownloadJob:
+    """The temporary folder and the cancellation flag of a file that is being prepared."""
+
+    folder: Path  #: private and empty; deleted when the response ends
+    cancelled: threading.Event = field(default_factory=threading.Event)
+
+    def raise_if_cancelled(self) -> None:
+        """Stop the preparation if the client has disconnected. Call this between batches."""
+        if self.cancelled.is_set():
+            raise DownloadCancelledError
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FileDownload:
+    """A handler's result for a file that is large or slow to produce.
+
+    ``prepare`` runs in a download thread after the handler has returned. It writes the file into
+    ``job.folder`` and returns its path. The browser saves the file under that name.
+    """
+
+    prepare: Callable[[DownloadJob], Path]
+    media: str
+    headers: tuple[tuple[str, str], ...] = ()
+    #: renders an input error of ``prepare``, for example in the form; default: the error page
+    render_error: Callable[[AxisError], ConsoleResponse] | None = None
 
 
 def redirect(where: str, *headers: tuple[str, str]) -> ConsoleResponse:
@@ -59,9 +100,15 @@ def build_download_response(
     text: str, name: str, media: str = "text/plain; charset=utf-8"
 ) -> ConsoleResponse:
     """Return a response that offers the given text as a file download."""
+    return ConsoleResponse(
+        body=text.encode(), media=media, headers=(build_attachment_header(name),)
+    )
+
+
+def build_attachment_header(name: str) -> tuple[str, str]:
+    """Return the header that makes a browser save a response under a sanitised file name."""
     safe_name = "".join(
         letter if letter.isascii() and (letter.isalnum() or letter in "-_.") else "-"
         for letter in name
     )
-    headers = (("content-disposition", f'attachment; filename="{safe_name}"'),)
-    return ConsoleResponse(body=text.encode(), media=media, headers=headers)
+    return "content-disposition", f'attachment; filename="{safe_name}"'

@@ -1,0 +1,125 @@
+"""Large downloads are streamed, limited in number, and deleted however the response ends."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Callable
+from pathlib import Path
+
+from starlette.types import Message
+
+from adapters.console.download_sender import MAX_DOWNLOADS, PREPARE_THREADS, DownloadSender
+from adapters.console.response import ConsoleResponse, DownloadJob, FileDownload
+from adapters.gateway.refusals import as_refusal
+from axis.errors import AxisError
+
+CONTENT = bytes(range(256)) * 4096
+
+
+class Client:
+    """The client's side of one ASGI request."""
+
+    def __init__(self, sender: DownloadSender, download: FileDownload, *, reads: bool = True):
+        self.messages: list[Message] = []
+        self.gone = asyncio.Event()
+        self._reads = reads
+        self.finished = asyncio.create_task(
+            sender.send(download, self._receive, self._send, render_code)
+        )
+
+    async def _receive(self) -> Message:
+        await self.gone.wait()
+        return {"type": "http.disconnect"}
+
+    async def _send(self, message: Message) -> None:
+        if self.messages and not self._reads:
+            await self.gone.wait()
+        self.messages.append(message)
+
+    @property
+    def chunks(self) -> list[bytes]:
+        return [message.get("body", b"") for message in self.messages[1:]]
+
+
+class Producer:
+    """Writes a file as soon as it is released, and remembers its jobs."""
+
+    def __init__(self, *, released: bool = True) -> None:
+        self.jobs: list[DownloadJob] = []
+        self.released = threading.Event()
+        if released:
+            self.released.set()
+        self.download = FileDownload(prepare=self._prepare, media="application/zip")
+
+    def _prepare(self, job: DownloadJob) -> Path:
+        path = job.folder / 'báo "cáo".zip'
+        path.write_bytes(CONTENT)
+        self.jobs.append(job)
+        while not self.released.wait(0.01):
+            job.raise_if_cancelled()
+        return path
+
+    def is_cleaned_up(self) -> bool:
+        return not any(job.folder.exists() for job in self.jobs)
+
+
+def render_code(error: Exception) -> ConsoleResponse:
+    return ConsoleResponse(body=as_refusal(error).code.encode())
+
+
+async def wait_until(condition: Callable[[], bool]) -> None:
+    async with asyncio.timeout(30):
+        while not condition():
+            await asyncio.sleep(0.01)
+
+
+async def test_file_is_sent_in_chunks_and_deleted() -> None:
+    producer = Producer()
+    client = Client(DownloadSender(patience_s=30), producer.download)
+    await client.finished
+    headers = dict(client.messages[0]["headers"])
+    assert headers[b"content-disposition"] == b'attachment; filename="b-o--c-o-.zip"'
+    assert int(headers[b"content-length"]) == len(CONTENT)
+    assert b"".join(client.chunks) == CONTENT
+    assert max(map(len, client.chunks)) <= len(CONTENT) // 4
+    await wait_until(producer.is_cleaned_up)
+
+
+async def test_downloads_are_limited_and_disconnecting_cancels_them() -> None:
+    sender, producer = DownloadSender(patience_s=30), Producer(released=False)
+    *admitted, refused = (Client(sender, producer.download) for _ in range(MAX_DOWNLOADS + 1))
+    await refused.finished
+    assert refused.chunks == [b"http.too-many"]
+    await wait_until(lambda: len(producer.jobs) >= PREPARE_THREADS)
+    assert len(producer.jobs) == PREPARE_THREADS
+    for client in admitted:
+        client.gone.set()
+        await client.finished
+        assert not client.messages
+    await wait_until(producer.is_cleaned_up)
+    later = Client(sender, Producer().download)
+    await later.finished
+    assert b"".join(later.chunks) == CONTENT
+
+
+async def test_client_that_stops_reading_is_dropped() -> None:
+    producer = Producer()
+    client = Client(DownloadSender(patience_s=0.01), producer.download, reads=False)
+    await client.finished
+    assert not client.chunks
+    await wait_until(producer.is_cleaned_up)
+
+
+async def test_only_input_errors_return_to_the_form() -> None:
+    for code, expected in (("http.not-found", b"form"), ("notary.busy", b"notary.busy")):
+
+        def fail(job: DownloadJob, code: str = code) -> Path:
+            raise AxisError(code)
+
+        download = FileDownload(
+            prepare=fail, media="text/csv", render_error=lambda _: ConsoleResponse(body=b"form")
+        )
+        client = Client(DownloadSender(patience_s=30), download)
+        await client.finished
+        assert client.chunks == [expected]
